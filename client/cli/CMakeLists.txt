@@ -24,6 +24,7 @@ add_library(coat_cli STATIC
   cluster/recover_force.c cluster/recover_read.c
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/collection_rows.c dump/jsonl.c dump/keyspace_rows.c
+  dump/hash_rows.c
   dump/load_checkpoint.c dump/load_expiry.c dump/load_partial.c
   file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c
   file/rows.c file/text_in.c

@@ -9,6 +9,7 @@
 #include "proto/base/decimal.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
+#include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
@@ -335,6 +336,9 @@ enum status operation_check_logged(const struct operation *o)
 {
     const char *why;
 
+    /* A leader's own call, which no client may request. */
+    if (o->op == OP_CALL && (uint32_t)o->argument == CALL_HSWEEP && !o->flags)
+        return call_check_logged(o, &why);
     return check_one(o, &why);
 }
 

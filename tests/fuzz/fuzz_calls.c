@@ -26,6 +26,7 @@ static const char *const vocabulary[] = {
     "LT", "CH", "INCR", "BYSCORE", "BYLEX", "REV", "MIN", "MAX", "SUM",
     "WEIGHTS", "AGGREGATE", "STREAMS", "BLOCK", "NOMKSTREAM", "BY", "GET",
     "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
+    "FIELDS", "FNX", "FXX", "PX", "EXAT",
     "ENCODING", "IDX", "LEN", "BIT"};
 
 static struct slice long_word(size_t size)

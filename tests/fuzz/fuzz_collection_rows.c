@@ -22,6 +22,7 @@ struct loading {
     struct fields fields;
     struct record record;
     struct collection_load rows;
+    bool expiring; /* a field had a deadline, which may have passed */
     bool over; /* the deadline of one of the last collection's rows */
 };
 
@@ -61,6 +62,7 @@ static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
         list[i] = slice_of(words[i].data, words[i].size);
     w.kind = call_kind_named(list[0]);
     assert(w.kind && call_arity_fits(w.kind, w.n));
+    l->expiring |= w.kind->number == CALL_HSETEX;
     buf_clear(&l->answer);
     st = scratch_host_run(l->draft, &w, 0, CLOCK_MS, &l->answer);
     free(list);
@@ -166,7 +168,7 @@ static void check(struct loading *l)
     const char *name = type->bytes.data;
 
     if (!strcmp(name, "none")) {
-        assert(!l->rows.elements || l->over);
+        assert(!l->rows.elements || l->over || l->expiring);
     } else if (l->rows.elements < COLLECTION_ROW_ELEMENTS) {
         check_dump(l, name); /* a longer list would go by a file */
     }

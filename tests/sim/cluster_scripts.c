@@ -7,6 +7,7 @@
  *   i  increment             x  if that gave 1: it expires in 5 ms
  *   d  take 10 ms            k  count its marks, by KEYS
  *   a  add a mark: a key that begins with the counter's and "{n}"
+ *   h  count the fields of the hash that has the counter's name
  * Its answer is the number that it has read or written last.
  *
  * The source "j" is a job. It pops a number from its key, a list, and pushes it
@@ -153,6 +154,8 @@ static void run(void *arg, struct script_context *c, const struct eval *script,
             p->spent_ms += DELAY_MS;
         else if (source.data[i] == 'i')
             n = command(c, "incr", key, NULL);
+        else if (source.data[i] == 'h')
+            n = command(c, "hlen", key, NULL);
         else if (source.data[i] == 'x')
             (void)(n == 1 && command(c, "pexpire", key, "5"));
         else if (source.data[i] == 'k' || source.data[i] == 'a')

@@ -77,6 +77,17 @@ XREAD [COUNT count] STREAMS stream (id|$)
 # first line makes and removes keys for them.
 NEWER = """
 SET string text; HSET hash fields; SADD set names; DEL any; TYPE any
+HEXPIRE hash (0|-1|x) [(NX|XX|GT|LT)] FIELDS counted; HGETALL hash; HLEN hash
+HPEXPIRE hash (0|-1) [XX] [(GT|LT|foo)] FIELDS counted; HDEL hash names
+HEXPIREAT hash (1|far|far) [(NX|XX|GT|LT)] [(XX|GT)] FIELDS counted
+HPEXPIREAT hash moment [(NX|XX|GT|LT)] FIELDS counted; HINCRBY hash name 1
+HTTL hash FIELDS counted; HPTTL hash FIELDS counted; RENAME hash hash
+HEXPIRETIME hash FIELDS counted; HPEXPIRETIME hash FIELDS counted
+HPERSIST hash FIELDS counted; HGETDEL hash FIELDS counted
+HGETEX hash [(PERSIST|PXAT moment|EXAT far|EX 0|PX x|KEEPTTL)] FIELDS counted
+HSETEX hash [(NX|XX)] [(FNX|FXX)] [(KEEPTTL|EX 0|PX -1)] FIELDS valued
+HSETEX hash (PXAT moment|EXAT far) [(FXX|KEEPTTL)] FIELDS valued
+COPY hash hash REPLACE
 """
 PATTERNS, NEWER = ([p.strip() for p in re.split(r"[;\n]", text) if p.strip()]
                    for text in (PATTERNS, NEWER))
@@ -143,6 +154,17 @@ class Grammar:
 
     def fields(self):
         return [w for name in self.names() for w in (name, self.text())]
+
+    def counted(self):
+        names = self.names()
+        return [len(names), *names]
+
+    def valued(self):
+        fields = self.fields()
+        return [len(fields) // 2, *fields]
+
+    def moment(self):
+        return self.far() * 1000 + self.r.randrange(-2, 3) * 499
 
     def number(self):
         return self.r.choice([1, -3, 40, 2 ** 63 - 1, -2 ** 63, "x", "1.5"])

@@ -11,6 +11,8 @@ from resp import Error, Resp
 from test_backup import WAITING, ask, folder, is_as, remove
 from test_moves import over, slots_of
 
+FAR_MS = 4102444800000
+
 
 def door(c, number=1):
     return Resp(c.nodes[number].redis_port)
@@ -26,6 +28,8 @@ def fill(r, name, n):
     numbers = range(1, n + 1)
     all_done(r, [
         ["HSET", f"hash {name}", *[w for i in numbers for w in (i, f"v{i}")]],
+        *[["HPEXPIREAT", f"hash {name}", FAR_MS + i, "FIELDS", 1, i]
+          for i in numbers[:400:2]],
         ["SADD", f"set {name}", b"\xff", *numbers],
         ["ZADD", f"zset {name}", *[w for i in numbers for w in (i / 7, i)]],
         ["RPUSH", f"list {name}", *numbers],
@@ -65,6 +69,7 @@ def collections_move_there_and_back_while_nodes_are_killed():
         for name, n in (("a", 3), ("b", 3000), ("c", 3000)):
             fill(r, name, n)
         before = ask(c, "dump", "--to", "{", "-")
+        expect(f'["1","v1","{FAR_MS + 1}"]' in before, "fields have deadlines")
         writer = Writer(c, 1)
         writer.start()
         writer.wait_more(300)

@@ -42,6 +42,8 @@ def comparable(words, reply):
         return kind, "some time"
     if not isinstance(value, list):
         return reply
+    if name in ("HTTL", "HPTTL"):
+        return kind, [(k, min(left, 1)) for k, left in value]
     if name in NO_ORDER:
         return kind, sorted(value)
     if name == "HGETALL":
@@ -119,6 +121,7 @@ def every_call_is_answered_as_a_real_redis_does():
     with open(TABLE) as f:
         rows = set(re.findall(r"^    X\((\w+),", f.read(), re.M))
     rows -= {"ASSIGN", "EXTRACT", "MESSAGE"}  # internal: no commands
+    rows -= {"HSWEEP"}
     expect(rows == NAMES, f"in the table or the grammar alone: {rows ^ NAMES}")
     compare(SPREAD, [1, 2], 300)
     compare(ONE_GROUP, [3], 200)

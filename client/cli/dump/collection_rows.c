@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/report.h"
 
@@ -18,13 +19,14 @@ enum {
     PLACE_BYTES = 48,          /* of a cursor, a stream's id, a number */
 };
 #define ELEMENT_ENDS UINT32_MAX
+#define FIELD_EXPIRES (UINT32_MAX - 1)
 
 enum { HASH, SET, ZSET, LIST, STREAM, TYPES }; /* coat_look() tells one more */
 static const struct {
     const char *name, *reads, *adds;
-    unsigned texts; /* of an element; 0: an id, and pairs */
+    unsigned texts; /* of an element; 0: it is an array of them */
 } types[TYPES] = {
-    [HASH] = {"hash", "HSCAN", "HSET", 2},
+    [HASH] = {"hash", "HSCAN", "HSET", 0},
     [SET] = {"set", "SSCAN", "SADD", 1},
     [ZSET] = {"zset", "ZSCAN", "ZADD", 2},
     [LIST] = {"list", "LRANGE", "RPUSH", 1},
@@ -213,7 +215,8 @@ static const struct coat_answer *look_at(struct reading *r,
 static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
 {
     const struct coat_answer *items;
-    struct coat_answer *answer;
+    struct coat_answer *answer, *fields = NULL;
+    const struct reading before = *r;
     enum coat_status rv;
 
     while ((rv = ask(r, &answer)) == COAT_TOO_LARGE && r->count > 1)
@@ -228,10 +231,18 @@ static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
         return COAT_WRONG_TYPE;
     }
     items = look_at(r, answer);
-    if (items && (out || !r->more))
-        rows_write(r, items, out ? out : whole);
+    rv = items ? COAT_OK : COAT_BAD_MESSAGE;
+    if (!rv && r->type == HASH)
+        rv = hash_rows_elements(r->d, items, &fields);
+    if (!rv && (out || !r->more))
+        rows_write(r, fields ? fields : items, out ? out : whole);
+    free(fields);
     coat_answer_free(answer);
-    return items ? COAT_OK : COAT_BAD_MESSAGE;
+    if (rv != COAT_TOO_LARGE || before.count == 1)
+        return rv;
+    *r = before;
+    r->count /= 2;
+    return read_some(r, out, whole);
 }
 
 static enum coat_status read_all(struct reading *r, FILE *out)
@@ -417,6 +428,19 @@ static bool element_read(unsigned type, const json_t *j, bool packed,
     return fits;
 }
 
+static bool expiring_read(const json_t *j, bool packed, struct buf *out)
+{
+    size_t at = 0;
+
+    buf_u32(out, FIELD_EXPIRES);
+    for (size_t i = 0; i < 3; i++) {
+        at = out->size + 4;
+        if (!text_read(json_array_get(j, i), packed, out))
+            return false;
+    }
+    return hash_rows_is_deadline(slice_of(out->data + at, out->size - at));
+}
+
 static const char *elements_read(struct collection_load *l,
                                  const struct fields *f)
 {
@@ -427,15 +451,20 @@ static const char *elements_read(struct collection_load *l,
     bool fits = json_is_array(all);
 
     buf_clear(&l->texts);
-    for (size_t i = 0; fits && i < json_array_size(all); i++)
-        fits = element_read(l->type, json_array_get(all, i), packed, &l->texts);
+    for (size_t i = 0; fits && i < json_array_size(all); i++) {
+        const json_t *j = json_array_get(all, i);
+        fits = l->type == HASH && json_array_size(j) == 3
+                   ? expiring_read(j, packed, &l->texts)
+                   : element_read(l->type, j, packed, &l->texts);
+    }
     l->elements += json_array_size(all);
     json_decref(all);
     return fits ? NULL
                 : "the elements must be an array of strings for a set or list, "
-                  "of [field, value] for a hash, of [member, score] for a "
+                  "of [field, value] or [field, value, deadline_ms] for a "
+                  "hash, of [member, score] for a "
                   "zset, or of [id, field, value, ...] for a stream; write "
-                  "scores and ids as numbers inside strings";
+                  "deadlines, scores and ids as numbers inside strings";
 }
 
 const char *collection_row_read(struct collection_load *l,
@@ -510,6 +539,21 @@ static size_t element_bytes(struct reader in)
     return bytes;
 }
 
+/* The field with a deadline that begins here. */
+static enum coat_status add_expiring(const struct writing *w, struct reader *in)
+{
+    static const uint8_t places[] = {6, 7, 3}; /* field, value, deadline */
+    struct coat_bytes words[8] = {
+        word("HSETEX"), {w->l->key.data, w->l->key.size}, word("PXAT"), {0},
+        word("FIELDS"), word("1")};
+
+    for (size_t i = 0; i < sizeof places; i++) {
+        struct slice text = reader_bytes(in, reader_u32(in));
+        words[places[i]] = (struct coat_bytes){text.data, text.size};
+    }
+    return add(w, words, ARRAY_LEN(words));
+}
+
 /* An element may be as large as a command: it joins others only if it fits. */
 static enum coat_status add_elements(const struct writing *w)
 {
@@ -525,11 +569,14 @@ static enum coat_status add_elements(const struct writing *w)
     while (!rv && reader_left(&in)) {
         uint32_t size = reader_u32(&in);
         size_t n = words.size / sizeof *head;
-        if (size != ELEMENT_ENDS) {
+        if (size == FIELD_EXPIRES) {
+            rv = add_expiring(w, &in);
+        } else if (size != ELEMENT_ENDS) {
             const struct coat_bytes one = {reader_bytes(&in, size).data, size};
             buf_append(&words, &one, sizeof one);
             bytes += size;
         } else if (l->type == STREAM || !reader_left(&in) ||
+                   get_u32(in.at) == FIELD_EXPIRES ||
                    bytes + element_bytes(in) > COMMAND_BYTES ||
                    n >= COMMAND_WORDS) {
             rv = add(w, (const void *)words.data, n);

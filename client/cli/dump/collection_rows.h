@@ -9,6 +9,8 @@
  * "more":true, all but the first "from", how many elements came before. Each
  * has keyspace and deadline_ms as a string's row has (jsonl.h).
  *
+ * A hash's field may have a deadline, too: hash_rows.h.
+ *
  * Both ways go by commands (coatcheck_run.h), which the caller runs. */
 #ifndef CLIENT_CLI_DUMP_COLLECTION_ROWS_H
 #define CLIENT_CLI_DUMP_COLLECTION_ROWS_H
@@ -66,7 +68,8 @@ struct collection_load {
     unsigned type;
     struct buf key;
     struct buf texts;    /* its words: u32 size | bytes, each; UINT32_MAX ends
-                            an element */
+                            an element, or one less begins a field with a
+                            deadline, which is three words */
 };
 void collection_load_release(struct collection_load *l);
 

@@ -18,8 +18,10 @@ coat_unit_tests(
   calls/args calls/call calls/dispatch calls/scratch_host
   collection/collection collection/packed collection/page collection/paged
   collection/pager collection/tree
+  collection/deadline_index collection/field_deadlines
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
   types/type_hash types/type_key types/type_list types/type_members
+  types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
   types/zset_combine types/zset_range
   LIBS coat_caller)
@@ -31,6 +33,7 @@ coat_unit_tests(
 coat_unit_tests(
   apply_host overlay page_prefetch
   calls/piece calls/read_call
+  ops/machine_sweep_fields
   ops/machine_call ops/machine_round
   txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)

@@ -142,6 +142,10 @@ static void each_type_has_its_row(void **state)
 
     caller_says(c, "hset k f v");
     is_row(c, "hash", "\"elements\":[[\"f\",\"v\"]]");
+    caller_says(c, "hset k f v");
+    caller_says(c, "hsetex k pxat 5000000 fields 1 g w");
+    is_row(c, "hash",
+           "\"elements\":[[\"f\",\"v\"],[\"g\",\"w\",\"5000000\"]]");
     caller_says(c, "sadd k \xff");
     is_row(c, "set", "\"elements_base64\":[\"/w==\"]");
     caller_says(c, "zadd k -inf a 0.1 b");
@@ -281,6 +285,7 @@ static void wrong_rows_are_refused(void **state)
         "{\"type\":\"set\",\"elements_base64\":[\"?\"]}\n",
         "{\"type\":\"set\",\"more\":1,\"elements\":[]}\n",
         "{\"type\":\"hash\",\"elements\":[[\"f\"]]}\n",
+        "{\"type\":\"hash\",\"elements\":[[\"f\",\"v\",\"soon\"]]}\n",
         "{\"type\":\"stream\",\"elements\":[[\"1\",\"f\"]]}\n",
         /* These would be options of the command that adds them. */
         "{\"type\":\"zset\",\"elements\":[[\"CH\",\"XX\"],[\"a\",\"1\"]]}\n",

@@ -37,6 +37,13 @@ static void keep(const struct operation *o)
     buf_append(&asked.value, o->value.data, o->value.size);
 }
 
+bool propose_own_key(struct shard *x, struct replica *its,
+                     uint32_t keyspace UNUSED, const struct operation *o,
+                     struct effects *out)
+{
+    return propose_own(x, its, o, out);
+}
+
 bool propose_own(struct shard *x UNUSED, struct replica *its,
                  const struct operation *o, struct effects *out UNUSED)
 {

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "tests/unit/proto/typed_call.h"
+
 enum {
     TRUE_BASE = 1000000, /* a right wall clock less the world's time */
     LATE_MS = 100,       /* at most, from the deadline on */
@@ -88,6 +90,50 @@ static void due_keys_go_in_time_without_a_command(void **state)
         assert_int_equal(
             trial_replica(&t.c.nodes[i], 1)->machine.expiry.next_due,
             UINT64_MAX);
+    end();
+}
+
+/* Fields `from` to `from + 499` of the hash. */
+static void set_fields(struct sim_node *n, const char *key, unsigned from,
+                       uint64_t deadline)
+{
+    struct buf room = {0};
+    char line[8000];
+    int size = snprintf(line, sizeof line, "HSETEX %s PXAT %llu FIELDS 500",
+                        key, (unsigned long long)deadline);
+
+    for (unsigned i = from; i < from + 500; i++)
+        size += snprintf(line + size, sizeof line - (size_t)size, " %u v", i);
+    assert_int_equal(ask_op(n, "", typed_call(line, &room), NULL)->status,
+                     STATUS_OK);
+    buf_release(&room);
+}
+
+/* Broken: a hash that takes several steps waits for the grid after each, or a
+ * new leader does not go on with it. */
+static void due_fields_go_in_time_whoever_leads(void **state)
+{
+    struct cluster_options o = trial_three();
+    const struct operation size = {.op = OP_GET, .flags = OPERATION_META,
+                                   .key = slice_str("h")};
+    struct sim_node *leader;
+    uint64_t deadline;
+
+    (void)state;
+    start(&o);
+    leader = trial_elect(&t, 1);
+    deadline = true_ms() + 3000;
+    for (unsigned i = 1000; i < 10000; i += 500)
+        set_fields(leader, "h", i, deadline);
+    set_fields(leader, "h", 10000, deadline + 1000);
+    trial_run(&t, deadline + 150 - true_ms());
+    assert_int_equal(ask_op(leader, "", size, NULL)->argument, 500 * 18);
+    trial_isolate(&t, leader, true);
+    trial_run(&t, 4000);
+    trial_isolate(&t, leader, false);
+    trial_run(&t, 3000);
+    assert_int_equal(rows(LAYOUT_DATA), 0);
+    assert_int_equal(rows(LAYOUT_DEADLINE), 0);
     end();
 }
 
@@ -303,6 +349,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(due_keys_go_in_time_without_a_command),
+        cmocka_unit_test(due_fields_go_in_time_whoever_leads),
         cmocka_unit_test(a_clock_a_year_ahead_takes_no_key_early),
         cmocka_unit_test(leaders_that_go_leave_nothing_behind),
         cmocka_unit_test(thousands_due_at_once_go_in_bounded_sweeps),

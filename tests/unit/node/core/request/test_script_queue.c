@@ -117,6 +117,19 @@ static void no_script_builds_on_what_expires_before_its_entry(
     assert_int_equal(number_of(script(leader, 0, "r")), 0);
 }
 
+/* Broken: a script that found a field commits after others have seen it go. */
+static void no_script_builds_on_a_field_that_expires_meanwhile(
+    void **state UNUSED)
+{
+    struct buf room = {0};
+
+    number_of(ask(leader, 0, typed_call("HSET n stays 1", &room), NULL));
+    ask(leader, 0, typed_call("HSETEX n PX 100 FIELDS 1 f 1", &room), NULL);
+    trial_run(&t, 95);
+    assert_int_equal(number_of(script(leader, 0, "hdw")), 2);
+    buf_release(&room);
+}
+
 static void a_slow_script_holds_up_only_its_sender(void **state UNUSED)
 {
     struct told *slow = script(follower, 0, "ssssr");
@@ -276,6 +289,7 @@ int main(void)
         SCRIPTING_TEST(no_key_comes_between_a_list_and_its_entry),
         SCRIPTING_TEST(who_lists_too_slowly_is_refused),
         SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry),
+        SCRIPTING_TEST(no_script_builds_on_a_field_that_expires_meanwhile),
         SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
         SCRIPTING_TEST(copies_get_the_first_result),
         SCRIPTING_TEST(behind_its_void_a_script_is_not_executed),

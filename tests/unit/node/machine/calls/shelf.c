@@ -333,7 +333,7 @@ static void end_round(struct shelf *s, bool stands)
 static enum status run_function(struct shelf *s, shelf_function *run, void *arg)
 {
     struct call c = {.host = &host, .on = s, .rng = {s->chance},
-                     .out = &s->answer};
+                     .clock_ms = 1000000 + s->later_ms, .out = &s->answer};
 
     arena_init(&c.memory, NULL, 0, CALL_MEMORY_MAX);
     run(&c, arg);
@@ -355,7 +355,8 @@ static enum status in_rounds(struct shelf *s, const struct call_words *w,
         s->trees = trees;
         s->touched = s->written = 0;
         buf_clear(&s->answer);
-        st = w ? call_run(&host, s, w, s->chance, 1000000, &s->answer)
+        st = w ? call_run(&host, s, w, s->chance, 1000000 + s->later_ms,
+                          &s->answer)
                : run_function(s, run, arg);
         assert((st == STATUS_INCOMPLETE) == (s->named > named) ||
                st == STATUS_TOO_LARGE || s->damaged);

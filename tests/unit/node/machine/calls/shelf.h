@@ -33,6 +33,7 @@ struct shelf {
     bool damaged;       /* then a call may do what else would be its fault */
     bool forgets;       /* what a call wrote is taken back in any case */
     bool quick;         /* a page moves only if it has to */
+    uint64_t later_ms;  /* than 1,000,000 is the clock; no key expires by it */
     uint32_t chance;    /* of the next call; counts up */
     /* Of the last call: */
     unsigned rounds;    /* 1: nothing was missing */

@@ -9,6 +9,7 @@ struct key {
     uint64_t hash;
     double score;
     struct slice name;
+    uint64_t deadline;
 };
 
 struct check {
@@ -20,6 +21,9 @@ struct check {
     struct key last, fence; /* the last cell; a key that is behind it */
     uint64_t bytes, sum;    /* of the cells; of their names and scores */
     uint32_t numbers;       /* that are used or spare */
+    /* Of a hash's fields that have deadlines: */
+    bool indexing;          /* the cells at hand are those of their index */
+    uint64_t expiring, due, latest, index_sum;
 };
 
 static void zeroes(struct slice s, size_t from)
@@ -74,7 +78,8 @@ static struct key read_cell(struct check *k, struct slice s, size_t *value)
     unsigned form = reader_u16(&r);
 
     memcpy(&key.score, &score, sizeof score);
-    key.name = whole(k, reader_bytes(&r, form & 0x3fff), form & 0x4000);
+    key.name = whole(k, reader_bytes(&r, form & 0x1fff), form & 0x4000);
+    key.deadline = form & 0x2000 ? reader_u64(&r) : 0;
     *value = whole(k, reader_bytes(&r, reader_left(&r)), form & 0x8000).size;
     assert(!r.failed);
     return key;
@@ -87,6 +92,21 @@ static int compare(const struct check *k, struct key a, struct key b)
     if (a.score != b.score)
         return a.score < b.score ? -1 : 1;
     return slice_compare(a.name, b.name);
+}
+
+/* What the fields add to `index_sum`, their index takes away. */
+static void check_deadline(struct check *k, struct key key)
+{
+    if (k->indexing) {
+        assert(key.name.size == 20);
+        k->index_sum -= get_be64(key.name.data) * ~get_be64(key.name.data + 8);
+    } else if (key.deadline) {
+        assert(k->type == LAYOUT_TYPE_HASH);
+        k->due = k->expiring++ ? MIN_OF(k->due, key.deadline) : key.deadline;
+        k->latest = MAX_OF(k->latest, key.deadline);
+        k->index_sum += key.deadline * ~key.hash;
+        k->bytes += 8;
+    }
 }
 
 static void check_cell(struct check *k, struct slice s)
@@ -103,6 +123,7 @@ static void check_cell(struct check *k, struct slice s)
     assert(!key.name.size || k->type != LAYOUT_TYPE_LIST);
     k->bytes += key.name.size + value + (k->scored ? 12 : 4);
     k->sum += XXH3_64bits_withSeed(&key.score, sizeof key.score, hash);
+    check_deadline(k, key);
     k->last = key;
     k->any = true;
     k->fenced = false;
@@ -156,7 +177,9 @@ static void check_tree(struct check *k, const uint8_t *at)
     k->bytes = k->sum = 0;
     if (at[4])
         count = check_page(k, use(k, get_u32(at), true), at[4] - 1U);
-    assert(count == k->shape.head.count && k->bytes == k->shape.head.bytes);
+    assert(k->indexing ? count == k->expiring && !k->index_sum
+                       : count == k->shape.head.count &&
+                             k->bytes == k->shape.head.bytes);
     k->shape.height = MAX_OF(k->shape.height, at[4]);
 }
 
@@ -171,12 +194,20 @@ static void check_paged(struct check *k, struct slice rest)
 {
     uint32_t first;
 
-    assert(rest.size == 87 && rest.data[22] <= 16);
+    assert(rest.size >= 87 && rest.data[22] <= 16);
     k->shape.seed = get_u64(rest.data);
     k->keyed = k->type != LAYOUT_TYPE_LIST;
     k->hashed = k->keyed && k->type != LAYOUT_TYPE_STREAM;
     check_tree(k, rest.data + 8);
-    assert(k->scored || !rest.data[17]);
+    assert(k->scored || k->expiring || !rest.data[17]);
+    assert(rest.size == (k->expiring ? 91 : 87));
+    rest.size = 87;
+    if (k->expiring) {
+        assert(get_u32(rest.data + 87) == k->expiring);
+        k->hashed = false;
+        k->indexing = true;
+        check_tree(k, rest.data + 13);
+    }
     if (k->scored) { /* both have the same members, with the same scores */
         uint64_t sum = k->sum;
         k->hashed = false;
@@ -208,6 +239,8 @@ static struct shelf_shape check_record(struct shelf *s,
     struct slice rest;
     uint64_t count;
     uint8_t format;
+    uint64_t due = v->flags & LAYOUT_FIELD_DEADLINES ? reader_u64(&r) : 0;
+    uint64_t end = due ? reader_u64(&r) : 0;
 
     head->tree = tree ? reader_u64(&r) : 0;
     head->count = tree ? reader_u64(&r) : reader_u16(&r);
@@ -220,12 +253,13 @@ static struct shelf_shape check_record(struct shelf *s,
     assert(head->count || v->type == LAYOUT_TYPE_STREAM);
     if (tree) {
         check_paged(&k, rest);
-        return k.shape;
+    } else {
+        k.keyed = k.scored || v->type == LAYOUT_TYPE_STREAM;
+        count = check_page(&k, rest, 0);
+        assert(count == head->count && count <= 128);
+        assert(k.bytes == head->bytes && k.bytes <= 2048);
     }
-    k.keyed = k.scored || v->type == LAYOUT_TYPE_STREAM;
-    count = check_page(&k, rest, 0);
-    assert(count == head->count && count <= 128);
-    assert(k.bytes == head->bytes && k.bytes <= 2048);
+    assert(due == k.due && end == (k.expiring == head->count ? k.latest : 0));
     return k.shape;
 }
 

@@ -54,6 +54,18 @@ static unsigned in_pieces(struct rig *r, const char *line, size_t bytes)
     return n;
 }
 
+/* Broken: a piece is empty, or the count is not that of the fields. */
+static void expired_fields_are_in_no_piece(void **state)
+{
+    struct rig *r = *state;
+
+    rig_many(r, "HSETEX h PX 5 FIELDS 300", 600, 6);
+    rig_many(r, "HSET h", 20, 5);
+    r->clock += 5;
+    assert_int_equal(in_pieces(r, "HGETALL h", 1), 10);
+    assert_int_equal(in_pieces(r, "HRANDFIELD h 10", 1), 10);
+}
+
 /* Broken: an element is lost or doubled at an edge, or a command that tells a
  * whole collection does so in one piece. */
 static void every_range_is_cut_between_its_elements(void **state)
@@ -124,6 +136,7 @@ static void a_piece_reads_only_its_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        RIG_TEST(expired_fields_are_in_no_piece),
         RIG_TEST(every_range_is_cut_between_its_elements),
         RIG_TEST(what_tells_no_range_is_one_piece),
         RIG_TEST(a_piece_reads_only_its_own),

@@ -1,0 +1,125 @@
+/* test_machine_sweep_fields.c - hashes whose fields expire, in the machine:
+ * their lines in the index, HSWEEP, and operations that are no calls. */
+#include "tests/unit/node/machine/calling.h"
+
+#include "node/machine/state/expiry.h"
+
+static void at(struct rig *r, uint64_t clock)
+{
+    rig_close(r, clock);
+    rig_apply(r);
+}
+
+/* As the leader proposes it; no client may. */
+static void sweep(struct rig *r, const char *key, uint64_t line, uint64_t clock)
+{
+    const struct slice words[] = {slice_str(""), slice_str(key),
+                                  slice_str("100")};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind(CALL_HSWEEP), words, 3}, 0,
+                &value, &o);
+    assert_int_equal(operation_check(&o, NULL), STATUS_INVALID);
+    rig_add(r, &o);
+    sweep_begin(&value);
+    sweep_add(&value, &(struct sweep_line){
+                          {line, LAYOUT_FIELDS, 0, slice_str(key)}, line});
+    rig_add(r, &(struct operation){.op = OP_SWEEP, .value = buf_slice(&value)});
+    at(r, clock);
+    buf_release(&value);
+}
+
+static void the_line_follows_the_earliest_field(void **state)
+{
+    struct rig *r = *state;
+
+    rig_says(r, "HSETEX h PXAT 3000 FIELDS 1 b 1");
+    rig_says(r, "HSETEX h PXAT 2000 FIELDS 1 a 1");
+    assert_int_equal(rig_next_due(r), 2000);
+    sweep(r, "h", 2000, 1999);
+    assert_int_equal(rig_next_due(r), 2000);
+    sweep(r, "h", 2000, 2000);
+    assert_string_equal(rig_key_events(r), "P:h:hexpired:1 ");
+    assert_int_equal(rig_next_due(r), 3000);
+    sweep(r, "h", 3000, 3000);
+    assert_string_equal(rig_key_events(r), "X:h:hexpired+del:0 ");
+    assert_int_equal(rig_rows(r, LAYOUT_DATA), 0);
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
+}
+
+/* Broken: what one HSWEEP leaves would stay for ever. */
+static void many_fields_go_in_several_steps(void **state)
+{
+    struct rig *r = *state;
+
+    rig_many(r, "HSETEX h PXAT 2000 FIELDS 250", 500, 4);
+    rig_says(r, "HSET h stays 1");
+    sweep(r, "h", 2000, 2000);
+    assert_string_equal(rig_said(r, 0), "150");
+    assert_int_equal(rig_next_due(r), 2000);
+    sweep(r, "h", 2000, 2000);
+    sweep(r, "h", 2000, 2000);
+    assert_string_equal(rig_said(r, 0), "0");
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
+    assert_string_equal(rig_says(r, "MEMORY USAGE h"), "11");
+}
+
+static void operations_move_the_line_with_the_key(void **state)
+{
+    struct rig *r = *state;
+
+    rig_says(r, "HSETEX a PXAT 2000 FIELDS 1 f 1");
+    rig_do(r, 1000, rig_op(OP_RENAME, "a", "b", 0));
+    rig_do(r, 1000, rig_op(OP_COPY, "b", "c", 0));
+    rig_says(r, "RENAME c d");
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 2);
+    rig_do(r, 1000, rig_op(OP_DELETE, "b", "", 0));
+    rig_do(r, 1000, rig_op(OP_SET, "d", "blind", 0));
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 1);
+    sweep(r, "d", 2000, 1000); /* it is stale */
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
+    assert_true(rig_holds(r, "d", "blind"));
+}
+
+static void operations_find_no_key_after_its_last_field(void **state)
+{
+    struct rig *r = *state;
+    struct operation expire = rig_op(OP_EXPIRE, "h", "", OPERATION_DEADLINE);
+
+    rig_says(r, "HSETEX h PXAT 2000 FIELDS 1 f 1");
+    expire.expire = 9000;
+    rig_do(r, 1999, expire);
+    assert_string_equal(rig_says(r, "PEXPIRETIME h"), "9000");
+    rig_do(r, 2000, expire);
+    assert_int_equal(r->results[0].status, STATUS_NOT_FOUND);
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
+}
+
+/* Broken: replicas that apply the two entries in one step would differ from
+ * those that take two. */
+static void a_plain_set_meets_a_deadline_of_its_own_step(void **state)
+{
+    struct rig *r = *state;
+    const struct operation set = rig_op(OP_SET, "h", "v", 0);
+
+    rig_call(r, "HSETEX h PX 1 FIELDS 1 f 1");
+    rig_close(r, 1000);
+    rig_add(r, &set);
+    at(r, 1001);
+    assert_string_equal(rig_key_events(r),
+                        "P:h:hset+hexpire:1 X:h:hexpired+del:0 P:h:set:0 ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        RIG_TEST(the_line_follows_the_earliest_field),
+        RIG_TEST(many_fields_go_in_several_steps),
+        RIG_TEST(operations_move_the_line_with_the_key),
+        RIG_TEST(operations_find_no_key_after_its_last_field),
+        RIG_TEST(a_plain_set_meets_a_deadline_of_its_own_step),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
