@@ -1,7 +1,7 @@
 /* hash_rows.h - the deadlines of a hash's fields in a dump; for
  * collection_rows.c.
  *
- * A field that expires is [field, value, deadline]: ms since 1970, as a text. */
+ * A field that expires is [field, value, deadline], in ms since 1970. */
 #ifndef CLIENT_CLI_DUMP_HASH_ROWS_H
 #define CLIENT_CLI_DUMP_HASH_ROWS_H
 
@@ -10,7 +10,7 @@
 /* Ask for the deadlines of `pairs`, the fields and values of an HSCAN. `*out`
  * gets an array of elements, each an array of texts, without fields that have
  * gone meanwhile. It borrows from `pairs`, and is for free(); NULL unless OK.
- * COAT_TOO_LARGE: ask for fewer fields. COAT_BAD_MESSAGE, and those of `run`. */
+ * COAT_TOO_LARGE: ask for fewer fields. COAT_BAD_MESSAGE; those of `run`. */
 enum coat_status hash_rows_elements(const struct collection_dump *d,
                                     const struct coat_answer *pairs,
                                     struct coat_answer **out);
