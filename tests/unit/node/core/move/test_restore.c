@@ -164,17 +164,15 @@ static void a_cluster_in_use_takes_nothing(void **state)
     end();
 }
 
-/* Broken: replicas that know no types would stop at such a page. */
-static void types_wait_for_their_level(void **state)
+static void is_refused_at(unsigned level, uint8_t type, uint8_t flags)
 {
-    const uint8_t record[24] = {LAYOUT_VALUE_TYPED, LAYOUT_TYPE_SET};
+    const uint8_t record[40] = {LAYOUT_VALUE_TYPED, type, flags};
     struct restore_ask a = {.what = RESTORE_PAGE, .group = 1};
     struct cluster_options o = trial_three();
     struct buf items = {0};
 
-    (void)state;
     o.restoring = true;
-    o.level = 4;
+    o.level = level;
     trial_start(&t, &o);
     asking_begin(&t);
     copy_item_append(&(struct copy_item){COPY_RECORD, 0,
@@ -187,6 +185,14 @@ static void types_wait_for_their_level(void **state)
     assert_int_equal(page("a", 0, 1, true), STATUS_OK);
     buf_release(&items);
     end();
+}
+
+/* Broken: replicas of an earlier release would stop at such a page. */
+static void types_wait_for_their_level(void **state)
+{
+    (void)state;
+    is_refused_at(4, LAYOUT_TYPE_SET, 0);
+    is_refused_at(5, LAYOUT_TYPE_HASH, LAYOUT_FIELD_DEADLINES);
 }
 
 static enum status keyspace(struct sim_node *n, enum keyspace_action action)
