@@ -28,6 +28,7 @@ static const char *const vocabulary[] = {
     "WEIGHTS", "AGGREGATE", "STREAMS", "BLOCK", "NOMKSTREAM", "BY", "GET",
     "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
     "ABSTTL", "IDLETIME", "FREQ", "APPEND",
+    "FIELDS", "FNX", "FXX", "PX", "EXAT",
     "ENCODING", "IDX", "LEN", "BIT"};
 
 static struct slice long_word(size_t size)
