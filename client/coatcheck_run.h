@@ -16,7 +16,8 @@
  * once, like any write; it may use keys of any groups, as a transaction
  * may. Reads are linearizable. A command is ordered by its first key.
  * Commands that wait (BLPOP and its kin), MULTI, EVALSHA and messages are the
- * Redis listener's alone.
+ * Redis listener's alone. FCALL and FCALL_RO work like EVAL. A client of the
+ * default keyspace can also run FUNCTION, except for KILL and HELP.
  *
  * A command that reads a collection, or a range of one, may answer up to 1 GiB,
  * all of one moment; an element counts 5 bytes more than it has, a score 9. The

@@ -82,10 +82,9 @@ static const struct argp argp = {
     "A backup contains all keyspaces with their settings, all keys with "
     "deadlines and versions, fencing tokens, the sessions that let clients "
     "retry writes safely, loaded scripts, function libraries, "
-    "notify-keyspace-events, and the "
-    "users with the hashes of their secrets. Only the owner of DIR can read "
-    "it. The backup is complete once the file `manifest` exists, which is "
-    "written last.",
+    "notify-keyspace-events, and the users with the hashes of their secrets. "
+    "Only the owner of DIR can read it. The backup is complete once the file "
+    "`manifest` exists, which is written last.",
     cli_common, NULL, NULL};
 
 /* ---- a new one ---- */
