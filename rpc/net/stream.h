@@ -86,6 +86,8 @@ struct stream_ops {
     void (*close)(struct stream *s);
     /* The peer's address "host:port", or "" when it is gone already. */
     void (*peer)(struct stream *s, char *text, size_t size);
+    /* The same for this end. Only accepted streams have it. */
+    void (*local)(struct stream *s, char *text, size_t size);
     /* How it stands now; NULL: not to be had. */
     struct stream_look (*look)(struct stream *s);
     /* Who the peer is; borrowed until on_closed. NULL: the stream is plain,

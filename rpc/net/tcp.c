@@ -208,7 +208,7 @@ static void tcp_close(struct stream *s)
     uv_close((uv_handle_t *)&t->handle, on_closed);
 }
 
-static void tcp_peer(struct stream *s, char *text, size_t size)
+static void name_end(struct stream *s, bool local, char *text, size_t size)
 {
     struct tcp *t = tcp_of(s);
     struct sockaddr_storage at;
@@ -216,8 +216,8 @@ static void tcp_peer(struct stream *s, char *text, size_t size)
     char host[INET6_ADDRSTRLEN];
 
     text[0] = 0;
-    if (t->closing ||
-        uv_tcp_getpeername(&t->handle, (struct sockaddr *)&at, &length))
+    if (t->closing || (local ? uv_tcp_getsockname : uv_tcp_getpeername)(
+                          &t->handle, (struct sockaddr *)&at, &length))
         return;
     if (at.ss_family == AF_INET) {
         const struct sockaddr_in *v4 = (const struct sockaddr_in *)&at;
@@ -228,6 +228,16 @@ static void tcp_peer(struct stream *s, char *text, size_t size)
         uv_ip6_name(v6, host, sizeof host);
         snprintf(text, size, "[%s]:%u", host, ntohs(v6->sin6_port));
     }
+}
+
+static void tcp_peer(struct stream *s, char *text, size_t size)
+{
+    name_end(s, false, text, size);
+}
+
+static void tcp_local(struct stream *s, char *text, size_t size)
+{
+    name_end(s, true, text, size);
 }
 
 static struct stream_look tcp_look(struct stream *s)
@@ -262,6 +272,7 @@ static const struct stream_ops tcp_ops = {
     .shutdown = tcp_shutdown,
     .close = tcp_close,
     .peer = tcp_peer,
+    .local = tcp_local,
     .look = tcp_look,
 };
 

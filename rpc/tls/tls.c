@@ -468,6 +468,13 @@ static void tls_peer(struct stream *s, char *text, size_t size)
     below->ops->peer(below, text, size);
 }
 
+static void tls_local(struct stream *s, char *text, size_t size)
+{
+    struct stream *below = tls_of(s)->below;
+
+    below->ops->local(below, text, size);
+}
+
 static struct stream_look tls_look(struct stream *s)
 {
     struct tls *t = tls_of(s);
@@ -494,6 +501,7 @@ static const struct stream_ops tls_ops = {
     .shutdown = tls_shutdown,
     .close = tls_close,
     .peer = tls_peer,
+    .local = tls_local,
     .look = tls_look,
     .identity = tls_identity,
 };
