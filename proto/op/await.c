@@ -44,22 +44,27 @@ void key_events_append(struct buf *out, const struct key_event_row *row)
 {
     buf_u32(out, row->keyspace);
     buf_u8(out, (uint8_t)row->key_event);
-    buf_u8(out, 0);
+    buf_u8(out, row->version != 0);
     buf_u16(out, (uint16_t)row->key.size);
     buf_append(out, row->key.data, row->key.size);
+    if (row->version)
+        buf_u64(out, row->version);
 }
 
 bool key_events_next(struct key_events *d, struct key_event_row *out)
 {
     struct reader *r = &d->rows;
+    uint8_t has_version;
 
     if (r->failed || !reader_left(r))
         return false;
     out->keyspace = reader_u32(r);
     out->key_event = (enum key_event)reader_u8(r);
-    if (reader_u8(r))
-        r->failed = true;
+    has_version = reader_u8(r);
     out->key = reader_bytes(r, reader_u16(r));
+    out->version = has_version ? reader_u64(r) : 0;
+    if (has_version != (out->version != 0))
+        r->failed = true;
     return !r->failed;
 }
 

@@ -30,6 +30,10 @@
  *   key event:  u32 keyspace | u8 kind (key_event.h) | u8 0 | u16 key size |
  *               key
  *
+ * If the wait's `type` is AWAIT_EVERY_CHANGE (feature level 6), each change has
+ * one row, even if it has no key event. Such a row has 1 in place of the 0, and
+ * the change's u64 version after the key.
+ *
  * `missing`: some behind `after` are not kept any more, or the group's history
  * has gone back. `former`, unless 0: it ends where the group has taken slots
  * from that group, whose last change of them has the version `until`.
@@ -52,6 +56,7 @@ enum {
     AWAIT_BYTES = 28,
     AWAIT_MS = 60000,      /* the deadline that doors give one */
     AWAIT_CLAIM_MS = 1000,
+    AWAIT_EVERY_CHANGE = 1,
     DEEDS_HEADER_BYTES = 16,
 };
 #define AWAIT_FROM_NOW UINT64_MAX
@@ -87,6 +92,7 @@ struct key_event_row {
     enum key_event key_event; /* of a later release it may be beyond
                                  KEY_EVENT_NEXT */
     struct slice key;
+    uint64_t version;         /* 0: it is not given */
 };
 
 /* Write DEEDS_HEADER_BYTES to `at`. */

@@ -473,7 +473,8 @@ static bool tell_key_events(struct shard *s, const struct replica *r,
         if (b->told_bytes >= TOLD_TURN_BYTES)
             return false;
         out = room_to_tell(b);
-        reply.version = key_events_tell(h, w->asked.after, out);
+        reply.version = key_events_tell(
+            h, w->asked.after, w->asked.type == AWAIT_EVERY_CHANGE, out);
         reply.value = buf_slice(out);
         b->told_bytes += out->size;
         replies_send(s, w->from, OP_AWAIT, &reply, fx);

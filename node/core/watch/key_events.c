@@ -27,7 +27,7 @@ static void append(struct buf *out, uint32_t keyspace, uint8_t key_event,
 }
 
 uint64_t key_events_tell(const struct recent *h, uint64_t after,
-                         struct buf *out)
+                         bool every_change, struct buf *out)
 {
     struct key_events d = {.missing = after < h->begin && (after || !h->whole)};
     const size_t begun = out->size;
@@ -54,8 +54,14 @@ uint64_t key_events_tell(const struct recent *h, uint64_t after,
             d.missing = true;
             continue;
         }
-        append(out, keyspace, e.key_event, e.key);
-        append(out, keyspace, e.then, e.key);
+        if (!every_change) {
+            append(out, keyspace, e.key_event, e.key);
+            append(out, keyspace, e.then, e.key);
+        } else if (!watch_is_mark(e.kind)) {
+            key_events_append(out, &(struct key_event_row){
+                                       keyspace, (enum key_event)e.key_event,
+                                       e.key, e.version});
+        }
     }
     key_events_header(out->data + begun, &d);
     return through;

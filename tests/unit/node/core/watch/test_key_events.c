@@ -26,7 +26,7 @@ static uint64_t tell(const struct recent *h, uint64_t after,
     uint64_t through;
 
     buf_clear(&told);
-    through = key_events_tell(h, after, &told);
+    through = key_events_tell(h, after, false, &told);
     assert_int_equal(key_events_decode(buf_slice(&told), d), STATUS_OK);
     assert_in_range(through, after + 1, h->through);
     return through;
@@ -103,12 +103,32 @@ static void an_answer_ends_where_slots_have_come(void **state UNUSED)
     buf_release(&told);
 }
 
+/* Broken: a cache misses a change that has no name among notifications. */
+static void every_change_can_be_asked_for(void **state UNUSED)
+{
+    struct recent h = {0};
+    struct key_event_row row;
+    struct key_events d;
+
+    recent_add(&h, &(struct change){.kind = CHANGE_GIVEN, .version = 4}, KEPT);
+    recent_add(&h, &(struct change){.kind = CHANGE_PUT, .version = 5,
+                                    .key = slice_str("k")}, KEPT);
+    assert_int_equal(key_events_tell(&h, 0, true, &told), 5);
+    assert_int_equal(key_events_decode(buf_slice(&told), &d), STATUS_OK);
+    assert_true(key_events_next(&d, &row) && row.version == 5 &&
+                slice_equal(row.key, slice_str("k")));
+    assert_false(key_events_next(&d, &row));
+    recent_release(&h);
+    buf_release(&told);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(answers_end_between_versions_and_add_up),
         cmocka_unit_test(what_cannot_be_told_is_said_to_be_missing),
         cmocka_unit_test(an_answer_ends_where_slots_have_come),
+        cmocka_unit_test(every_change_can_be_asked_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
