@@ -50,7 +50,11 @@ enum eval_flag {
     /* If one group cannot run it, for its keys or its size, it ends with
      * CROSS_GROUP. Its sender then asks the coordinator (proto/op/round.h). */
     EVAL_MAY_CROSS = 1 << 13,
-    EVAL_FLAGS_ALL = 0x3f00,
+    /* Level 6. Unless the script was stopped or a check failed, the answer is
+     * an ARRAY of its own answer and the keys of its read-only commands: BYTES
+     * with a word for each, or NULL if there were too many. */
+    EVAL_TRACKED = 1 << 15,
+    EVAL_FLAGS_ALL = 0x3f00 | EVAL_TRACKED,
 };
 
 /* The script store is this key in a keyspace that no map has, and no name. */

@@ -141,6 +141,25 @@ static enum status run_and_keep(struct script_context *c,
     return st;
 }
 
+enum { READS_BYTES_MAX = 1 << 20 };
+
+struct reading {
+    const struct call_words *w;
+    struct buf *keys;
+};
+
+static bool note_read(void *arg, uint32_t place, unsigned use UNUSED)
+{
+    const struct reading *x = arg;
+    struct slice key = x->w->words[place];
+
+    if (x->keys->size > READS_BYTES_MAX)
+        return false;
+    buf_u32(x->keys, (uint32_t)key.size);
+    buf_append(x->keys, key.data, key.size);
+    return true;
+}
+
 bool script_context_call(struct script_context *c, const struct call_words *w,
                          uint32_t chance, struct buf *answer)
 {
@@ -151,6 +170,8 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
     if (fault)
         return fail(answer, fault);
+    if (c->eval->flags & EVAL_TRACKED && !(w->kind->traits & CALL_WRITES))
+        call_keys(w, note_read, &(struct reading){w, &c->reads});
     st = (c->run_call ? c->run_call : run_and_keep)(c, w, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);
@@ -340,12 +361,29 @@ static void run_step(struct script_context *c, const struct operation *o,
     }
 }
 
+static void begin_answer(const struct script_context *c, struct buf *answer)
+{
+    if (c->eval->flags & EVAL_TRACKED)
+        answer_begin(answer, ANSWER_ARRAY, 2);
+}
+
+static void end_answer(struct script_context *c, struct buf *answer)
+{
+    if (c->reads.size > READS_BYTES_MAX)
+        answer_null(answer);
+    else if (c->eval->flags & EVAL_TRACKED)
+        answer_bytes(answer, buf_slice(&c->reads));
+    buf_release(&c->reads);
+}
+
 void script_context_step(struct script_context *c, const struct operation *o,
                          struct buf *answer)
 {
     struct buf room = {0};
 
+    begin_answer(c, answer);
     run_step(c, o, &room, answer);
+    end_answer(c, answer);
     buf_release(&room);
 }
 
@@ -356,6 +394,7 @@ void script_context_steps(struct script_context *c, const struct eval *multi,
     struct operation step;
     struct buf room = {0};
 
+    begin_answer(c, answer);
     answer_begin(answer, ANSWER_ARRAY, multi->n_steps);
     while (operation_decode(&r, &step) == STATUS_OK &&
            script_context_goes_on(c)) {
@@ -363,5 +402,6 @@ void script_context_steps(struct script_context *c, const struct eval *multi,
         if (answer->size > VALUE_BYTES_MAX)
             script_context_too_large(c);
     }
+    end_answer(c, answer);
     buf_release(&room);
 }

@@ -64,6 +64,7 @@ struct script_context {
     const char *error;       /* with INVALID: the answer; static */
 
     unsigned denied;         /* USE_READ, USE_WRITE: rights that it lacked */
+    struct buf reads;        /* with EVAL_TRACKED: keys read, as words */
     struct buf calls;        /* those that wrote, as an EXEC has them */
     uint32_t n_calls;
     bool adds;               /* one of them may add data */
