@@ -58,6 +58,7 @@ add_library(coat_front STATIC
   front/redis/void.c
   front/redis/admin/acl.c front/redis/admin/acl_change.c
   front/redis/admin/acl_rules.c front/redis/admin/auth.c
+  front/redis/admin/client_filter.c
   front/redis/admin/client_list.c front/redis/admin/cluster.c
   front/redis/admin/ignored_config.c front/redis/admin/info.c
   front/redis/admin/kill.c front/redis/admin/meta.c front/redis/admin/rights.c
@@ -75,6 +76,10 @@ add_library(coat_front STATIC
   front/redis/pubsub/notify.c front/redis/pubsub/notify_flags.c
   front/redis/pubsub/notify_set.c front/redis/pubsub/publish.c
   front/redis/pubsub/pubsub.c front/redis/pubsub/push.c
+  front/redis/tracking/access.c front/redis/tracking/command.c
+  front/redis/tracking/feed.c front/redis/tracking/invalidate.c
+  front/redis/tracking/key_table.c front/redis/tracking/prefixes.c
+  front/redis/tracking/tracking.c
   front/redis/pubsub/slow_peers.c)
 target_link_libraries(coat_front PUBLIC coat_shell)
 

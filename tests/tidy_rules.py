@@ -29,6 +29,8 @@ PURE = [
     "rpc/frame.", "rpc/calls.", "rpc/types.", "rpc/dial_queue.", "rpc/text/",
     "rpc/net/address.",
     "node/front/redis/keys.", "node/front/redis/retry_order.",
+    "node/front/redis/tracking/feed.", "node/front/redis/tracking/key_table.",
+    "node/front/redis/tracking/prefixes.",
     "node/store/layout.", "node/store/write_set.", "node/store/memory/table",
     "node/store/memory/row_cache.",
 ]
@@ -184,6 +186,9 @@ TESTED_BY = {
     "node/core/move/move_transport.c": "mover",
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",
+    "node/front/redis/admin/client_filter.c": "kill",
+    "node/front/redis/tracking/access.c": "tracking",
+    "node/front/redis/tracking/invalidate.c": "tracking",
     "node/core/txn/commit.c": "coordinator",
     "node/core/txn/decide.c": "coordinator",
     "node/core/txn/gather.c": "coordinator",

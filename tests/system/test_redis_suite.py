@@ -60,3 +60,5 @@ for each in UNITS:
     register(each, "across_groups", "--singledb")
 for each in IN_ONE_GROUP:
     register(each, "in_one_group")
+# It expects invalidations in the order of the writes, as only one group has it.
+register("tracking", "in_one_group")

@@ -13,6 +13,7 @@
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/tracking/tracking.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
@@ -549,6 +550,8 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
     struct operation *o = &cmd->op;
 
     cmd->answer = answer;
+    if (cmd->client->tracker)
+        redis_tracking_prepare(cmd);
     redis_mark_route(cmd, o);
     cmd->follows = redis_may_follow(cmd);
     if (operation_is_write(o->op))

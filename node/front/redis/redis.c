@@ -18,6 +18,7 @@
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/tracking/tracking.h"
 #include "proto/base/log.h"
 #include "proto/slot.h"
 #include "rpc/listener.h"
@@ -200,6 +201,8 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         redis_call(cmd, a);
     else
         what->start(cmd, a);
+    if (c->tracker)
+        redis_tracking_launched(c, what, a);
     return true;
 }
 
@@ -339,6 +342,9 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
         return false;
     if (fits && what->now && !redis_login_first(c, what, a))
         return false;
+    if (fits && what->now == redis_client_command &&
+        !redis_tracking_first(c, a))
+        return false;
     if (!fits || what->now)
         return answer(c, what, a, NULL);
     return redis_launch(c, what, a, plan_of(c, what, a));
@@ -398,6 +404,8 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
         return 0;
     if (c->skips && a.n)
         c->skips--;
+    if (c->tracker && a.n)
+        redis_tracking_after(c, &a);
     if (c->pushes.size)
         redis_push_kept(c);
     c->door->commands++;
@@ -477,6 +485,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     redis_cmds_drop(c);
     redis_multi_free(c);
     redis_pubsub_forget(c);
+    redis_tracking_off(c);
     buf_release(&c->pushes);
     pass_end(&c->pass);
     assert(!c->count && !c->reads && !c->kept && !c->retrying);
@@ -488,7 +497,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->conn = NULL;
     c->generation++;
     c->alone = c->ending = c->garbled = c->clustered = false;
-    c->listens_soon = c->muted = false;
+    c->listens_soon = c->muted = c->capa_redirect = false;
     c->skips = 0;
     c->taken = c->seen = c->ends = c->script.looked = 0;
     c->stalled = REDIS_STALL_NONE;
@@ -567,6 +576,7 @@ static void turn(struct loop *l)
     redis_deliveries_turn(d);
     redis_notify_turn(d);
     redis_publish_turn(d);
+    redis_tracking_turn(d);
     if (d->hurry)
         d->hurry--;
 }

@@ -239,11 +239,13 @@ struct redis_client {
     bool rerouted;          /* one has changed its route: across.h */
     struct redis_multi *multi; /* NULL: it has not used one; multi.h */
     struct redis_block *block; /* its command may block: block.h; or NULL */
+    struct tracker *tracker; /* NULL: it does not track; tracking.h */
     struct subscriber subscriber; /* pubsub_private.h, as are these two: */
     struct buf pushes;      /* that wait for the end of an EXEC */
     bool listens_soon;      /* paused until notifications are ready */
     bool muted;             /* CLIENT REPLY OFF; */
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
+    bool capa_redirect;     /* CLIENT CAPA */
     bool clustered;         /* it acts like a Redis Cluster client */
     unsigned heard;         /* loop->ticks when it last said something */
     const struct redis_command *last; /* NULL: nothing yet */
@@ -391,7 +393,7 @@ enum redis_tag {
     REDIS_TAG_DATABASE,
     REDIS_TAG_ACL,
     REDIS_TAG_NOTIFY,
-    REDIS_TAG_DEEDS,
+    REDIS_TAG_DEEDS, REDIS_TAG_TRACKING,
     REDIS_TAG_NOBODY,
     REDIS_TAG_AWAIT = 256, /* and the number of its key */
 };
@@ -434,6 +436,7 @@ struct redis {
     LIST_HEAD(, notify_job) notify_jobs;
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
+    struct tracking *tracking; /* NULL: no client has tracked yet */
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     bool yielded;           /* some client waits for the turn */
     unsigned hurry;         /* turns that are wanted at once */

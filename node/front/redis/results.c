@@ -7,6 +7,7 @@
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/tracking/tracking.h"
 #include "proto/op/scan.h"
 
 /* Nothing was ever written to that database, or it was dropped: then a write is
@@ -51,6 +52,8 @@ static void reply_by_tag(struct redis *d, const struct effect *e)
         redis_notify_set_answered(d, e);
     else if (tag == REDIS_TAG_DEEDS)
         redis_notify_answered(d, e);
+    else if (tag == REDIS_TAG_TRACKING)
+        redis_tracking_answered(d, e);
     else if (tag >= REDIS_TAG_AWAIT)
         redis_block_answered(d, e);
 }

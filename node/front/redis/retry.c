@@ -18,6 +18,7 @@
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/reread.h"
+#include "node/front/redis/tracking/tracking.h"
 
 enum {
     RETRY_MS = 5000,
@@ -158,6 +159,8 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     cmd->changed |= w && (r.status == STATUS_OK ||
                           status_retry(r.status) == RETRY_UNSAFE);
     if (!cmd->part_of) {
+        if (cmd->client->tracker || cmd->op.op == OP_EVAL)
+            redis_tracking_result(cmd, &r);
         redis_tell_follower(cmd, r.status);
         out = redis_begin(cmd);
         if (!cmd->answer(cmd, &r, out))

@@ -1,5 +1,5 @@
 // node_redis.js - the npm package redis, unmodified, against the Redis door:
-// alone in RESP2 and RESP3, and as a cluster.
+// alone in RESP2 and RESP3, with its client-side cache, and as a cluster.
 'use strict';
 const assert = require('assert');
 const { createClient, createCluster } = require('redis');
@@ -80,7 +80,24 @@ async function cluster() {
   await r.quit();
 }
 
-alone(2).then(() => alone(3)).then(cluster).then(
+async function cached() {
+  const r = await createClient({ url, RESP: 3, clientSideCache: {} }).connect();
+  const writer = await createClient({ url }).connect();
+  for (const value of ['old', 'new']) {
+    await writer.set('page', value);
+    while (await r.get('page') !== value)
+      await r.ping();
+  }
+  const hits = r.clientSideCache.stats().hitCount;
+  while (r.clientSideCache.stats().hitCount === hits)
+    assert.strictEqual(await r.get('page'), 'new');
+  await r.set('page', 'own');
+  assert.strictEqual(await r.get('page'), 'own');
+  await r.del('page');
+  await Promise.all([r.quit(), writer.quit()]);
+}
+
+alone(2).then(() => alone(3)).then(cached).then(cluster).then(
   () => console.log('node-redis: ok'),
   (error) => {
     console.error(error);

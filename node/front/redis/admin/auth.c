@@ -10,6 +10,7 @@
 
 #include "node/front/logins.h"
 #include "node/front/redis/admin/rights.h"
+#include "node/front/redis/tracking/tracking.h"
 
 enum { STRANGER_WORDS_MAX = 10 };
 
@@ -36,6 +37,8 @@ static void on_news(struct pass *p, enum pass_news news)
     /* Who only listens would never be told that he hears nothing any more. */
     else if (news == PASS_ENDED || (!p->who && c->subscriber.all))
         redis_farewell(c, NULL);
+    else if (c->tracker && news == PASS_READS_LESS)
+        redis_tracking_rights_changed(c);
 }
 
 void redis_pass_begin(struct redis_client *c)

@@ -15,22 +15,39 @@ enum client_action {
     CLIENT_ACTION_TIMEOUT, /* unblock */
     CLIENT_ACTION_ERROR,   /* unblock with an error */
 };
-enum client_type {
-    CLIENT_TYPE_ANY,
-    CLIENT_TYPE_NORMAL,
-    CLIENT_TYPE_PUBSUB,
-    CLIENT_TYPE_NONE, /* no client matches */
+enum client_field {
+    CLIENT_ID, CLIENT_TYPE, CLIENT_USER, CLIENT_NAME, CLIENT_LIB_NAME,
+    CLIENT_LIB_VER, CLIENT_DB, CLIENT_FLAGS, CLIENT_CAPA, CLIENT_MAXAGE,
+    CLIENT_IDLE, CLIENT_ADDR, CLIENT_LADDR, CLIENT_IP, CLIENT_FIELDS,
 };
 
-/* A client must match all fields; an empty one matches any. Slices borrow. */
+struct client_term {
+    bool given;
+    struct slice text; /* the argument, borrowed; of CLIENT_ID, u64 each */
+};
+
+/* A client must match all terms that are given. */
 struct client_filter {
     enum client_action action;
-    enum client_type type;
     bool skips_asker;
     uint64_t asker; /* its ID; redis_clients_ask() sets it */
-    struct slice address, user; /* at most ADDRESS_MAX bytes each */
-    struct slice ids;           /* u64 each; one of them must be its ID */
+    struct client_term terms[CLIENT_FIELDS][2]; /* [1]: NOT-... */
 };
+
+/* ---- client_filter.c ---- */
+
+void client_filter_set(struct client_filter *f, enum client_field field,
+                       bool negated, struct slice text);
+/* Add the filters from argument 2 on. `f` borrows from `a` and `ids`, which the
+ * caller releases. Returns NULL, or an error, maybe in `text`. */
+const char *client_filter_parse(struct client_filter *f,
+                                const struct redis_args *a, struct buf ids[2],
+                                char *text, size_t size);
+void client_filter_encode(const struct client_filter *f, struct buf *out);
+/* Borrows. False: it is malformed. */
+bool client_filter_decode(struct slice bytes, struct client_filter *f);
+bool client_filter_matches(const struct client_filter *f,
+                           const struct redis_client *c);
 
 /* ---- client_list.c ---- */
 
@@ -39,13 +56,15 @@ uint64_t redis_client_next_id(struct redis *d);
 /* As CLIENT ID returns it: unique in the cluster. It includes the node's id, so
  * it changes once if the client connected before the node had a cluster. */
 uint64_t redis_client_id(const struct redis_client *c);
+/* Is it the ID of a client of another node of the cluster? */
+bool redis_client_is_remote(const struct redis *d, uint64_t id);
 
-/* Read the argument of TYPE. NULL, or an error in `text`. */
-const char *redis_client_type(struct slice word, enum client_type *type,
-                              char *text, size_t size);
 /* Send the filter, as the last thing that the command does. */
-void redis_clients_ask(struct redis_cmd *cmd, const struct client_filter *f,
+void redis_clients_ask(struct redis_cmd *cmd, struct client_filter *f,
                        redis_heard *heard);
+/* The same after adding the filters in `a`; or fail. */
+void redis_clients_ask_by(struct redis_cmd *cmd, const struct redis_args *a,
+                          struct client_filter *f, redis_heard *heard);
 /* This loop's part of such a query: add the lines of the matching clients to
  * `tally`, or act on them and return their number. A malformed filter matches
  * no client. */
@@ -63,5 +82,11 @@ redis_start redis_client_kill, redis_client_unblock;
 
 /* Append its line of CLIENT LIST. */
 void redis_client_line(const struct redis_client *c, struct buf *out);
+/* Two of its fields. */
+enum { CLIENT_FLAGS_SIZE = 12 };
+void redis_client_flags(const struct redis_client *c,
+                        char text[CLIENT_FLAGS_SIZE]);
+void redis_client_laddr(const struct redis_client *c,
+                        char text[ADDRESS_MAX + 1]);
 
 #endif

@@ -10,6 +10,7 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/tracking/tracking.h"
 #include "node/script/sources.h"
 #include "node/shell/scripts.h"
 #include "node/shell/store/stores.h"
@@ -51,6 +52,7 @@ static void info_clients(struct redis_client *c, struct buf *b)
     line(b, "blocked_clients:%u",
          atomic_load(&c->door->l->node->redis_blocked));
     line(b, "maxclients:%u", c->door->clients_max);
+    redis_tracking_info(c->door, false, b);
 }
 
 /* As a number, and for people. */
@@ -100,6 +102,7 @@ static void info_stats(struct redis_client *c, struct buf *b)
 {
     line(b, "total_connections_received:%" PRIu64, c->door->accepted);
     line(b, "total_commands_processed:%" PRIu64, c->door->commands);
+    redis_tracking_info(c->door, true, b);
 }
 
 static void info_replication(struct redis_client *c, struct buf *b)

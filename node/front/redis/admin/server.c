@@ -14,6 +14,7 @@
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/tracking/tracking.h"
 #include "proto/call/calls.h"
 
 /* In capitals. */
@@ -148,6 +149,7 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     c->skips = 0;
     redis_multi_end(c);
     redis_pubsub_forget(c);
+    redis_tracking_off(c);
     pass_become(&c->pass, NULL, NULL);
     rename_client(&c->name, slice_of("", 0));
     resp_simple(out, "RESET");
@@ -294,38 +296,62 @@ static void client_setinfo(struct redis_client *c, const struct redis_args *a,
     }
 }
 
-static const char *flags_of(const struct redis_client *c)
+/* Nodes never redirect, so it is only reported. */
+static void client_capa(struct redis_client *c, const struct redis_args *a,
+                        struct buf *out)
 {
-    if (c->subscriber.all)
-        return redis_is_blocked(c) ? "Pb" : "P";
-    return redis_is_blocked(c) ? "b" : "N";
+    for (uint32_t i = 2; i < a->n; i++)
+        c->capa_redirect |= redis_arg_is(a, i, "REDIRECT");
+    resp_simple(out, "OK");
+}
+
+void redis_client_flags(const struct redis_client *c,
+                        char text[CLIENT_FLAGS_SIZE])
+{
+    snprintf(text, CLIENT_FLAGS_SIZE, "%s%s%s", c->subscriber.all ? "P" : "",
+             redis_is_blocked(c) ? "b" : "", redis_tracking_flags(c));
+    if (!text[0])
+        snprintf(text, CLIENT_FLAGS_SIZE, "N");
+}
+
+void redis_client_laddr(const struct redis_client *c,
+                        char text[ADDRESS_MAX + 1])
+{
+    struct stream *s = conn_stream(c->conn);
+
+    s->ops->local(s, text, ADDRESS_MAX + 1);
 }
 
 void redis_client_line(const struct redis_client *c, struct buf *out)
 {
-    char peer[ADDRESS_MAX + 1], text[4 * REDIS_NAME_MAX + ADDRESS_MAX + 400];
+    char peer[ADDRESS_MAX + 1], local[ADDRESS_MAX + 1];
+    char text[4 * REDIS_NAME_MAX + 2 * ADDRESS_MAX + 400];
+    char flags[CLIENT_FLAGS_SIZE];
     size_t out_bytes = conn_pending(c->conn) + c->early;
     unsigned idle = (c->door->l->ticks - c->heard) / REDIS_TICKS; /* s */
     struct slice user = redis_user(c);
     int n;
 
     conn_peer(c->conn, peer);
+    redis_client_laddr(c, local);
+    redis_client_flags(c, flags);
     n = snprintf(text, sizeof text,
-                 "id=%" PRIu64 " addr=%s name=%s age=%" PRIu64
-                 " idle=%u flags=%s db=%u sub=%u psub=%u ssub=%u multi=-1"
-                 " qbuf=0 qbuf-free=0 argv-mem=%zu obl=0 oll=0 omem=%zu"
-                 " tot-mem=%zu events=r cmd=%s user=%.*s redir=-1"
-                 " resp=%u lib-name=%s lib-ver=%s\n",
-                 redis_client_id(c), peer, c->name ? c->name : "",
-                 (node_now().ms - c->since_ms) / 1000, idle, flags_of(c),
+                 "id=%" PRIu64 " addr=%s laddr=%s name=%s age=%" PRIu64
+                 " idle=%u flags=%s db=%u sub=%u psub=%u ssub=%u"
+                 " multi=-1 qbuf=0 qbuf-free=0 argv-mem=%zu obl=0 oll=0"
+                 " omem=%zu tot-mem=%zu events=r cmd=%s user=%.*s"
+                 " redir=%" PRId64 " resp=%u lib-name=%s lib-ver=%s capa=%s\n",
+                 redis_client_id(c), peer, local, c->name ? c->name : "",
+                 (node_now().ms - c->since_ms) / 1000, idle, flags,
                  c->database, c->subscriber.count[SPACE_CHANNELS],
                  c->subscriber.count[SPACE_PATTERNS],
                  c->subscriber.count[SPACE_SHARDS],
                  c->kept, out_bytes, c->kept + out_bytes,
                  c->last ? c->last->name : "NULL", (int)user.size,
-                 (const char *)user.data, c->protocol,
-                 c->lib_name ? c->lib_name : "",
-                 c->lib_version ? c->lib_version : "");
+                 (const char *)user.data, redis_tracking_redirect(c),
+                 c->protocol, c->lib_name ? c->lib_name : "",
+                 c->lib_version ? c->lib_version : "",
+                 c->capa_redirect ? "r" : "");
     buf_append(out, text, (size_t)n);
 }
 
@@ -382,6 +408,11 @@ void redis_client_command(struct redis_client *c, const struct redis_args *a,
         {"REPLY", "reply", 3, client_reply},
         {"NO-EVICT", "no-evict", 3, client_on_off},
         {"NO-TOUCH", "no-touch", 3, client_on_off},
+        {"CAPA", "capa", -3, client_capa},
+        {"TRACKING", "tracking", -3, redis_client_tracking},
+        {"TRACKINGINFO", "trackinginfo", 2, redis_client_trackinginfo},
+        {"CACHING", "caching", 3, redis_client_caching},
+        {"GETREDIR", "getredir", 2, redis_client_getredir},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "client", c, a, out);
@@ -423,6 +454,8 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     notify_flags_write(redis_notify_setting(c->door->l), notify);
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
         visit(arg, pairs[i][0], pairs[i][1]);
+    snprintf(number, sizeof number, "%" PRIu64, redis_tracking_keys_max());
+    visit(arg, REDIS_TRACKING_KEYS_MAX, number);
     for (unsigned i = 0; redis_ignored_config_name(i); i++) {
         number[resp_from_integer(number, redis_ignored_config_get(i))] = 0;
         visit(arg, redis_ignored_config_name(i), number);
@@ -480,6 +513,10 @@ static const char *refusal_of(const struct redis_client *c,
     unsigned tuning;
     int64_t value;
 
+    if (call_word_is(w.name, REDIS_TRACKING_KEYS_MAX))
+        return resp_to_integer(w.value, &value) && value >= 0
+                   ? NULL
+                   : "argument must be a non-negative integer";
     if (redis_ignored_config_find(w.name, &tuning))
         return redis_ignored_config_parse(w.value, &value)
                    ? NULL
@@ -515,6 +552,9 @@ static void config_set(struct redis_client *c, const struct redis_args *a,
         if (redis_ignored_config_find(redis_arg(a, i), &tuning) &&
             redis_ignored_config_parse(redis_arg(a, i + 1), &value))
             redis_ignored_config_set(tuning, value);
+        else if (call_word_is(redis_arg(a, i), REDIS_TRACKING_KEYS_MAX) &&
+                 resp_to_integer(redis_arg(a, i + 1), &value))
+            redis_tracking_set_keys_max((uint64_t)value);
     resp_simple(out, "OK");
 }
 

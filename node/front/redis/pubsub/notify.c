@@ -252,7 +252,7 @@ static unsigned database_of(const struct cluster_map *map, uint32_t keyspace)
 /* The first write to a database may be heard of before the map that has it.
  * Databases that are made by hand have the next ids; the highest ones of that
  * kind are the node's own, and never in a map. */
-static bool knows_all(const struct cluster_map *map, struct key_events all)
+bool redis_knows_keyspaces(const struct cluster_map *map, struct key_events all)
 {
     struct key_event_row row;
 
@@ -359,7 +359,8 @@ static bool take(struct redis *d, struct place_in_group *p,
                                         "clients subscribed");
         return true;
     }
-    if (key_events_decode(r->value, &all) != STATUS_OK || !knows_all(map, all))
+    if (key_events_decode(r->value, &all) != STATUS_OK ||
+        !redis_knows_keyspaces(map, all))
         return false;
     if (all.missing)
         report_missing(d, p->group, "its leader no longer has these changes");

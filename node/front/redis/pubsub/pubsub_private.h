@@ -22,6 +22,7 @@
 
 #include "node/front/redis/pubsub/broadcast_message.h"
 #include "node/front/redis/redis.h"
+#include "proto/op/await.h"
 
 /* ---- pubsub.c ---- */
 
@@ -92,6 +93,8 @@ void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
 bool redis_push(struct redis *d, struct delivery *x,
                 const struct broadcast_message_row *message,
                 struct slice secret, uint32_t *count);
+/* Send one whole message in the same order as those, or cut the client off. */
+void redis_push_bytes(struct redis_client *c, struct slice message);
 /* May so much more wait for the clients of this loop? */
 bool redis_push_has_room(const struct redis *d, size_t size);
 /* A command is over: what had to wait for that leaves. */
@@ -106,6 +109,9 @@ uint32_t redis_notify_setting(const struct loop *l);
 bool redis_notify_is_ready(const struct redis *d);
 /* Before it subscribes to notifications; false: as redis_pubsub_first(). */
 bool redis_notify_first(struct redis_client *c);
+/* False: they name a keyspace that is newer than the map. */
+bool redis_knows_keyspaces(const struct cluster_map *map,
+                           struct key_events all);
 void redis_notify_answered(struct redis *d, const struct effect *e);
 void redis_notify_turn(struct redis *d);
 void redis_notify_tick(struct redis *d);

@@ -53,7 +53,7 @@ static struct buf *push_begin(struct redis_client *c)
         return &c->pushes;
     if (!last || c->block)
         return conn_begin_bytes(c->conn);
-    if (!last->done) {
+    if (!last->done || last->is_read) { /* it may be read again: reread.h */
         last = redis_cmd_new(c, &none);
         if (!last) {
             redis_cut_off(c);
@@ -116,6 +116,23 @@ static bool is_too_slow(const struct redis_client *c, size_t size)
 {
     return waiting(c) + size >
            (redis_push_has_room(c->door, size) ? REDIS_PUSHED_MAX : PUSHED_FEW);
+}
+
+void redis_push_bytes(struct redis_client *c, struct slice message)
+{
+    struct buf *out;
+
+    if (c->ending || conn_closing(c->conn))
+        return;
+    if (is_too_slow(c, message.size)) {
+        redis_cut_off(c);
+        return;
+    }
+    out = push_begin(c);
+    if (out) {
+        buf_append(out, message.data, message.size);
+        push_end(c, out, message.size);
+    }
 }
 
 /* False: there are none. */

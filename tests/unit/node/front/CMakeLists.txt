@@ -11,6 +11,7 @@ coat_unit_tests(
   redis/commands/scan redis/commands/scan_page redis/commands/script
   redis/commands/string redis/commands/watch
   redis/pubsub/notify redis/pubsub/pubsub redis/pubsub/push
+  redis/tracking/command
   WITH redis/talk.c
   LIBS coat_daemon_test)
 coat_unit_tests(
@@ -22,6 +23,7 @@ coat_unit_tests(
   redis/commands/block_args redis/commands/cursor
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
   redis/pubsub/slow_peers
+  redis/tracking/feed redis/tracking/key_table redis/tracking/prefixes
   LIBS coat_front)
 coat_unit_tests(
   authorize logins
@@ -37,6 +39,7 @@ coat_unit_tests(
   redis/admin/cluster
   redis/commands/several
   redis/pubsub/deliveries
+  redis/tracking/tracking
   WITH redis/staged.c
   LIBS coat_front)
 coat_unit_tests(
@@ -52,14 +55,14 @@ target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
 target_link_options(unit_node_front_redis_admin_cluster PRIVATE
   -Wl,--wrap=shard_leader_node,--wrap=shard_peers_up)
-foreach(t across reread commands_several)
+foreach(t across reread commands_several tracking_tracking)
   foreach(f authorize_request shard_leader_node shard_clock conn_memory
           turns_within)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
   endforeach()
 endforeach()
 foreach(t backpressure pubsub_deliveries database admin_cluster across reread
-        commands_several)
+        commands_several tracking_tracking)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map authorize_own links_mail)

@@ -35,7 +35,7 @@ static void all_clients_are_listed(void **state)
     talk(fd, "client list type pubsub\r\nclient list type foo\r\n"
              "client list id x\r\nclient list foo\r\n",
          "$0\r\n\r\n-ERR Unknown client type 'foo'\r\n"
-         "-ERR Invalid client ID\r\n-ERR syntax error\r\n");
+         "-ERR syntax error\r\n-ERR syntax error\r\n");
     talk_close(other);
     talk_close(fd);
 }

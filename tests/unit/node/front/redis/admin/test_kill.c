@@ -68,11 +68,45 @@ static void only_those_are_ended_who_fit_all_filters(void **state UNUSED)
     talk_close(fd);
 }
 
+/* Broken: a filter is ignored, or its negation selects the same clients. */
+static void each_filter_selects_by_its_field(void **state UNUSED)
+{
+    int fd = talk_open(), other = talk_open();
+    char info[1000], laddr[80], line[200];
+    long id = id_of(other);
+
+    talk(other, "client setname w\r\nclient setinfo lib-name l\r\n"
+                "client setinfo lib-ver 1\r\nclient capa x redirect\r\n"
+                "select 3\r\n", OK OK OK OK OK);
+    talk_send(other, "client info\r\n");
+    talk_read_reply(other, info, sizeof info);
+    assert_int_equal(sscanf(strstr(info, " laddr="), " laddr=%73s", laddr), 1);
+    assert_true(strstr(info, laddr) > strstr(info, " laddr=")); /* not addr */
+    for (const char *const *f = (const char *const[]){
+             "not-name w", "not-lib-name l", "lib-ver 2", "db 0", "not-capa r",
+             "flags t", "not-flags N", "maxage 9999", "idle 9999",
+             "not-ip 127.0.0.1", "laddr 127.0.0.1:1", "not-type normal",
+             "not-user default", NULL}; *f; f++)
+        about(fd, "kill id", id, *f, ":0\r\n");
+    about(fd, "kill name w not-id 1", id, "", ":0\r\n");
+    talk(fd, "client kill db 16\r\nclient kill not-idle 1\r\n"
+             "client list flags Q\r\n",
+         "-ERR DB number should be between 0 and 15\r\n-ERR syntax error\r\n"
+         "-ERR Unknown flags found in the provided filter: Q\r\n");
+    snprintf(line, sizeof line, "client kill laddr %s name w lib-name l db 3 "
+             "capa r flags N ip 127.0.0.1 not-lib-ver 2\r\n", laddr);
+    talk(fd, line, ":1\r\n");
+    talk_expect_end(other);
+    close(other);
+    talk_close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_wait_ends_as_its_time_would_or_with_an_error),
         cmocka_unit_test(only_those_are_ended_who_fit_all_filters),
+        cmocka_unit_test(each_filter_selects_by_its_field),
     };
     return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
 }

@@ -1,0 +1,192 @@
+/* access.c - what the commands of a tracking client read and write; see
+ * tracking_private.h.
+ *
+ * Its own writes invalidate their keys when they start. The invalidation then
+ * follows the reply directly, as in Redis, without waiting for the feed. */
+#include "node/front/redis/tracking/tracking_private.h"
+
+#include "node/front/redis/call.h"
+#include "node/front/redis/commands/multi.h"
+#include "proto/call/eval.h"
+
+static bool tracks_reads(const struct tracker *t)
+{
+    return t->options & TRACKER_ON && !(t->options & TRACKER_BCAST) &&
+           t->caching == !!(t->options & TRACKER_OPTIN);
+}
+
+static void note_read(struct tracker *t, unsigned database, struct slice key)
+{
+    if (key.size && key.size <= KEY_BYTES_MAX)
+        key_table_add(&t->client->door->tracking->table, &t->reader, database,
+                      key);
+}
+
+static bool note_write(void *tracker, struct slice key)
+{
+    struct tracker *t = tracker;
+    const struct invalidation x = {INVALIDATE_WRITTEN, t->client->database, key,
+                                   0};
+
+    if (key.size && key.size <= KEY_BYTES_MAX &&
+        !(t->options & TRACKER_NOLOOP) &&
+        (t->options & TRACKER_BCAST ||
+         key_table_interest(&t->client->door->tracking->table, &t->reader,
+                            x.database, key)))
+        tracker_invalidate(t, &x);
+    return true;
+}
+
+/* ---- when a command starts ---- */
+
+struct visit {
+    struct tracker *tracker;
+    bool reads;                 /* it is read-only */
+    const struct redis_args *a; /* its arguments, or else: */
+    const struct slice *words;
+};
+
+static bool visit_key(void *arg, uint32_t place, unsigned use)
+{
+    const struct visit *v = arg;
+    struct slice key = v->a ? redis_arg(v->a, place) : v->words[place];
+
+    if (v->reads && tracks_reads(v->tracker))
+        note_read(v->tracker, v->tracker->client->database, key);
+    else if (!v->reads && use & USE_WRITE)
+        note_write(v->tracker, key);
+    return true;
+}
+
+static void visit_transaction(struct redis_client *c)
+{
+    struct reader r = reader_of(buf_slice(&c->multi->calls));
+    struct call_words w;
+    struct operation o;
+
+    while (reader_left(&r) && operation_decode(&r, &o) == STATUS_OK)
+        if (o.op == OP_EVAL) {
+            if (!(o.argument & EVAL_READ_ONLY))
+                eval_keys(&o, note_write, c->tracker);
+        } else if (call_decode(&o, &c->door->words, &w) == STATUS_OK &&
+                   !(w.kind->traits & CALL_INTERNAL)) {
+            call_keys(&w, visit_key,
+                      &(struct visit){c->tracker, o.op == OP_LOOK, NULL,
+                                      w.words});
+        }
+}
+
+void redis_tracking_launched(struct redis_client *c,
+                             const struct redis_command *what,
+                             const struct redis_args *a)
+{
+    struct visit v = {c->tracker, what->flags & REDIS_READONLY, a, NULL};
+    bool read_only_script =
+        what->flags & REDIS_SCRIPT && strchr(what->name, '_');
+
+    if (!(c->tracker->options & TRACKER_ON))
+        return;
+    if (what->start == redis_flushdb || what->start == redis_flushall)
+        tracker_invalidate(c->tracker,
+                           &(struct invalidation){.cause = INVALIDATE_ALL});
+    else if (!strcmp(what->name, "exec"))
+        visit_transaction(c);
+    else if (what->flags & (REDIS_READONLY | REDIS_WRITE) && !read_only_script)
+        redis_each_key(what, a, &c->door->words, visit_key, &v);
+    redis_call_made(c->door);
+    tracker_send(c->tracker);
+}
+
+/* ---- scripts ---- */
+
+void redis_tracking_prepare(struct redis_cmd *cmd)
+{
+    if (cmd->op.op != OP_EVAL || eval_is_of_shelf(&cmd->op) ||
+        !tracks_reads(cmd->client->tracker))
+        return;
+    cmd->op.argument |= EVAL_TRACKED;
+    cmd->number = cmd->client->door->tracking->changes;
+}
+
+static void note_script_reads(struct redis_cmd *cmd, struct reader rest)
+{
+    struct tracker *t = cmd->client->tracker;
+    const struct tracking *all = cmd->client->door->tracking;
+    struct invalidation x = {INVALIDATE_UNTRACKED, cmd->database, {0}, 0};
+    struct answer_item keys;
+
+    if (answer_read(&rest, &keys) != STATUS_OK || keys.kind != ANSWER_BYTES) {
+        tracker_invalidate(t, &(struct invalidation){.cause = INVALIDATE_ALL});
+        return;
+    }
+    for (rest = reader_of(keys.bytes); reader_left(&rest) && !rest.failed;) {
+        x.key = eval_word(&rest);
+        if (all->changed[key_table_hash(&all->table, x.database, x.key) %
+                         TRACKING_BUCKETS] > cmd->number)
+            tracker_invalidate(t, &x);
+        else
+            note_read(t, x.database, x.key);
+    }
+}
+
+/* Leave only the script's own answer in `r`. */
+static void unwrap(struct redis_cmd *cmd, struct operation_reply *r)
+{
+    const struct tracker *t = cmd->client->tracker;
+    struct reader rest = reader_of(r->value);
+    struct answer_item pair;
+    const uint8_t *answer;
+
+    if (answer_read(&rest, &pair) != STATUS_OK || pair.kind != ANSWER_ARRAY)
+        return; /* it was stopped */
+    answer = rest.at;
+    if (answer_skip(&rest) != STATUS_OK)
+        return;
+    r->value = slice_of(answer, (size_t)(rest.at - answer));
+    if (t && t->options & TRACKER_ON && !(t->options & TRACKER_BCAST))
+        note_script_reads(cmd, rest);
+}
+
+/* ---- the client's own changes ---- */
+
+/* Should the feed's report of this write be left out? In BCAST mode it has been
+ * sent already, unless a script wrote the key. The reply must have the version
+ * of the changes: others may have that of an earlier write, or of another
+ * group. */
+static bool leaves_out(const struct tracker *t, const struct redis_cmd *cmd)
+{
+    enum op op = cmd->op.op;
+
+    if (cmd->crosses || !(t->options & (TRACKER_NOLOOP | TRACKER_BCAST)))
+        return false;
+    return op == OP_SET || op == OP_DELETE || op == OP_INCR ||
+           op == OP_INCR_FLOAT || op == OP_CALL || op == OP_EXEC ||
+           (op == OP_EVAL && t->options & TRACKER_NOLOOP);
+}
+
+struct own_write {
+    struct tracker *tracker;
+    struct invalidation change;
+};
+
+static bool note_own(void *arg, struct slice key)
+{
+    struct own_write *w = arg;
+
+    w->change.key = key;
+    tracker_note_own(w->tracker, &w->change);
+    return true;
+}
+
+void redis_tracking_result(struct redis_cmd *cmd, struct operation_reply *r)
+{
+    struct own_write w = {cmd->client->tracker,
+                          {INVALIDATE_CHANGED, cmd->database, {0}, r->version}};
+
+    if (r->status != STATUS_OK)
+        return;
+    if (cmd->op.op == OP_EVAL && cmd->op.argument & EVAL_TRACKED)
+        unwrap(cmd, r);
+    if (w.tracker && r->version && leaves_out(w.tracker, cmd))
+        operation_keys(&cmd->op, note_own, &w);
+}

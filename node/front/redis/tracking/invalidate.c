@@ -1,0 +1,372 @@
+/* invalidate.c - when an invalidation is sent, and to which connection; see
+ * tracking_private.h. */
+#include "node/front/redis/tracking/tracking_private.h"
+
+#include <stdlib.h>
+
+#include "node/front/redis/admin/clients.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/shell/post.h"
+
+enum { BATCH_BYTES = 64 << 10 };
+
+static struct tracking *tracking_of(const struct tracker *t)
+{
+    return t->client->door->tracking;
+}
+
+/* ---- messages ---- */
+
+/* `keys` holds `n` bulk strings; none means all keys. */
+static void push(struct redis_client *c, struct slice keys, uint32_t n,
+                 bool redirected)
+{
+    struct buf out = {0};
+
+    if (c->protocol > 2) {
+        redis_push_begin(&out, c->protocol, 2);
+        resp_bulk_text(&out, "invalidate");
+    } else if (redirected && c->subscriber.all) {
+        resp_array(&out, 3);
+        resp_bulk_text(&out, "message");
+        resp_bulk_text(&out, "__redis__:invalidate");
+    } else {
+        return;
+    }
+    if (n)
+        resp_array(&out, n);
+    else
+        resp_null(&out, c->protocol);
+    buf_append(&out, keys.data, keys.size);
+    redis_push_bytes(c, buf_slice(&out));
+    buf_release(&out);
+}
+
+/* ---- REDIRECT ---- */
+
+/* A message for the target, or the search for it. It returns to its sender's
+ * loop unless it is delivered. */
+struct redirection {
+    struct post post;
+    struct client_address from, to;
+    uint32_t n;
+    uint8_t keys[]; /* post.bytes */
+};
+
+static struct client_address address_of(const struct redis_client *c)
+{
+    return (struct client_address){redis_client_id(c), c->door->l, c->place};
+}
+
+/* On the address's loop. NULL: it has gone. */
+static struct redis_client *client_at(struct client_address at)
+{
+    struct redis_client *c = redis_of(at.loop)->clients[at.place];
+
+    return c->conn && !conn_closing(c->conn) && redis_client_id(c) == at.id
+               ? c
+               : NULL;
+}
+
+static void run_undelivered(struct loop *l UNUSED, struct post *p)
+{
+    struct redirection *x = CONTAINER_OF(p, struct redirection, post);
+    struct redis_client *c = client_at(x->from);
+    struct buf out = {0};
+
+    if (c && c->tracker && c->tracker->target.id == x->to.id) {
+        c->tracker->broken = true;
+        redis_push_begin(&out, c->protocol, 2);
+        resp_bulk_text(&out, "tracking-redir-broken");
+        resp_integer(&out, (int64_t)x->to.id);
+        if (c->protocol > 2)
+            redis_push_bytes(c, buf_slice(&out));
+    }
+    buf_release(&out);
+    free(x);
+}
+
+static void run_redirected(struct loop *l, struct post *p)
+{
+    struct redirection *x = CONTAINER_OF(p, struct redirection, post);
+    struct redis_client *c = client_at(x->to);
+
+    if (!c) {
+        p->run = run_undelivered;
+        post_to(l, x->from.loop, p);
+        return;
+    }
+    push(c, slice_of(x->keys, p->bytes), x->n, true);
+    redis_hurry(c->door);
+    free(x);
+}
+
+static void send_keys(struct tracker *t, struct slice keys, uint32_t n)
+{
+    struct redirection *x;
+
+    if (!t->target.id) {
+        push(t->client, keys, n, false);
+        return;
+    }
+    x = xmalloc(sizeof *x + keys.size);
+    *x = (struct redirection){
+        .post = {.run = run_redirected, .bytes = keys.size},
+        .from = address_of(t->client), .to = t->target, .n = n};
+    if (keys.size)
+        memcpy(x->keys, keys.data, keys.size);
+    redis_hurry(t->client->door);
+    post_to(x->from.loop, x->to.loop, &x->post);
+}
+
+static void run_found(struct loop *l UNUSED, struct post *p)
+{
+    struct redirection *x = CONTAINER_OF(p, struct redirection, post);
+    struct redis_client *c = client_at(x->from);
+
+    if (c && c->tracker) {
+        c->tracker->found = x->to;
+        c->tracker->searching = false;
+        if (c->tracker->paused)
+            conn_resume(c->conn);
+    }
+    free(x);
+}
+
+static void run_search(struct loop *l, struct post *p)
+{
+    struct redirection *x = CONTAINER_OF(p, struct redirection, post);
+
+    x->to.loop = l;
+    for (x->to.place = 0; x->to.place < redis_of(l)->n_clients; x->to.place++)
+        if (client_at(x->to))
+            break;
+    if (x->to.place == redis_of(l)->n_clients) {
+        x->to.loop = NULL;
+        if (l->index + 1 < l->node->n_loops) {
+            post_to(l, &l->node->loops[l->index + 1], p);
+            return;
+        }
+    }
+    p->run = run_found;
+    post_to(l, x->from.loop, p);
+}
+
+void tracker_search(struct tracker *t, uint64_t id)
+{
+    struct redirection *x = xmalloc(sizeof *x);
+    struct redis *d = t->client->door;
+
+    *x = (struct redirection){.post.run = run_search,
+                              .from = address_of(t->client), .to.id = id};
+    t->searching = true;
+    redis_hurry(d);
+    post_to(d->l, &d->l->node->loops[0], &x->post);
+}
+
+/* ---- the client's own changes ---- */
+
+static uint64_t change_hash(const struct tracker *t,
+                            const struct invalidation *x)
+{
+    return key_table_hash(&tracking_of(t)->table, x->database, x->key) +
+           x->version;
+}
+
+void tracker_note_own(struct tracker *t, const struct invalidation *x)
+{
+    if (!t->own)
+        t->own = xcalloc(TRACKER_OWN_MAX, sizeof *t->own);
+    t->own[t->n_own++ % TRACKER_OWN_MAX] = change_hash(t, x);
+}
+
+static bool is_own(const struct tracker *t, const struct invalidation *x)
+{
+    uint64_t hash = x->version && t->n_own ? change_hash(t, x) : 0;
+    uint64_t n = hash ? MIN_OF(t->n_own, (uint64_t)TRACKER_OWN_MAX) : 0;
+
+    for (uint64_t i = 1; i <= n; i++)
+        if (t->own[(t->n_own - i) % TRACKER_OWN_MAX] == hash)
+            return true;
+    return false;
+}
+
+/* ---- sending ---- */
+
+static void set_pending(struct tracker *t, bool pending)
+{
+    if (pending && !t->pending)
+        LIST_INSERT_HEAD(&tracking_of(t)->pending, t, in_pending);
+    else if (!pending && t->pending)
+        LIST_REMOVE(t, in_pending);
+    t->pending = pending;
+}
+
+static void send_batch(struct tracker *t)
+{
+    if (t->batched)
+        send_keys(t, buf_slice(&t->batch), t->batched);
+    buf_release(&t->batch);
+    t->batched = 0;
+}
+
+/* As in Redis, a message has one key, or in BCAST mode keys of one prefix. */
+static void add_to_batch(struct tracker *t, struct slice key)
+{
+    int prefix = prefixes_match(&t->prefixes, key);
+
+    if (prefix != t->batch_prefix)
+        send_batch(t);
+    resp_bulk(&t->batch, key);
+    t->batched++;
+    t->batch_prefix = prefix;
+    if (prefix < 0 || t->batch.size >= BATCH_BYTES)
+        send_batch(t);
+    else
+        set_pending(t, true);
+}
+
+/* Could a message that is sent now arrive before a value that it concerns? A
+ * blocked client gets its messages ahead of the reply (push.c). */
+static bool may_overtake(const struct tracker *t, const struct invalidation *x)
+{
+    const struct redis_client *c = t->client;
+    const struct redis_cmd *first = TAILQ_FIRST(&c->cmds);
+
+    if (!c->block)
+        return t->target.id && (first || redis_multi_is_replying(c));
+    return first->is_read && (x->cause == INVALIDATE_ALL ||
+                              first->buckets & redis_bucket(x->key));
+}
+
+static void deliver(struct tracker *t, const struct invalidation *x)
+{
+    struct key_table *table = &tracking_of(t)->table;
+    struct key_interest *interest = NULL;
+
+    if (x->cause == INVALIDATE_ALL) {
+        send_batch(t);
+        send_keys(t, slice_of("", 0), 0);
+        if (!may_overtake(t, x))
+            key_table_remove_all(table, &t->reader);
+        return;
+    }
+    if (x->cause != INVALIDATE_UNTRACKED && !(t->options & TRACKER_BCAST)) {
+        interest = key_table_interest(table, &t->reader, x->database, x->key);
+        if (!interest)
+            return;
+    }
+    if (is_own(t, x))
+        return;
+    add_to_batch(t, x->key);
+    if (interest && !may_overtake(t, x))
+        key_table_remove(table, interest);
+}
+
+/* ---- deferring ---- */
+
+/* In `deferred`, followed by the key. */
+struct deferral {
+    struct invalidation what;
+    const struct redis_cmd *after; /* commands are pooled, and never freed */
+    uint32_t generation;
+    uint64_t taken;                /* identifies an EXEC that is replying */
+};
+
+static void defer(struct tracker *t, const struct invalidation *x)
+{
+    const struct redis_cmd *last = TAILQ_LAST(&t->client->cmds, redis_cmds);
+    const struct deferral row = {*x, last, last ? last->generation : 0,
+                                 t->client->taken};
+
+    buf_append(&t->deferred, &row, sizeof row);
+    buf_append(&t->deferred, x->key.data, x->key.size);
+    set_pending(t, true);
+}
+
+static bool is_due(const struct redis_client *c, const struct deferral *row)
+{
+    return (!row->after || row->after->generation != row->generation) &&
+           !(redis_multi_is_replying(c) && c->taken == row->taken);
+}
+
+void tracker_send(struct tracker *t)
+{
+    struct deferral row;
+    size_t at = 0;
+
+    for (; at < t->deferred.size; at += sizeof row + row.what.key.size) {
+        memcpy(&row, t->deferred.data + at, sizeof row);
+        if (!is_due(t->client, &row))
+            break;
+        row.what.key.data = t->deferred.data + at + sizeof row;
+        deliver(t, &row.what);
+    }
+    if (at == t->deferred.size)
+        buf_release(&t->deferred);
+    else if (at)
+        buf_consume(&t->deferred, at);
+    send_batch(t);
+    set_pending(t, t->deferred.size);
+}
+
+/* Only the reply to a write shows whether a change is the client's own. */
+static bool may_be_own(const struct tracker *t, const struct invalidation *x)
+{
+    const struct redis_client *c = t->client;
+
+    return x->version && t->options & (TRACKER_NOLOOP | TRACKER_BCAST) &&
+           c->count > c->reads && !c->block &&
+           t->deferred.size < TRACKER_DEFERRED_MAX;
+}
+
+static bool matches(const struct tracker *t, const struct invalidation *x)
+{
+    const struct holder *who = t->client->pass.who;
+
+    return prefixes_match(&t->prefixes, x->key) >= 0 && who &&
+           (who->rights & RIGHT_READ ||
+            rights_cover(who, RIGHT_READ,
+                         tracking_keyspace(t->client->door, x->database),
+                         x->key));
+}
+
+void tracker_invalidate(struct tracker *t, const struct invalidation *x)
+{
+    static const struct invalidation all = {.cause = INVALIDATE_ALL};
+    bool blocked = t->client->block;
+    bool after_block = blocked && x->cause == INVALIDATE_WRITTEN;
+
+    if (x->cause != INVALIDATE_ALL && t->options & TRACKER_BCAST &&
+        !matches(t, x))
+        return;
+    if (!after_block && !may_overtake(t, x) && !may_be_own(t, x)) {
+        deliver(t, x);
+        return;
+    }
+    if (t->deferred.size >= TRACKER_DEFERRED_MAX) {
+        buf_clear(&t->deferred);
+        x = &all;
+    }
+    /* A block may last forever, and the client may have an older value. */
+    if (x == &all || (blocked && !after_block))
+        deliver(t, x);
+    defer(t, x);
+}
+
+void tracker_flush_soon(struct tracker *t)
+{
+    buf_clear(&t->deferred);
+    defer(t, &(struct invalidation){.cause = INVALIDATE_ALL});
+    redis_hurry(t->client->door);
+}
+
+/* Changes of keys that it has cached may no longer be reported to it. */
+void redis_tracking_rights_changed(struct redis_client *c)
+{
+    if (!(c->tracker->options & TRACKER_BCAST))
+        return;
+    tracker_invalidate(c->tracker,
+                       &(struct invalidation){.cause = INVALIDATE_ALL});
+    redis_hurry(c->door);
+}

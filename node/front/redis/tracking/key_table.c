@@ -1,0 +1,119 @@
+/* key_table.c - see key_table.h. */
+#include "node/front/redis/tracking/key_table.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+void key_table_init(struct key_table *t, uint64_t seed)
+{
+    *t = (struct key_table){.seed = seed};
+    TAILQ_INIT(&t->order);
+}
+
+uint64_t key_table_hash(const struct key_table *t, unsigned database,
+                        struct slice name)
+{
+    return XXH3_64bits_withSeed(name.data, name.size, t->seed + database);
+}
+
+static uint64_t pair_hash(const struct tracked_key *key,
+                          const struct key_reader *reader)
+{
+    const uintptr_t address = (uintptr_t)reader;
+
+    return XXH3_64bits_withSeed(&address, sizeof address, key->by_name.hash);
+}
+
+struct tracked_key *key_table_find(const struct key_table *t, unsigned database,
+                                   struct slice name)
+{
+    struct hash_table_item *x =
+        hash_table_first(&t->keys, key_table_hash(t, database, name));
+
+    for (; x; x = hash_table_next(x)) {
+        struct tracked_key *key = CONTAINER_OF(x, struct tracked_key, by_name);
+        if (key->database == database &&
+            slice_equal(slice_of(key->name, key->size), name))
+            return key;
+    }
+    return NULL;
+}
+
+static struct key_interest *find_pair(const struct key_table *t,
+                                      const struct tracked_key *key,
+                                      const struct key_reader *reader)
+{
+    struct hash_table_item *x =
+        hash_table_first(&t->interests, pair_hash(key, reader));
+
+    for (; x; x = hash_table_next(x)) {
+        struct key_interest *i = CONTAINER_OF(x, struct key_interest, by_pair);
+        if (i->key == key && i->reader == reader)
+            return i;
+    }
+    return NULL;
+}
+
+struct key_interest *key_table_interest(const struct key_table *t,
+                                        const struct key_reader *reader,
+                                        unsigned database, struct slice name)
+{
+    const struct tracked_key *key = key_table_find(t, database, name);
+
+    return key ? find_pair(t, key, reader) : NULL;
+}
+
+void key_table_add(struct key_table *t, struct key_reader *reader,
+                   unsigned database, struct slice name)
+{
+    struct tracked_key *key = key_table_find(t, database, name);
+    struct key_interest *i;
+
+    if (key) {
+        TAILQ_REMOVE(&t->order, key, in_order);
+    } else {
+        key = xcalloc(1, sizeof *key + name.size);
+        key->database = database;
+        key->size = (uint32_t)name.size;
+        if (name.size)
+            memcpy(key->name, name.data, name.size);
+        hash_table_add(&t->keys, &key->by_name,
+                       key_table_hash(t, database, name));
+        t->bytes += sizeof *key + name.size;
+    }
+    TAILQ_INSERT_TAIL(&t->order, key, in_order);
+    if (find_pair(t, key, reader))
+        return;
+    i = xmalloc(sizeof *i);
+    *i = (struct key_interest){.key = key, .reader = reader};
+    LIST_INSERT_HEAD(&key->interests, i, in_key);
+    LIST_INSERT_HEAD(&reader->interests, i, in_reader);
+    hash_table_add(&t->interests, &i->by_pair, pair_hash(key, reader));
+    t->bytes += sizeof *i;
+}
+
+void key_table_remove(struct key_table *t, struct key_interest *interest)
+{
+    struct tracked_key *key = interest->key;
+
+    LIST_REMOVE(interest, in_key);
+    LIST_REMOVE(interest, in_reader);
+    hash_table_remove(&t->interests, &interest->by_pair);
+    t->bytes -= sizeof *interest;
+    free(interest);
+    if (!LIST_EMPTY(&key->interests))
+        return;
+    TAILQ_REMOVE(&t->order, key, in_order);
+    hash_table_remove(&t->keys, &key->by_name);
+    t->bytes -= sizeof *key + key->size;
+    free(key);
+}
+
+void key_table_remove_all(struct key_table *t, struct key_reader *reader)
+{
+    for (struct key_interest *i = LIST_FIRST(&reader->interests), *next; i;
+         i = next) {
+        next = LIST_NEXT(i, in_reader);
+        key_table_remove(t, i);
+    }
+}

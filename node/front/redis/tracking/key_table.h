@@ -1,0 +1,59 @@
+/* key_table.h - the tracking table: which clients may have which keys in their
+ * caches.
+ *
+ * A key is in the table while a reader has an INTEREST in it. Keys are ordered
+ * by their last read, so that the caller can bound the table. Pure. */
+#ifndef NODE_FRONT_REDIS_TRACKING_KEY_TABLE_H
+#define NODE_FRONT_REDIS_TRACKING_KEY_TABLE_H
+
+#include <sys/queue.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/hash_table.h"
+
+struct key_interest {
+    struct hash_table_item by_pair;
+    LIST_ENTRY(key_interest) in_key, in_reader;
+    struct tracked_key *key;
+    struct key_reader *reader;
+};
+
+struct tracked_key {
+    struct hash_table_item by_name;
+    TAILQ_ENTRY(tracked_key) in_order;
+    LIST_HEAD(, key_interest) interests; /* never empty */
+    uint32_t database, size;
+    uint8_t name[];
+};
+
+/* Part of a client. Zero-initialised, it has no interests. */
+struct key_reader {
+    LIST_HEAD(, key_interest) interests;
+};
+
+struct key_table {
+    struct hash_table keys, interests;
+    TAILQ_HEAD(, tracked_key) order; /* least recently read first */
+    size_t bytes;
+    uint64_t seed;
+};
+
+void key_table_init(struct key_table *t, uint64_t seed);
+uint64_t key_table_hash(const struct key_table *t, unsigned database,
+                        struct slice name);
+
+/* Copies the name. `reader` must not move while it has interests. */
+void key_table_add(struct key_table *t, struct key_reader *reader,
+                   unsigned database, struct slice name);
+/* Frees the interest, and its key if it was the last. */
+void key_table_remove(struct key_table *t, struct key_interest *interest);
+void key_table_remove_all(struct key_table *t, struct key_reader *reader);
+
+/* Both return NULL if there is none. */
+struct tracked_key *key_table_find(const struct key_table *t, unsigned database,
+                                   struct slice name);
+struct key_interest *key_table_interest(const struct key_table *t,
+                                        const struct key_reader *reader,
+                                        unsigned database, struct slice name);
+
+#endif

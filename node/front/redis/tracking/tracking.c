@@ -1,0 +1,293 @@
+/* tracking.c - a loop's feed and table; see tracking_private.h. */
+#include "node/front/redis/tracking/tracking_private.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/shell/post.h"
+#include "proto/base/log.h"
+
+enum {
+    LINGER_MS = 2 * FEED_STALE_MS, /* longer than a client waits for the feed */
+    PROBE_DEADLINE_MS = 2000,
+    TURN_STEPS = 20000,            /* changes, and clients to look at */
+    KIND_SHIFT = 32,               /* in the id of a request, above the group */
+    RUN_SHIFT = 33,
+};
+
+static _Atomic uint64_t keys_max = 1000000;
+static struct {
+    _Atomic uint64_t clients, keys, items, prefixes;
+} totals; /* of all loops */
+
+uint64_t redis_tracking_keys_max(void)
+{
+    return atomic_load(&keys_max);
+}
+
+void redis_tracking_set_keys_max(uint64_t keys)
+{
+    atomic_store(&keys_max, keys);
+}
+
+struct tracking *tracking_want(struct redis *d)
+{
+    if (!d->tracking) {
+        d->tracking = xcalloc(1, sizeof *d->tracking);
+        key_table_init(&d->tracking->table, d->seed);
+        d->tracking->wait_id = rng_next(&d->rng);
+    }
+    d->tracking->wanted = true;
+    d->tracking->wanted_until = instant_add(node_now(), MS(LINGER_MS));
+    return d->tracking;
+}
+
+/* ---- the feed ---- */
+
+uint64_t tracking_keyspace(const struct redis *d, unsigned database)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+
+    return authorize_keyspace(d->l, redis_keyspace(database, name));
+}
+
+/* A dropped keyspace reports no changes. */
+static void follow_map(struct tracking *x, const struct cluster_map *map,
+                       instant now)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+
+    feed_follow(&x->feed, map, now);
+    x->epoch = map->epoch;
+    for (unsigned i = 0; i < REDIS_DATABASES; i++) {
+        const struct map_keyspace *k =
+            map_keyspace_named(map, redis_keyspace(i, name));
+        uint64_t id = k ? (uint64_t)k->id + 1 : 0;
+        x->feed.gap |= x->keyspaces[i] && x->keyspaces[i] != id;
+        x->keyspaces[i] = id;
+    }
+}
+
+static void ask(struct redis *d, const struct feed_group *g,
+                enum feed_request kind, instant now)
+{
+    const struct tracking *x = d->tracking;
+    const uint64_t number = (uint64_t)kind << KIND_SHIFT | g->id;
+    bool probe = kind == FEED_PROBE;
+    /* It takes the place of a wait from an earlier run. */
+    const struct await a = {.kind = AWAIT_DEEDS, .type = AWAIT_EVERY_CHANGE,
+                            .group = g->id, .id = x->wait_id + number,
+                            .after = probe ? AWAIT_FROM_NOW : g->position};
+    uint8_t room[AWAIT_BYTES];
+    const struct request q = {
+        .from = {origin_conn(0, 0, DOOR_REDIS),
+                 (uint64_t)x->feed.run << RUN_SHIFT | number,
+                 REDIS_TAG_TRACKING},
+        .operation = await_encode(&a, room),
+        .deadline = instant_add(now, MS(probe ? PROBE_DEADLINE_MS : AWAIT_MS))};
+
+    redis_hurry(d);
+    authorize_own(d->l, &q, now);
+}
+
+void redis_tracking_answered(struct redis *d, const struct effect *e)
+{
+    const struct reply *r = &e->reply.reply;
+    const uint64_t id = e->reply.to.id;
+    enum feed_request kind = id >> KIND_SHIFT & 1 ? FEED_PROBE : FEED_CHANGES;
+    struct feed *f = &d->tracking->feed;
+    struct feed_group *g = feed_group_find(f, (uint32_t)id);
+    bool ok = r->status == STATUS_OK && r->version != AWAIT_FROM_NOW;
+    struct key_events changes;
+
+    if (!g || id >> RUN_SHIFT != f->run || !d->l->shard)
+        return;
+    if (ok && kind == FEED_PROBE)
+        feed_probed(f, g, r->version);
+    else if (ok && key_events_decode(r->value, &changes) == STATUS_OK &&
+             redis_knows_keyspaces(shard_map(d->l->shard), changes))
+        feed_changed(f, g, r->version, &changes);
+    else
+        feed_failed(g, kind, node_now());
+    redis_hurry(d);
+}
+
+/* ---- invalidations ---- */
+
+/* Returns the steps that it took. */
+static int64_t process_change(struct tracking *x,
+                              const struct key_event_row *row)
+{
+    struct invalidation change = {
+        INVALIDATE_CHANGED, 0, row->key,
+        row->key_event == KEY_EVENT_EXPIRED ? 0 : row->version};
+    struct key_interest *i, *next;
+    struct tracked_key *key;
+    struct tracker *t;
+    int64_t steps = 1;
+
+    while (x->keyspaces[change.database] != (uint64_t)row->keyspace + 1)
+        if (++change.database == REDIS_DATABASES)
+            return steps;
+    x->changed[key_table_hash(&x->table, change.database, row->key) %
+               TRACKING_BUCKETS] = ++x->changes;
+    key = key_table_find(&x->table, change.database, row->key);
+    for (i = key ? LIST_FIRST(&key->interests) : NULL; i; i = next, steps++) {
+        next = LIST_NEXT(i, in_key);
+        tracker_invalidate(CONTAINER_OF(i->reader, struct tracker, reader),
+                           &change);
+    }
+    LIST_FOREACH(t, &x->by_prefix, in_mode) {
+        tracker_invalidate(t, &change);
+        steps++;
+    }
+    return steps;
+}
+
+/* While another loop lags, redirected messages would pile up. */
+static void process_changes(struct redis *d)
+{
+    struct tracking *x = d->tracking;
+    int64_t steps = TURN_STEPS;
+    struct key_event_row row;
+
+    if (post_behind(d->l->node))
+        return;
+    for (unsigned i = 0; i < x->feed.n; i++) {
+        struct feed_group *g = &x->feed.groups[x->next_group++ % x->feed.n];
+        while (steps > 0 && feed_next(g, &row))
+            steps -= process_change(x, &row);
+        if (steps <= 0) {
+            redis_hurry(d);
+            return;
+        }
+    }
+}
+
+static void flush_all(struct tracking *x)
+{
+    static const struct invalidation all = {.cause = INVALIDATE_ALL};
+    struct tracker *t;
+
+    if (x->clients)
+        log_info("tracking_flushed", "clients=%" PRIu64 " why=\"%s\"",
+                 x->clients,
+                 x->feed.stale ? "a group is unreachable, or this node lags"
+                               : "changes may have been missed");
+    LIST_FOREACH(t, &x->by_key, in_mode)
+        tracker_invalidate(t, &all);
+    LIST_FOREACH(t, &x->by_prefix, in_mode)
+        tracker_invalidate(t, &all);
+}
+
+/* The limit of bytes is enforced at once, that of keys over several turns. */
+static void evict(struct redis *d)
+{
+    struct key_table *table = &d->tracking->table;
+    uint64_t most = redis_tracking_keys_max();
+    struct buf name = {0};
+
+    for (unsigned steps = 0; table->bytes > TRACKING_BYTES_MAX ||
+                             (most && table->keys.count > most); steps++) {
+        const struct tracked_key *key = TAILQ_FIRST(&table->order);
+        struct key_interest *i = LIST_FIRST(&key->interests);
+        struct tracker *t = CONTAINER_OF(i->reader, struct tracker, reader);
+        struct invalidation x = {INVALIDATE_UNTRACKED, key->database, {0}, 0};
+        if (steps >= TURN_STEPS && table->bytes <= TRACKING_BYTES_MAX) {
+            redis_hurry(d);
+            break;
+        }
+        buf_clear(&name);
+        buf_append(&name, key->name, key->size);
+        x.key = buf_slice(&name);
+        key_table_remove(table, i);
+        tracker_invalidate(t, &x);
+    }
+    buf_release(&name);
+}
+
+/* ---- INFO ---- */
+
+static void update_totals(struct tracking *x)
+{
+    const struct tracking_counts now = {x->clients, x->table.keys.count,
+                                        x->table.interests.count, x->prefixes};
+
+    if (!memcmp(&now, &x->counted, sizeof now))
+        return;
+    atomic_fetch_add(&totals.clients, now.clients - x->counted.clients);
+    atomic_fetch_add(&totals.keys, now.keys - x->counted.keys);
+    atomic_fetch_add(&totals.items, now.items - x->counted.items);
+    atomic_fetch_add(&totals.prefixes, now.prefixes - x->counted.prefixes);
+    x->counted = now;
+}
+
+static void info_line(struct buf *out, const char *name, uint64_t value)
+{
+    char text[64];
+    int n = snprintf(text, sizeof text, "tracking_%s:%" PRIu64 "\r\n", name,
+                     value);
+
+    buf_append(out, text, (size_t)n);
+}
+
+void redis_tracking_info(struct redis *d, bool stats, struct buf *out)
+{
+    if (d->tracking)
+        update_totals(d->tracking);
+    if (!stats) {
+        info_line(out, "clients", atomic_load(&totals.clients));
+        return;
+    }
+    info_line(out, "total_keys", atomic_load(&totals.keys));
+    info_line(out, "total_items", atomic_load(&totals.items));
+    info_line(out, "total_prefixes", atomic_load(&totals.prefixes));
+}
+
+/* ---- the turn ---- */
+
+static void resume_paused(struct redis *d)
+{
+    d->tracking->pauses = false;
+    for (uint32_t i = 0; i < d->n_clients; i++)
+        if (d->clients[i]->tracker && d->clients[i]->tracker->paused)
+            conn_resume(d->clients[i]->conn);
+}
+
+void redis_tracking_turn(struct redis *d)
+{
+    struct tracking *x = d->tracking;
+    instant now;
+
+    if (!x || !x->wanted || !d->l->shard)
+        return;
+    now = node_now();
+    if (x->clients || x->pauses)
+        x->wanted_until = instant_add(now, MS(LINGER_MS));
+    if (instant_reached(now, x->wanted_until)) {
+        feed_stop(&x->feed);
+        update_totals(x);
+        x->wanted = false;
+        x->epoch = 0;
+        return;
+    }
+    if (x->epoch != shard_map(d->l->shard)->epoch)
+        follow_map(x, shard_map(d->l->shard), now);
+    process_changes(d);
+    if (feed_must_flush(&x->feed, now))
+        flush_all(x);
+    evict(d);
+    for (struct tracker *t = LIST_FIRST(&x->pending), *next; t; t = next) {
+        next = LIST_NEXT(t, in_pending);
+        tracker_send(t);
+    }
+    if (x->pauses && x->feed.ready)
+        resume_paused(d);
+    update_totals(x);
+    for (unsigned i = 0; i < x->feed.n; i++)
+        for (enum feed_request kind = 0; kind < FEED_REQUESTS; kind++)
+            if (feed_ask(&x->feed.groups[i], kind, now))
+                ask(d, &x->feed.groups[i], kind, now);
+}

@@ -1,0 +1,167 @@
+"""test_redis_tracking.py - client-side caches stay correct while other nodes
+write, fail and move slots."""
+import random
+import threading
+
+from cluster import Cluster, expect, wait_until
+from harness import shared_cluster, test
+from resp import Error, Resp
+
+KEYS = [b"cached:%d" % i for i in range(40)]
+
+
+class Cache:
+    """Caches each reply until an invalidation follows it. Values are strings,
+    so a list that starts with "invalidate" is a push."""
+
+    def __init__(self, node, *options, database=0):
+        self.r = Resp(node.redis_port)
+        self.values, self.flushes = {}, 0
+        self.r.ask("HELLO", 3)
+        said = self.ask(("SELECT", database),
+                        ("CLIENT", "TRACKING", "ON", *options))
+        expect(said == ["OK", "OK"], f"{said}")
+
+    def reply(self):
+        while True:
+            said = self.r.read()
+            if not isinstance(said, list) or said[:1] != [b"invalidate"]:
+                return said
+            self.flushes += said[1] is None
+            for key in said[1] or list(self.values):
+                self.values.pop(key, None)
+
+    def ask(self, *commands):
+        for command in commands:
+            self.r.send(*command)
+        return [self.reply() for _ in commands]
+
+    def fill(self, keys):
+        """Read those that are not cached, in one pipeline and in any way."""
+        keys = [k for k in keys if k not in self.values]
+        ways = [random.choice((
+            [("GET", k)], [("MGET", k, KEYS[0])],
+            [("MULTI",), ("GET", k), ("EXEC",)],
+            [("EVAL_RO", "return redis.call('get', ARGV[1])", 0, k)]))
+            for k in keys]
+        for command in sum(ways, [("PING",)]):
+            self.r.send(*command)
+        self.reply()
+        for key, way in zip(keys, ways):
+            said = [self.reply() for _ in way][-1]
+            if not isinstance(said, Error):
+                self.values[key] = said[0] if isinstance(said, list) else said
+
+    def holds(self, truth):
+        self.fill(truth)
+        return all(self.values.get(k, "?") == v for k, v in truth.items())
+
+    def drops(self, key, what):
+        wait_until(lambda: self.ask(("PING",)) and key not in self.values, 30,
+                   f"an invalidation after {what}")
+
+
+def write(r, rounds):
+    for _ in range(rounds):
+        a, b = random.sample(KEYS, 2)
+        value = random.randrange(10**9)
+        r.pipeline([random.choice((
+            ("SET", a, value), ("MSET", a, value, b, value), ("DEL", a),
+            ("APPEND", a, "x"), ("RENAME", a, b)))])
+
+
+def race(caches, writers, meanwhile=lambda: None):
+    """Afterwards, each cache must become right by invalidations alone."""
+    threads = [threading.Thread(target=write, args=(w, 15)) for w in writers]
+    for t in threads:
+        t.start()
+    meanwhile()
+    while any(t.is_alive() for t in threads):
+        for cache in caches:
+            cache.fill(KEYS)
+
+    def right():
+        said = writers[0].ask("MGET", *KEYS)
+        return isinstance(said, list) and all(
+            cache.holds(dict(zip(KEYS, said))) for cache in caches)
+    wait_until(right, 60, "all caches are right")
+
+
+@test
+def caches_stay_right_when_a_leader_is_killed():
+    """Breaks if an invalidation overtakes its value, or is lost with a leader
+    or with slots that move."""
+    with Cluster(groups=3) as c:
+        c.wait_homes()
+        victim = c.wait_leader(1)
+        here, there = (n for i, n in c.nodes.items() if i != victim)
+        caches = [Cache(here), Cache(there, "NOLOOP"),
+                  Cache(here, "BCAST", "PREFIX", "cached:")]
+        writers = [Resp(n.redis_port) for n in (there, here)]
+        for _ in range(5):
+            race(caches, writers)
+        added = c.cli("group", "add")
+        expect(added.code == 0, added.err)
+        race(caches, writers)
+        race(caches, writers, c.nodes[victim].kill)
+        race(caches, writers)
+
+
+@test
+def every_kind_of_change_invalidates():
+    """Breaks if only the commands of Redis clients at the same node do."""
+    c = shared_cluster()
+    cache, other = Cache(c.nodes[1]), Resp(c.nodes[2].redis_port)
+    key = b"tracked"
+    for what, change in (
+            ("a native write", lambda: c.set("tracked", b"1")),
+            ("a new deadline", lambda: other.ask("PEXPIRE", key, 10**6)),
+            ("a script", lambda: other.ask(
+                "EVAL", "redis.call('mset', 'tracked', 2, 'b', 2)", 0))):
+        wait_until(lambda: cache.fill([key]) or key in cache.values, 30, "read")
+        change()
+        cache.drops(key, what)
+    other.ask("SET", key, 3, "PX", 200)
+    wait_until(lambda: cache.holds({key: None}), 30, "its expiry")
+    said = cache.ask(("CLIENT", "TRACKING", "ON", "REDIRECT",
+                      other.ask("CLIENT", "ID")))[0]
+    expect("belongs to another node" in said, said)
+
+    inner = Cache(c.nodes[3], database=11)
+    other.ask("SELECT", 11)
+    for what, change in (
+            ("FLUSHDB", lambda: other.ask("FLUSHDB")),
+            ("a drop", lambda: c.cli("keyspace", "drop", "db11"))):
+        other.ask("SET", key, what)
+        wait_until(lambda: inner.holds({key: what.encode()}), 30, "read")
+        change()
+        inner.drops(key, what)
+    other.pipeline([("SELECT", 0), ("DEL", "b")])
+    for r in (cache.r, inner.r, other):
+        r.close()
+
+
+@test(full=True)
+def a_node_that_is_cut_off_flushes_its_caches():
+    """Breaks if silence is taken for the absence of changes, or if caches are
+    still flushed after the outage."""
+    with Cluster(groups=2) as c:
+        cache = Cache(c.nodes[1])
+        cache.fill(KEYS)
+        for n in (2, 3):
+            c.nodes[n].pause()
+        wait_until(lambda: cache.ask(("PING",)) and cache.flushes > 1, 30,
+                   "repeated flushes")
+        expect(not cache.values, f"{cache.values}")
+        for n in (2, 3):
+            c.nodes[n].resume()
+        c.wait_healthy()
+        writers = [Resp(c.nodes[2].redis_port)]
+
+        def is_quiet():
+            before = cache.flushes
+            race([cache], writers)
+            writers[0].ask("BLPOP", "nothing", 1.5)
+            cache.ask(("PING",))
+            return cache.flushes == before
+        wait_until(is_quiet, 60, "no more flushes")

@@ -1,0 +1,132 @@
+/* test_feed.c - when caches must be flushed. */
+#include "node/front/redis/tracking/feed.h"
+
+#include "tests/unit/node/core/core_test.h"
+
+static struct map_group groups[] = {{.id = 0}, {.id = 1}, {.id = 2}};
+static struct cluster_map map;
+static struct feed feed;
+static instant now;
+
+static void probe(uint32_t group, uint64_t version)
+{
+    struct feed_group *g = feed_group_find(&feed, group);
+
+    assert_true(feed_ask(g, FEED_PROBE, now));
+    feed_probed(&feed, g, version);
+}
+
+static bool flushes_after(uint64_t ms)
+{
+    now.ms += ms;
+    return feed_must_flush(&feed, now);
+}
+
+/* One group, at version 10. */
+static int begin(void **state UNUSED)
+{
+    map = (struct cluster_map){.n_groups = 2, .groups = groups};
+    feed_follow(&feed, &map, now);
+    assert_false(feed_ask(&feed.groups[0], FEED_CHANGES, now));
+    assert_false(flushes_after(1) || feed.ready);
+    probe(1, 10);
+    assert_true(flushes_after(1) && feed.ready);
+    return 0;
+}
+
+static int end(void **state UNUSED)
+{
+    feed_stop(&feed);
+    return 0;
+}
+
+static void an_idle_group_that_answers_flushes_nothing(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 20; i++) {
+        assert_false(feed_ask(&feed.groups[0], FEED_PROBE, now));
+        assert_false(flushes_after(FEED_PROBE_MS));
+        probe(1, 10);
+    }
+}
+
+/* Broken: what is read during an outage, or just before its end, is kept. */
+static void an_outage_flushes_repeatedly_and_at_its_end(void **state UNUSED)
+{
+    assert_false(flushes_after(FEED_STALE_MS - 2));
+    assert_true(flushes_after(1));
+    assert_false(flushes_after(FEED_FLUSH_MS - 1));
+    assert_true(flushes_after(1));
+    probe(1, 10);
+    assert_true(flushes_after(1));
+    assert_false(flushes_after(FEED_FLUSH_MS));
+}
+
+/* Broken: a deposed leader keeps the wait while its successor answers probes;
+ * or changes count as seen before they are processed. */
+static void a_probe_counts_when_its_changes_are_taken(void **state UNUSED)
+{
+    struct feed_group *g = &feed.groups[0];
+    struct key_event_row row = {.key = slice_str("k"), .version = 12};
+    struct buf rows = {0};
+
+    assert_true(feed_ask(g, FEED_CHANGES, now));
+    now.ms += FEED_STALE_MS;
+    probe(1, 12);
+    key_events_append(&rows, &row);
+    feed_changed(&feed, g, 12,
+                 &(struct key_events){.rows = reader_of(buf_slice(&rows))});
+    buf_release(&rows);
+    assert_true(flushes_after(0) && feed.stale);
+    assert_false(feed_ask(g, FEED_CHANGES, now));
+    assert_true(feed_next(g, &row) && row.version == 12);
+    assert_false(feed_next(g, &row));
+    assert_true(flushes_after(0) && !feed.stale);
+    assert_true(g->position == 12 && feed_ask(g, FEED_CHANGES, now));
+}
+
+/* Broken: a change of leader flushes, or loses the position. */
+static void only_missing_changes_are_a_gap(void **state UNUSED)
+{
+    struct feed_group *g = &feed.groups[0];
+
+    assert_true(feed_ask(g, FEED_CHANGES, now));
+    feed_failed(g, FEED_CHANGES, now);
+    assert_false(feed_ask(g, FEED_CHANGES, now));
+    assert_false(flushes_after(FEED_RETRY_MS));
+    assert_true(feed_ask(g, FEED_CHANGES, now) && g->position == 10);
+    feed_changed(&feed, g, 99, &(struct key_events){.missing = true});
+    assert_true(flushes_after(0) && g->position == 99);
+}
+
+static void new_removed_and_recovered_groups_flush(void **state UNUSED)
+{
+    uint32_t run = feed.run;
+
+    map.n_groups = 3;
+    feed_follow(&feed, &map, now);
+    assert_false(flushes_after(1));
+    probe(2, 5);
+    assert_true(flushes_after(1));
+    map.n_groups = 2;
+    feed_follow(&feed, &map, now);
+    assert_true(flushes_after(1) && feed.groups[0].position == 10);
+    map.recovered = 7;
+    feed_follow(&feed, &map, now);
+    assert_true(flushes_after(1) && feed.run != run);
+    probe(1, 3);
+    assert_true(flushes_after(1) && feed.groups[0].position == 3);
+}
+
+#define FEED(test) cmocka_unit_test_setup_teardown(test, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        FEED(an_idle_group_that_answers_flushes_nothing),
+        FEED(an_outage_flushes_repeatedly_and_at_its_end),
+        FEED(a_probe_counts_when_its_changes_are_taken),
+        FEED(only_missing_changes_are_a_gap),
+        FEED(new_removed_and_recovered_groups_flush),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,38 @@
+/* test_key_table.c - the tracking table. */
+#include "node/front/redis/tracking/key_table.h"
+
+#include "tests/unit/node/core/core_test.h"
+
+/* Broken: a key outlives its readers, or one reader's removal affects another;
+ * the key that was read last is the first to be evicted. */
+static void a_key_stays_while_it_has_readers(void **state UNUSED)
+{
+    const struct slice a = slice_str("a"), b = slice_str("b");
+    struct key_reader ann = {0}, bob = {0};
+    struct key_table t;
+
+    key_table_init(&t, 1);
+    key_table_add(&t, &ann, 0, a);
+    key_table_add(&t, &ann, 0, b);
+    key_table_add(&t, &bob, 0, a);
+    key_table_add(&t, &bob, 0, a);
+    key_table_add(&t, &bob, 1, a);
+    assert_true(t.keys.count == 3 && t.interests.count == 4);
+    assert_ptr_equal(TAILQ_FIRST(&t.order), key_table_find(&t, 0, b));
+    assert_null(key_table_interest(&t, &ann, 1, a));
+
+    key_table_remove_all(&t, &bob);
+    assert_null(key_table_find(&t, 1, a));
+    key_table_remove(&t, key_table_interest(&t, &ann, 0, a));
+    assert_null(key_table_find(&t, 0, a));
+    key_table_remove_all(&t, &ann);
+    assert_true(!t.bytes && !t.keys.count && TAILQ_EMPTY(&t.order));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_key_stays_while_it_has_readers),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,296 @@
+/* test_tracking.c - races between replies and changes, in a fixed order. */
+#include "tests/unit/node/front/redis/answering.h"
+
+#include "node/front/redis/call.h"
+#include "node/front/redis/tracking/tracking_private.h"
+#include "proto/call/eval.h"
+
+#define VALUE(v) "$1\r\n" v "\r\n"
+#define STALE(key) ">2\r\n$10\r\ninvalidate\r\n*1\r\n" VALUE(key)
+#define FLUSH ">2\r\n$10\r\ninvalidate\r\n_\r\n"
+
+static void feed_reply(enum feed_request kind, uint64_t version,
+                       struct slice value)
+{
+    struct effect e = {.type = EFFECT_REPLY};
+
+    e.reply.to = (struct origin){0, (uint64_t)kind << 32 | 1,
+                                 REDIS_TAG_TRACKING};
+    e.reply.reply = (struct reply){.version = version, .value = value};
+    redis_reply(&staged.loop, &e);
+    staged_turn();
+}
+
+static void changes(const char *key, uint64_t version)
+{
+    struct buf value = {0};
+
+    key_events_header(buf_grow(&value, DEEDS_HEADER_BYTES),
+                      &(struct key_events){0});
+    key_events_append(&value, &(struct key_event_row){0, KEY_EVENT_NONE,
+                                                      slice_str(key), version});
+    feed_reply(FEED_CHANGES, version, buf_slice(&value));
+    buf_release(&value);
+}
+
+/* Broken: it is on before the feed has its positions. */
+static void track(const char *command)
+{
+    client->protocol = 3;
+    assert_false(says(command));
+    staged_turn();
+    assert_true(client->conn->paused);
+    feed_reply(FEED_PROBE, 1, slice_str(""));
+    assert_false(client->conn->paused);
+    assert_begins(command);
+    staged_hears(client, OK);
+}
+
+static void written(unsigned number, uint64_t version)
+{
+    reply(number, (struct operation_reply){.version = version, .clock = CLOCK});
+    staged_turn();
+}
+
+static void a_change_waits_for_the_value_it_outdates(void **state UNUSED)
+{
+    track("client tracking on");
+    assert_true(says("get b") && says("get a"));
+    changes("a", 2);
+    find(1, "1");
+    staged_hears(client, "");
+    find(0, "b");
+    staged_hears(client, VALUE("b") VALUE("1") STALE("a"));
+    changes("a", 3);
+    staged_hears(client, "");
+}
+
+/* Broken: it is dropped with the reply of a read that is repeated. */
+static void an_invalidation_survives_a_repeated_read(void **state UNUSED)
+{
+    track("client tracking on");
+    assert_true(says("get a") && says("get a"));
+    find(1, "1");
+    changes("a", 2);
+    refuse(0, STATUS_NOT_LEADER);
+    assert_asks("GET:a GET:a GET:a");
+    find(2, "2");
+    assert_asks("GET:a");
+    find(3, "2");
+    staged_hears(client, VALUE("2") VALUE("2") STALE("a"));
+}
+
+/* Broken: a change before EXEC uses up the tracking of the queued read. */
+static void a_transaction_is_tracked_from_its_exec(void **state UNUSED)
+{
+    track("client tracking on");
+    assert_true(says("multi") && says("strlen a"));
+    changes("a", 2);
+    assert_begins("exec");
+    changes("a", 3);
+    answer(0, true, 1);
+    staged_hears(client, OK Q "*1\r\n:1\r\n" STALE("a"));
+}
+
+static void a_blocked_read_gets_it_after_its_reply_too(void **state UNUSED)
+{
+    track("client tracking on");
+    assert_begins("xread block 0 streams a 0");
+    changes("a", 2);
+    staged_hears(client, STALE("a"));
+    answer(0, true, 1);
+    staged_turn();
+    staged_hears(client, "*1\r\n:1\r\n" STALE("a"));
+}
+
+/* It has read the keys a and b. */
+static void script_answers(unsigned number)
+{
+    static const char keys[] = "\1\0\0\0a\1\0\0\0b";
+    struct buf value = {0};
+
+    assert_true(asked[number].operation.argument & EVAL_TRACKED);
+    answer_begin(&value, ANSWER_ARRAY, 2);
+    answer_integer(&value, 7);
+    answer_bytes(&value, slice_of(keys, sizeof keys - 1));
+    reply(number, (struct operation_reply){.has_value = true,
+                                           .value = buf_slice(&value)});
+    buf_release(&value);
+}
+
+static void start_script(struct redis_cmd *cmd,
+                         const struct redis_args *a UNUSED)
+{
+    const struct slice words[] = {slice_str("script"), slice_str("0")};
+
+    buf_clear(&staged.door->value);
+    assert_null(eval_encode(words, 2, true, &staged.door->value, &cmd->op));
+    redis_go(cmd, redis_answer_call);
+}
+
+/* Broken: a change is missed before the reply has named the script's keys. */
+static void a_script_is_checked_for_changes_while_it_ran(void **state UNUSED)
+{
+    static const struct redis_command script = {
+        .name = "eval_ro", .flags = REDIS_SCRIPT | REDIS_WRITE,
+        .start = start_script};
+
+    track("client tracking on");
+    changes("b", 2);
+    assert_true(redis_launch(client, &script, NULL, (struct redis_plan){0}));
+    changes("a", 3);
+    script_answers(0);
+    staged_hears(client, ":7\r\n" STALE("a"));
+    changes("b", 4);
+    staged_hears(client, STALE("b"));
+}
+
+static void an_own_write_invalidates_with_its_reply(void **state UNUSED)
+{
+    track("client tracking on");
+    assert_begins("get a");
+    find(0, "1");
+    assert_true(says("set a 2") && says("ping"));
+    written(1, 2);
+    staged_hears(client, VALUE("1") OK STALE("a") "+PONG\r\n");
+}
+
+static void bcast_reports_an_own_write_once(void **state UNUSED)
+{
+    track("client tracking on bcast prefix a");
+    assert_begins("set a 1");
+    changes("a", 2);
+    written(0, 2);
+    changes("b", 3);
+    staged_hears(client, OK STALE("a"));
+}
+
+/* Broken: another client's change is taken for its own, in either order of
+ * reply and change; or its own ends the tracking of the key. */
+static void noloop_leaves_out_exactly_its_own_changes(void **state UNUSED)
+{
+    track("client tracking on noloop");
+    assert_begins("get a");
+    find(0, "1");
+    assert_begins("set a 2");
+    changes("a", 2);
+    written(1, 2);
+    assert_begins("set a 3");
+    written(2, 3);
+    changes("a", 3);
+    staged_hears(client, VALUE("1") OK OK);
+    assert_begins("set a 4 nx");
+    changes("a", 4);
+    reply(3, (struct operation_reply){.status = STATUS_NOT_MET, .version = 4,
+                                      .clock = CLOCK});
+    staged_turn();
+    staged_hears(client, "_\r\n" STALE("a"));
+}
+
+static struct redis_client *redirect(void)
+{
+    struct redis_client *target = staged_client();
+
+    target->id = 9;
+    target->protocol = 3;
+    track("client tracking on redirect 9");
+    return target;
+}
+
+/* Broken: the second read's value is left without an invalidation to come. */
+static void a_redirected_one_waits_for_the_value(void **state UNUSED)
+{
+    struct redis_client *target = redirect();
+
+    assert_begins("get a");
+    changes("a", 2);
+    assert_begins("get a");
+    staged_hears(target, "");
+    find(0, "1");
+    staged_turn();
+    staged_hears(target, STALE("a"));
+    find(1, "2");
+    changes("a", 3);
+    staged_hears(target, STALE("a"));
+}
+
+static void too_many_deferred_ones_become_a_flush(void **state UNUSED)
+{
+    struct redis_client *target = redirect();
+
+    assert_begins("get a");
+    for (uint64_t version = 2; !target->conn->out.size; version++) {
+        assert_true(version < TRACKER_DEFERRED_MAX / 32);
+        changes("a", version);
+    }
+    find(0, "1");
+    staged_turn();
+    staged_hears(target, FLUSH FLUSH);
+}
+
+static void a_flush_follows_the_values_under_way(void **state UNUSED)
+{
+    track("client tracking on");
+    assert_begins("get a");
+    staged.now.ms += FEED_STALE_MS;
+    staged_turn();
+    find(0, "1");
+    staged_hears(client, VALUE("1") FLUSH);
+    assert_int_equal(staged.door->tracking->table.bytes, 0);
+}
+
+static void the_oldest_key_is_evicted(void **state UNUSED)
+{
+    uint64_t before = redis_tracking_keys_max();
+
+    track("client tracking on");
+    redis_tracking_set_keys_max(1);
+    assert_true(says("get a") && says("get b"));
+    staged_turn();
+    redis_tracking_set_keys_max(before);
+    find(0, "1");
+    find(1, "2");
+    staged_hears(client, VALUE("1") VALUE("2") STALE("a"));
+}
+
+static void a_client_that_does_not_read_is_disconnected(void **state UNUSED)
+{
+    track("client tracking on bcast");
+    buf_grow(&client->conn->out, 32 << 20);
+    changes("a", 2);
+    assert_true(client->conn->closed);
+}
+
+/* The feed stops some time after the last client. */
+static int end(void **state)
+{
+    redis_tracking_off(client);
+    assert_int_equal(staged.door->tracking->table.bytes, 0);
+    staged.now.ms += 60000;
+    staged_turn();
+    assert_null(staged.door->tracking->feed.groups);
+    return answering_end(state);
+}
+
+#define TRACKING(test)                                                         \
+    cmocka_unit_test_setup_teardown(test, answering_begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TRACKING(a_change_waits_for_the_value_it_outdates),
+        TRACKING(an_invalidation_survives_a_repeated_read),
+        TRACKING(a_transaction_is_tracked_from_its_exec),
+        TRACKING(a_blocked_read_gets_it_after_its_reply_too),
+        TRACKING(a_script_is_checked_for_changes_while_it_ran),
+        TRACKING(an_own_write_invalidates_with_its_reply),
+        TRACKING(bcast_reports_an_own_write_once),
+        TRACKING(noloop_leaves_out_exactly_its_own_changes),
+        TRACKING(a_redirected_one_waits_for_the_value),
+        TRACKING(too_many_deferred_ones_become_a_flush),
+        TRACKING(a_flush_follows_the_values_under_way),
+        TRACKING(the_oldest_key_is_evicted),
+        TRACKING(a_client_that_does_not_read_is_disconnected),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
