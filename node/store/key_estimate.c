@@ -11,7 +11,7 @@
 #include "node/store/layout.h"
 #include "proto/base/memory.h"
 
-enum { THERE = 1, GONE = 2, FORMAT = 1, HEADER_BYTES = 18, KEY_BYTES = 12 };
+enum { THERE = 1, GONE = 2, FORMAT = 2, HEADER_BYTES = 18, KEY_BYTES = 20 };
 
 void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
 {
@@ -76,16 +76,17 @@ static void rebuild(struct key_estimate *t, unsigned size)
 }
 
 static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
-                uint32_t state)
+                uint32_t state, uint64_t deadline)
 {
     struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
 
-    if (k && k->state == state)
+    if (k && k->state == state && k->deadline == deadline)
         return;
     t->changed = true;
     if (k && k->state) {
         t->there += (state == THERE) - (unsigned)(k->state == THERE);
         k->state = state;
+        k->deadline = deadline;
         return;
     }
     while (t->n >= KEY_ESTIMATE_MAX) {
@@ -96,7 +97,8 @@ static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
         return;
     if (4 * t->n >= 3 * t->size)
         rebuild(t, t->size ? 2 * t->size : 16);
-    t->v[place(t, hash)] = (struct key_estimate_key){hash, keyspace, state};
+    t->v[place(t, hash)] =
+        (struct key_estimate_key){hash, deadline, keyspace, state};
     t->n++;
     t->there += state == THERE;
 }
@@ -131,12 +133,20 @@ void key_estimate_expect(const struct key_estimate *t, struct slice key)
         memory_prefetch_line(&t->v[hash & (t->size - 1)]);
 }
 
-void key_estimate_put(struct key_estimate *t, struct slice key)
+static uint64_t deadline_of(struct slice value)
+{
+    struct layout_value v;
+
+    return layout_value_parse(value, &v) == STATUS_OK ? v.expire_at_ms : 0;
+}
+
+void key_estimate_put(struct key_estimate *t, struct slice key,
+                      struct slice value)
 {
     uint64_t hash;
 
     if (counts(t, key, &hash))
-        set(t, hash, get_be32(key.data + 1), THERE);
+        set(t, hash, get_be32(key.data + 1), THERE, deadline_of(value));
 }
 
 void key_estimate_delete(struct key_estimate *t, struct slice key)
@@ -146,7 +156,7 @@ void key_estimate_delete(struct key_estimate *t, struct slice key)
     if (!counts(t, key, &hash))
         return;
     if (t->partial)
-        set(t, hash, get_be32(key.data + 1), GONE);
+        set(t, hash, get_be32(key.data + 1), GONE, 0);
     else
         unset(t, hash);
 }
@@ -193,13 +203,24 @@ uint64_t key_estimate_keys(const struct key_estimate *t)
     return scaled(t, t->there);
 }
 
-uint64_t key_estimate_keys_in(const struct key_estimate *t, uint32_t keyspace)
+void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
+                             uint64_t clock_ms, struct key_counts *sum)
 {
-    uint64_t n = 0;
+    uint64_t keys = 0, expiring = 0;
+    double ttl_ms = 0;
 
-    for (unsigned i = 0; i < t->size; i++)
-        n += t->v[i].state == THERE && t->v[i].keyspace == keyspace;
-    return scaled(t, n);
+    for (unsigned i = 0; i < t->size; i++) {
+        const struct key_estimate_key *k = &t->v[i];
+        if (k->state != THERE || k->keyspace != keyspace)
+            continue;
+        keys++;
+        expiring += k->deadline != 0;
+        if (k->deadline > clock_ms)
+            ttl_ms += (double)(k->deadline - clock_ms);
+    }
+    sum->keys += scaled(t, keys);
+    sum->expiring += scaled(t, expiring);
+    sum->ttl_ms += ttl_ms * ((double)UINT64_MAX / (double)t->below);
 }
 
 bool key_estimate_wants_walk(const struct key_estimate *t)
@@ -220,7 +241,7 @@ void key_estimate_merge(struct key_estimate *t,
         /* What happened since counts. */
         if (k->state && k->hash <= t->below &&
             (!t->size || !t->v[place(t, k->hash)].state))
-            set(t, k->hash, k->keyspace, k->state);
+            set(t, k->hash, k->keyspace, k->state, k->deadline);
     }
     t->partial = t->lost;
     t->changed = true;
@@ -243,6 +264,7 @@ void key_estimate_encode(const struct key_estimate *t, struct buf *out)
         if (t->v[i].state) {
             buf_u64(out, t->v[i].hash);
             buf_u32(out, t->v[i].keyspace);
+            buf_u64(out, t->v[i].deadline);
         }
 }
 
@@ -261,7 +283,8 @@ void key_estimate_decode(struct key_estimate *t, struct slice record,
     t->below = reader_u64(&r);
     while (reader_left(&r)) {
         uint64_t hash = reader_u64(&r);
-        set(t, hash, reader_u32(&r), THERE);
+        uint32_t keyspace = reader_u32(&r);
+        set(t, hash, keyspace, THERE, reader_u64(&r));
     }
     t->changed = false;
 }

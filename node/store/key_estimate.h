@@ -10,7 +10,7 @@
  * full, and the error is about 3%.
  *
  * Only users' records ('d') count, including those that have expired but have
- * not been swept yet.
+ * not been swept yet. The sample also holds their deadlines.
  *
  * Each flush writes the sample to the files. A sample that lacks the earlier
  * keys (in the files of an older release) is PARTIAL. It tracks new changes,
@@ -29,6 +29,7 @@ enum { KEY_ESTIMATE_MAX = 2048, KEY_ESTIMATE_FEW = 64 };
 
 struct key_estimate_key {
     uint64_t hash;
+    uint64_t deadline; /* 0: none */
     uint32_t keyspace;
     uint32_t state; /* 0: the place is free */
 };
@@ -48,8 +49,10 @@ void key_estimate_release(struct key_estimate *t);
 
 /* Have the place of this key come (proto/base/memory.h). */
 void key_estimate_expect(const struct key_estimate *t, struct slice key);
-/* A store key was written or deleted; others than data keys are passed over. */
-void key_estimate_put(struct key_estimate *t, struct slice key);
+/* A store key was written or deleted; others than data keys are passed over.
+ * The header of `value` is enough. */
+void key_estimate_put(struct key_estimate *t, struct slice key,
+                      struct slice value);
 void key_estimate_delete(struct key_estimate *t, struct slice key);
 /* All keys in [begin, end) were deleted. Unless the range consists of whole
  * keyspaces, it is unknown which keys it held: the sample becomes partial. If
@@ -57,9 +60,17 @@ void key_estimate_delete(struct key_estimate *t, struct slice key);
 void key_estimate_delete_range(struct key_estimate *t, struct slice begin,
                                struct slice end);
 
-/* How many there are; of one keyspace. Not of a partial one. */
+struct key_counts {
+    uint64_t keys;
+    uint64_t expiring; /* of those: with a deadline */
+    double ttl_ms;     /* the sum of their times to live */
+};
+
+/* How many there are; add those of one keyspace, as of `clock_ms`, to `sum`.
+ * Not of a partial one. */
 uint64_t key_estimate_keys(const struct key_estimate *t);
-uint64_t key_estimate_keys_in(const struct key_estimate *t, uint32_t keyspace);
+void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
+                             uint64_t clock_ms, struct key_counts *sum);
 
 /* Is so little left of a sample that it tells nothing? Then walk again. */
 bool key_estimate_wants_walk(const struct key_estimate *t);
@@ -69,7 +80,8 @@ void key_estimate_merge(struct key_estimate *t,
                         const struct key_estimate *walked);
 
 /* A record of the files: u8 format | u8 partial | u64 seed | u64 below |
- * keys there: u64 hash | u32 keyspace. What cannot be read is partial. */
+ * keys there: u64 hash | u32 keyspace | u64 deadline. What cannot be read is
+ * partial, in every release; that includes format 1, which has no deadlines. */
 void key_estimate_encode(const struct key_estimate *t, struct buf *out);
 void key_estimate_decode(struct key_estimate *t, struct slice record,
                          uint64_t seed);

@@ -302,7 +302,10 @@ struct store_stats {
 /* Costs a few microseconds; takes RocksDB's mutex. Any thread. */
 void store_stats(struct store *s, struct store_stats *out);
 
-/* Of keys_estimate, those of one keyspace. Any thread. */
-uint64_t store_keys(struct store *s, uint32_t keyspace);
+/* Of keys_estimate, add those of one keyspace to `sum` (key_estimate.h). Any
+ * thread. */
+struct key_counts;
+void store_add_key_counts(struct store *s, uint32_t keyspace, uint64_t clock_ms,
+                          struct key_counts *sum);
 
 #endif

@@ -59,7 +59,7 @@ static bool walk_all(struct walk *w)
     struct store_iter_options o = {.lower = slice_of(first, 1),
                                    .upper = slice_of(behind, 1),
                                    .tier = STORE_ANY,
-                                   .want = 1,
+                                   .want = LAYOUT_VALUE_HEADER_BYTES,
                                    .keep_cache = true};
     struct store_iter *it = store_iter_new(w->view, &o);
     bool whole = true;
@@ -67,7 +67,7 @@ static bool walk_all(struct walk *w)
 
     for (store_iter_first(it); whole && store_iter_valid(it);
          store_iter_next(it)) {
-        key_estimate_put(&w->found, store_iter_key(it));
+        key_estimate_put(&w->found, store_iter_key(it), store_iter_value(it));
         if (++n % LOOK_EVERY == 0)
             whole = !atomic_load(&w->s->estimate_stop);
     }
@@ -170,12 +170,10 @@ void store_estimate_end(struct store *s)
     s->estimate_thread_made = false;
 }
 
-uint64_t store_keys(struct store *s, uint32_t keyspace)
+void store_add_key_counts(struct store *s, uint32_t keyspace, uint64_t clock_ms,
+                          struct key_counts *sum)
 {
-    uint64_t n;
-
     pthread_mutex_lock(&s->lock);
-    n = key_estimate_keys_in(&s->estimate, keyspace);
+    key_estimate_add_counts(&s->estimate, keyspace, clock_ms, sum);
     pthread_mutex_unlock(&s->lock);
-    return n;
 }

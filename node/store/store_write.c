@@ -151,7 +151,8 @@ static void note(struct store *s, const struct write_record *r)
         row_cache_remove(s->rows, r->key);
     switch (r->op) {
     case WRITE_PUT:
-        key_estimate_put(&s->estimate, r->key);
+    case WRITE_PATCH:
+        key_estimate_put(&s->estimate, r->key, r->value);
         break;
     case WRITE_DELETE:
         key_estimate_delete(&s->estimate, r->key);
@@ -160,8 +161,6 @@ static void note(struct store *s, const struct write_record *r)
     case WRITE_DELETE_RANGE:
         key_estimate_delete_range(&s->estimate, r->key, r->value);
         store_reclaim_note(s, r->key, r->value);
-        break;
-    case WRITE_PATCH:
         break;
     }
 }

@@ -21,11 +21,29 @@ static struct slice key_of(uint32_t keyspace, unsigned i)
     return slice_of(at, layout_data_key(at, keyspace, slice_of(number, 4)));
 }
 
+static void put(struct key_estimate *t, struct slice key, uint64_t deadline)
+{
+    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
+
+    layout_value_header(header,
+                        &(struct layout_value){.expire_at_ms = deadline});
+    key_estimate_put(t, key, slice_of(header, sizeof header));
+}
+
+static struct key_counts counts_in(const struct key_estimate *t,
+                                   uint32_t keyspace)
+{
+    struct key_counts sum = {0};
+
+    key_estimate_add_counts(t, keyspace, 1000, &sum);
+    return sum;
+}
+
 static void put_some(struct key_estimate *t, uint32_t keyspace, unsigned from,
                      unsigned to)
 {
     for (unsigned i = from; i < to; i++)
-        key_estimate_put(t, key_of(keyspace, i));
+        put(t, key_of(keyspace, i), 0);
 }
 
 static void purge(struct key_estimate *t, uint32_t keyspace)
@@ -54,15 +72,15 @@ static void few_keys_are_counted_exactly(void **state)
     key_estimate_init(&t, 1, false);
     for (int round = 0; round < 5; round++)
         put_some(&t, FIRST, 0, KEY_ESTIMATE_MAX);
-    key_estimate_put(&t, slice_str("x not a key"));
+    put(&t, slice_str("x not a key"), 0);
     key_estimate_delete(&t, slice_str("g"));
     assert_int_equal(key_estimate_keys(&t), KEY_ESTIMATE_MAX);
     for (unsigned i = 0; i < 2500; i += 2)
         key_estimate_delete(&t, key_of(FIRST, i));
     assert_int_equal(key_estimate_keys(&t), KEY_ESTIMATE_MAX / 2);
     put_some(&t, SECOND, 0, 10);
-    assert_int_equal(key_estimate_keys_in(&t, FIRST), KEY_ESTIMATE_MAX / 2);
-    assert_int_equal(key_estimate_keys_in(&t, SECOND), 10);
+    assert_int_equal(counts_in(&t, FIRST).keys, KEY_ESTIMATE_MAX / 2);
+    assert_int_equal(counts_in(&t, SECOND).keys, 10);
     purge(&t, FIRST);
     assert_int_equal(key_estimate_keys(&t), 10);
     assert_false(key_estimate_wants_walk(&t));
@@ -80,7 +98,7 @@ static void many_keys_are_counted_about_right(void **state)
     put_some(&t, FIRST, 0, 300000);
     assert_true(t.n <= KEY_ESTIMATE_MAX);
     assert_about(key_estimate_keys(&t), 400000);
-    assert_about(key_estimate_keys_in(&t, FIRST), 300000);
+    assert_about(counts_in(&t, FIRST).keys, 300000);
     purge(&t, SECOND);
     assert_about(key_estimate_keys(&t), 300000);
     /* What is left of the sample tells nothing any more: it says so. */
@@ -149,6 +167,28 @@ static void a_census_reads_back(void **state)
     key_estimate_release(&again);
 }
 
+/* Would break: `expires` and `avg_ttl` of INFO, also after a restart. */
+static void deadlines_follow_the_last_write(void **state UNUSED)
+{
+    struct key_estimate t, again;
+    struct buf b = {0};
+
+    key_estimate_init(&t, 1, false);
+    for (unsigned i = 0; i < 4; i++)
+        put(&t, key_of(FIRST, i), 1500);
+    put(&t, key_of(FIRST, 0), 0);
+    put(&t, key_of(FIRST, 1), 3000);
+    put(&t, key_of(FIRST, 2), 900);
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_int_equal(counts_in(&again, FIRST).keys, 4);
+    assert_int_equal(counts_in(&again, FIRST).expiring, 3);
+    assert_int_equal((int)counts_in(&again, FIRST).ttl_ms, 2500);
+    buf_release(&b);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +196,7 @@ int main(void)
         cmocka_unit_test(many_keys_are_counted_about_right),
         cmocka_unit_test(a_walk_makes_a_partial_census_whole),
         cmocka_unit_test(a_census_reads_back),
+        cmocka_unit_test(deadlines_follow_the_last_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,6 +21,14 @@ static void put_keys(struct store *s, unsigned n)
     put_many(s, "daaaak", n);
 }
 
+static uint64_t keys_in(struct store *s, uint32_t keyspace)
+{
+    struct key_counts sum = {0};
+
+    store_add_key_counts(s, keyspace, 0, &sum);
+    return sum.keys;
+}
+
 /* Broken: lines of the index of deadlines, marks of what was deleted, and what
  * was overwritten counted as keys. */
 static void only_keys_count(void **state)
@@ -36,8 +44,8 @@ static void only_keys_count(void **state)
     }
     del(f->store, "daaaak0001");
     assert_int_equal(keys(f->store), 499);
-    assert_int_equal(store_keys(f->store, 0x61616161), 499);
-    assert_int_equal(store_keys(f->store, 1), 0);
+    assert_int_equal(keys_in(f->store, 0x61616161), 499);
+    assert_int_equal(keys_in(f->store, 1), 0);
     /* A crash: the files say what they have. */
     fixture_reopen(f);
     assert_int_equal(keys(f->store), 500);
