@@ -10,12 +10,15 @@ add_library(coat_shell STATIC
   shell/background.c shell/doors.c shell/failpoint.c shell/log_limit.c
   shell/log_writer.c shell/loop.c shell/node.c shell/scripts.c shell/start.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
+  shell/loop_tour.c
   shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c
   shell/datadir/files.c shell/datadir/orphan_stores.c shell/datadir/removed.c
   shell/datadir/replica_create.c shell/datadir/replica_id.c
   shell/datadir/replicas.c
   shell/peer/greet.c shell/peer/heal.c shell/peer/items.c shell/peer/join.c
   shell/peer/join_probe.c shell/peer/links.c
+  shell/resources/activity.c shell/resources/keyspace_meter.c
+  shell/resources/slow_log.c
   shell/resources/memory_share.c shell/resources/meter.c
   shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c
   shell/security/cert_reload.c shell/security/certificates.c
@@ -45,6 +48,7 @@ add_library(coat_front STATIC
   front/health.c front/logins.c front/throttle.c
   front/http/access.c front/http/exposition.c front/http/http.c
   front/http/metrics.c front/http/process.c front/http/routes.c
+  front/native/activity.c
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/status.c front/native/translate.c front/native/watch.c
@@ -70,6 +74,9 @@ add_library(coat_front STATIC
   front/redis/commands/rename.c front/redis/commands/scan.c
   front/redis/commands/scan_page.c front/redis/commands/script.c
   front/redis/commands/string.c front/redis/commands/watch.c
+  front/redis/stats/arguments.c front/redis/stats/lookups.c
+  front/redis/stats/monitor.c front/redis/stats/slowlog.c
+  front/redis/stats/stats.c front/redis/stats/totals.c
   front/redis/pubsub/broadcast.c front/redis/pubsub/broadcast_message.c
   front/redis/pubsub/channels.c front/redis/pubsub/deliveries.c
   front/redis/pubsub/notify.c front/redis/pubsub/notify_flags.c

@@ -42,6 +42,8 @@
     X(NAME, name, "name", false)                                               \
     X(INSECURE, insecure, "insecure", false)                                   \
     X(LOG_LEVEL, log_level, "log-level", false)                                \
+    X(SLOW_MS, slow_ms, "slow-ms", false)                                      \
+    X(SLOW_KEYS, slow_keys, "slow-keys", false)                                \
     X(UNSAFE_DISK, unsafe_disk, "unsafe-disk", false)                          \
     X(REFUSED_DATA, refused_data, "refused-data", false)                       \
     X(SKIP_ENTRY, skip_entry, "skip-entry", true)                              \
@@ -125,6 +127,11 @@ static const struct argp_option options[] = {
      "Unix socket on which root and the daemon's user have admin rights "
      "(default: off)", 0},
     {"log-level", OPT_LOG_LEVEL, "LEVEL", 0, "debug, info, warn or error", 0},
+    {"slow-ms", OPT_SLOW_MS, "N", 0,
+     "add requests that take at least this long to the slow log, in "
+     "milliseconds, or off (default: 100)", 0},
+    {"slow-keys", OPT_SLOW_KEYS, NULL, 0,
+     "keep keys and the beginnings of values in the slow log", 0},
     {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
      "accept a file system on which fsync does not make data durable", 0},
     {"refused-data", OPT_REFUSED_DATA, "HOW", 0,
@@ -497,6 +504,18 @@ static bool take_numbers(const struct file *f, struct node_options *o)
     return quota_holds(o);
 }
 
+static bool take_slow_log(const struct file *f, struct node_options *o)
+{
+    bool off = f->slow_ms && !strcasecmp(f->slow_ms, "off");
+    uint32_t ms = SLOW_MS_DEFAULT;
+
+    if (f->slow_ms && !off &&
+        !take_number("slow-ms", f->slow_ms, 0, 3600000, &ms))
+        return false;
+    o->slow_us = off ? -1 : (int64_t)ms * 1000;
+    return take_flag("slow-keys", f->slow_keys, &o->slow_keys);
+}
+
 static bool take_path(const char *name, const char *text, char *out)
 {
     if (text && (!*text || strlen(text) >= CERTIFICATES_PATH_SIZE))
@@ -584,6 +603,7 @@ static bool take(const struct file *f, struct config *c)
                          &o->peer_listen, o->peer_advertise) ||
         !take_security(f, o) ||
         !take_level(f->log_level, &c->log_level) ||
+        !take_slow_log(f, o) ||
         !take_flag("unsafe-disk", f->unsafe_disk, &o->unsafe_disk) ||
         !take_refused(f->refused_data, &o->refused_data) ||
         !take_skipped(f->skip_entry, o->skipped))

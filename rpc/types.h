@@ -47,6 +47,8 @@ enum frame_kind {
     X(INVITE_REPLY, 0x0019, REPLY) /* JoinReply */                             \
     X(AUTH, 0x0020, REQUEST) /* AuthRequest */                                 \
     X(AUTH_REPLY, 0x0021, REPLY) /* AuthReply */                               \
+    X(ACTIVITY, 0x0022, REQUEST) /* ActivityRequest; feature level 6 */        \
+    X(ACTIVITY_REPLY, 0x0023, REPLY) /* ActivityReply */                       \
     X(ERROR, 0x00ff, REPLY) /* ErrorReply, for any request; with        \
                                       id 0 it is about the connection */      \
     X(HELLO, 0x0100, REQUEST) /* who dials, first on a connection */           \

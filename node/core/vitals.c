@@ -20,6 +20,18 @@ void vitals_confirmed(struct shard *s, const struct replica *r)
     latency_buckets_add(&s->counts.read_round, s->stamp - r->reads.stamp);
 }
 
+void vitals_executed(struct shard *s, const struct machine_step *step)
+{
+    for (unsigned i = 0; i < step->n_made; i++)
+        s->counts.expired += step->made[i].kind == CHANGE_EXPIRE &&
+                             step->made[i].key_event == KEY_EVENT_EXPIRED;
+}
+
+uint64_t vitals_expired(const struct shard *s)
+{
+    return s->counts.expired;
+}
+
 void vitals_received(struct replica *r, const struct message *m)
 {
     if (m->type == MESSAGE_APPEND && m->term == r->term)
@@ -231,6 +243,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
+    sum->counts.expired += s->counts.expired;
     sum->counts.leader_changes += s->counts.leader_changes;
     sum->counts.rounds += s->counts.rounds;
     sum->counts.transactions += s->counts.transactions;

@@ -12,6 +12,7 @@
 #include "proto/limits.h"
 
 struct buf;
+struct machine_step;
 struct message;
 struct replica;
 struct shard;
@@ -27,6 +28,7 @@ struct shard_counts {
     struct latency_buckets commit;     /* entries, from proposed to committed */
     struct latency_buckets read_round; /* from asking the voters to a
                                           majority */
+    uint64_t expired;            /* keys, in groups that were led here */
     uint64_t leader_changes;     /* that replicas here have seen */
     uint64_t rounds, transactions; /* across groups, that were decided here */
 };
@@ -88,6 +90,9 @@ enum { VITALS_CLOCK_MS = 5000 }; /* clocks that differ by less are in order */
 /* Add this shard's to `sum`. */
 void vitals_add(const struct shard *s, struct shard_vitals *sum);
 
+/* Keys that have expired in groups while this shard led them. */
+uint64_t vitals_expired(const struct shard *s);
+
 /* Entries that the group's replica here has yet to get or to apply; if it
  * leads, and that is more: those that its slowest voter lacks. */
 uint64_t vitals_lag(const struct shard *s, uint32_t group);
@@ -128,6 +133,8 @@ void vitals_stamp(struct shard *s, uint32_t us);
 
 /* A majority has confirmed the replica's round. */
 void vitals_confirmed(struct shard *s, const struct replica *r);
+/* A leader has executed the entries of this step. */
+void vitals_executed(struct shard *s, const struct machine_step *step);
 /* Its group has been given `m`. */
 void vitals_received(struct replica *r, const struct message *m);
 

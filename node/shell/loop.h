@@ -17,6 +17,7 @@
 
 #include "node/core/event.h"
 #include "node/shell/door.h"
+#include "node/shell/resources/keyspace_meter.h"
 #include "node/shell/resources/meter.h"
 #include "node/shell/turns.h"
 #include "raft/wal/wal.h"
@@ -69,6 +70,7 @@ struct loop {
     unsigned ticks;
     unsigned statuses;            /* being asked for by its clients */
     bool closing, answered;       /* the doors begin nothing; owe nothing */
+    struct keyspace_meter keyspace_meter;
 };
 
 /* Once, before any thread: the monotonic clocks below are ahead by chance.

@@ -365,6 +365,7 @@ int node_run(const struct node_options *o)
     }
     if (!doubt_decide(n, error))
         goto refuse;
+    slow_log_init(&n->slow_log, o->slow_us);
     make_loops(n);
     if (links_load(n, error) != STATUS_OK || !certificates_start(n, error) ||
         users_open(n, error) != STATUS_OK)

@@ -25,6 +25,7 @@
 #include "node/shell/datadir/datadir.h"
 #include "node/shell/loop.h"
 #include "node/shell/resources/openfiles.h"
+#include "node/shell/resources/slow_log.h"
 #include "node/shell/resources/usage.h"
 #include "node/shell/security/certificates.h"
 #include "node/shell/snapshot/rate_limit.h"
@@ -68,6 +69,8 @@ struct node_options {
     bool metrics_open;            /* to everybody, not only to loopback */
     struct certificates_options security;
     char admin_socket[108];       /* a path; "": none */
+    int64_t slow_us;              /* the slow log's threshold; negative: off */
+    bool slow_keys;               /* it keeps arguments */
     bool unsafe_disk;
     enum refused_data refused_data;
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX];
@@ -103,6 +106,7 @@ struct node {
     struct store_env *env;        /* of all stores; any thread */
     struct password_worker *secrets;      /* hashes passwords; any thread */
     struct scripts *scripts;      /* runs them; any thread */
+    struct slow_log slow_log;     /* any thread */
     uint64_t files_limit;         /* of the process */
     struct openfiles files;       /* changed before loop_begin() only */
 

@@ -185,6 +185,7 @@ static bool free_all(struct node *n)
     for (unsigned i = n->n_loops; i-- > 0;)
         if (!free_loop(&n->loops[i]))
             return false;
+    slow_log_release(&n->slow_log);
     password_worker_stop(n->secrets);
     disk_stop(n);
     relief_stop(n);

@@ -39,4 +39,31 @@ static inline void latency_buckets_merge(struct latency_buckets *to,
         to->buckets[i] += from->buckets[i];
 }
 
+static inline uint64_t latency_buckets_count(const struct latency_buckets *d)
+{
+    uint64_t n = 0;
+
+    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
+        n += d->buckets[i];
+    return n;
+}
+
+/* An estimate in microseconds, for `q` in (0, 1]: interpolated within its
+ * bucket, as Prometheus does. 0 if it is empty. */
+static inline double latency_buckets_quantile(const struct latency_buckets *d,
+                                              double q)
+{
+    double rank = q * (double)latency_buckets_count(d), begin = 0;
+
+    for (unsigned i = 0; rank > 0 && i < LATENCY_BUCKETS_ENDS; i++) {
+        double n = (double)d->buckets[i];
+        double end = (double)latency_buckets_end_ns(i) / 1000;
+        if (rank <= n)
+            return begin + (end - begin) * rank / n;
+        rank -= n;
+        begin = end;
+    }
+    return begin;
+}
+
 #endif

@@ -3,6 +3,7 @@
  *
  * The hot messages are compared with protobuf-c; a map that is accepted has to
  * be valid and to read back as itself. */
+#include "proto/codec/activity.h"
 #include "proto/map/map.h"
 #include "tests/unit/proto/codec_differential.h"
 
@@ -58,10 +59,23 @@ static void rare_messages(struct slice bytes)
     arena_release(&arena);
 }
 
+static void activity_messages(struct slice bytes)
+{
+    struct slow_request slow;
+    struct activity reply;
+    uint32_t slow_max;
+
+    (void)!activity_request_decode(bytes, &slow_max);
+    (void)!slow_request_decode(bytes, &slow);
+    (void)!activity_decode(bytes, &reply);
+    activity_release(&reply);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice bytes = slice_of(data, size);
 
+    activity_messages(bytes);
     codec_differential(data, size);
     map_round_trip(bytes);
     rare_messages(bytes);

@@ -188,6 +188,8 @@ static void execute(struct shard *s, struct replica *r, struct effects *fx)
             a->change_index = a->next;
     }
     machine_step_end(step);
+    if (r->role == GROUP_LEADER)
+        vitals_executed(s, step);
     if (a->halved &&
         view_fetched_bytes(&step->view) <= s->o.view_bytes_max / 4)
         a->halved--; /* twice as many would do */

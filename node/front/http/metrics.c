@@ -184,6 +184,13 @@ SOURCE(forwarded)
                s->v->meter.doors[asking_doors[i]].forwarded);
 }
 
+SOURCE(slow_requests)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(asking_doors); i++)
+        expose(x, LABELS("door", s->v->doors[asking_doors[i]].name),
+               s->v->meter.doors[asking_doors[i]].slow);
+}
+
 SOURCE(request_duration)
 {
     static const char *const names[METER_KINDS] = {
@@ -383,6 +390,8 @@ static const struct metric metrics[] = {
      "Operations in progress."},
     {"coatcheck_forwarded_total", "counter", forwarded,
      "Operations that this node forwarded and another node answered."},
+    {"coatcheck_slow_requests_total", "counter", slow_requests,
+     "Requests that took at least as long as the slow log's threshold."},
     {"coatcheck_request_duration_seconds", "histogram", request_duration,
      "Time from reading an operation to its reply."},
     {"coatcheck_commit_duration_seconds", "histogram", commit_duration,

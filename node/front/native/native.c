@@ -57,6 +57,7 @@ static struct client *client_add(struct native *d)
     c = xcalloc(1, sizeof *c);
     c->native = d;
     STAILQ_INIT(&c->held);
+    TAILQ_INIT(&c->keys);
     c->place = d->count;
     d->v[d->count++] = c;
     return c;
@@ -114,6 +115,7 @@ static void on_data(struct client *c, const struct frame_header *h,
     if (st == STATUS_OK) {
         q->deadline = instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
         q->memory = conn_memory(c->conn, q->operation.value);
+        native_note_request(c, q);
         st = authorize_request(&c->pass, q, now, &why);
     }
     if (st != STATUS_OK) {
@@ -170,7 +172,7 @@ static enum status may_ask_node(struct client *c, uint16_t type,
         return STATUS_OK;
     if (type == MESSAGE_MAP)
         return authorize_allows(&c->pass, 0, name, why);
-    if (type == MESSAGE_STATUS)
+    if (type == MESSAGE_STATUS || type == MESSAGE_ACTIVITY)
         return authorize_allows(&c->pass, RIGHT_OPERATE, name, why);
     st = authorize_allows(&c->pass, RIGHT_ADMIN, name, why);
     if (st == STATUS_OK && (type == MESSAGE_INIT || type == MESSAGE_INVITE))
@@ -207,6 +209,9 @@ static void on_asked(struct client *c, const struct frame_header *h,
         break;
     case MESSAGE_STATUS:
         status_ask(l, conn, h->id, payload);
+        break;
+    case MESSAGE_ACTIVITY:
+        native_activity_ask(l, conn, h->id, payload);
         break;
     case MESSAGE_INIT:
         admin_init(l, conn, h->id, payload);
@@ -288,6 +293,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->reading = 0;
     c->usual = 0;
     native_forget_held(c);
+    native_forget_keys(c);
     c->under_way = c->watches = c->asked = 0;
     c->paused = c->ending = c->refused = c->dismissed = false;
     c->next_free = d->free_head;
@@ -474,7 +480,8 @@ size_t native_waiting(const struct loop *l, uint64_t conn)
 void native_reply(struct loop *l, const struct effect *e)
 {
     struct client *c = native_client(native_of(l), e->reply.to.conn);
-    uint16_t type = translate_reply_type(e->reply.to.tag);
+    uint32_t asked = e->reply.to.tag % (1u << NATIVE_TAG_TYPE_BITS);
+    uint16_t type = translate_reply_type(asked);
     size_t size = e->reply.reply.value.size;
     bool write = operation_is_write(e->reply.op);
     struct effect instead = *e;
@@ -483,7 +490,7 @@ void native_reply(struct loop *l, const struct effect *e)
 
     if (!c)
         return;
-    if (e->reply.to.tag == MESSAGE_JOIN) {
+    if (asked == MESSAGE_JOIN) {
         join_decided(l, e);
         return;
     }
@@ -493,6 +500,7 @@ void native_reply(struct loop *l, const struct effect *e)
         c->watches--;
     else
         return; /* it has ended, and was not told that they have */
+    native_note_reply(c, e);
     c->usual = MAX_OF(size, c->usual - c->usual / 8);
     out = begin_reply(c, e->reply.to.id, type,
                       size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
@@ -508,7 +516,7 @@ void native_reply(struct loop *l, const struct effect *e)
         return;
     }
     hint = hint_of(l, &e->reply.reply);
-    translate_reply(e->reply.to.tag, &e->reply.reply, &hint, out);
+    translate_reply(asked, &e->reply.reply, &hint, out);
     end_reply(c);
     end_if_answered(c);
     if (c->paused && c->under_way < CONN_REQUESTS_MAX / 2) {

@@ -15,6 +15,7 @@
 enum {
     NATIVE_HOLD_BYTES = 4 << 20, /* wait to be sent to one client: no reads */
     NATIVE_FULL_SIZE = 160,
+    NATIVE_TAG_TYPE_BITS = 8, /* of an origin's tag; the rest: activity.c */
 };
 
 /* An EFFECT_READ whose client has no room for the value. */
@@ -45,6 +46,7 @@ struct client {
     unsigned reading;    /* on workers */
     size_t usual;        /* size of values it was sent lately */
     struct room_taking taking;
+    TAILQ_HEAD(, request_key) keys; /* for the slow log: activity.c */
 };
 
 struct watch_door; /* watch.c */
@@ -156,6 +158,17 @@ void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
                  const char *detail);
 void status_ask(struct loop *l, uint64_t conn, uint64_t id,
                 struct slice payload);
+
+/* ---- activity.c ---- */
+
+/* A request is about to go to the shard; it is being answered. */
+void native_note_request(struct client *c, struct request *q);
+void native_note_reply(struct client *c, const struct effect *e);
+/* The client has gone. */
+void native_forget_keys(struct client *c);
+/* As status_ask(). */
+void native_activity_ask(struct loop *l, uint64_t conn, uint64_t id,
+                         struct slice payload);
 
 /* ---- join.c ---- */
 

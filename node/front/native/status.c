@@ -6,12 +6,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "node/front/health.h"
 #include "node/front/native/native.h"
 #include "node/shell/peer/join.h"
 #include "node/shell/post.h"
+#include "node/shell/resources/activity.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/disk.h"
 #include "node/shell/wal/log_trim.h"
@@ -58,19 +58,6 @@ struct status_post {
     unsigned n_notes;
     struct part parts[]; /* one per loop */
 };
-
-static uint64_t resident_bytes(void)
-{
-    unsigned long total, resident = 0;
-    FILE *f = fopen("/proc/self/statm", "re");
-
-    if (!f)
-        return 0;
-    if (fscanf(f, "%lu %lu", &total, &resident) != 2)
-        resident = 0;
-    fclose(f);
-    return resident * (uint64_t)sysconf(_SC_PAGESIZE);
-}
 
 static void add_claims(struct loop *l, struct part *p)
 {
@@ -228,7 +215,7 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->replicas = all;
     s->wal_bytes = x->wal_bytes;
     s->wal_syncs = x->wal_syncs;
-    s->resident_bytes = resident_bytes();
+    s->resident_bytes = activity_resident_bytes();
     s->has_memory = true;
     s->memory = x->memory;
     s->peers_up = x->peers;

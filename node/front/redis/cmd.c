@@ -74,6 +74,8 @@ static void pool_give(struct redis *d, struct redis_cmd *cmd)
     keep_small(d, &cmd->reply);
     keep_small(d, &cmd->keep);
     blob_unref(cmd->large);
+    if (cmd->timing.arguments)
+        blob_unref(cmd->timing.arguments);
     keep_small(d, &cmd->gathered);
     reply = cmd->reply;
     keep = cmd->keep;
@@ -233,12 +235,13 @@ void redis_cut_off(struct redis_client *c)
     conn_peer(c->conn, peer);
     log_warn("redis_client_cut_off", "client=%s waiting=%zu early=%zu", peer,
              conn_pending(c->conn), c->early);
+    c->door->stats.counters[REDIS_COUNT_CUT_OFF]++;
     conn_close(c->conn, STATUS_BUSY, "replies are not being read");
 }
 
 /* ---- replies, in order ---- */
 
-struct buf *redis_begin(struct redis_cmd *cmd)
+static struct buf *reply_buffer(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
     struct buf *out;
@@ -258,6 +261,15 @@ struct buf *redis_begin(struct redis_cmd *cmd)
     cmd->where = WHERE_SINK;
     buf_clear(&c->door->sink);
     return &c->door->sink;
+}
+
+struct buf *redis_begin(struct redis_cmd *cmd)
+{
+    struct buf *out = reply_buffer(cmd);
+
+    cmd->timing.out = out;
+    cmd->timing.reply_at = out->size;
+    return out;
 }
 
 /* Those at the head of the queue that are done already. */
@@ -291,6 +303,8 @@ void redis_end(struct redis_cmd *cmd)
     struct redis_client *c = cmd->client;
     bool crossed = cmd->crosses;
 
+    if (cmd->timing.stats)
+        redis_stats_end(cmd);
     cmd->done = true;
     settle(cmd);
     if (cmd->where == WHERE_OWN) {
@@ -378,6 +392,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     char keyspace[REDIS_KEYSPACE_SIZE];
     bool write = redis_is_write(cmd, o->op);
     uint16_t slot = redis_route(l, cmd->database, o);
+    const struct cluster_map *map;
     uint32_t group;
     struct request q = {
         .from = {origin_conn(c->generation, c->place, DOOR_REDIS),
@@ -397,11 +412,13 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         redis_result(cmd, part, &refused);
         return;
     }
-    group = shard_map(l->shard)->owner[slot];
+    map = shard_map(l->shard);
+    group = map->owner[slot];
     q.deadline = redis_attempt_ends(
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
         q.keyspace = redis_keyspace(cmd->database, keyspace);
+    keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
     if (write) {
         struct redis_write *w = redis_write_place(cmd, part);
         w->crosses = cmd->crosses;

@@ -153,7 +153,9 @@ static bool refuse_busy(struct redis_client *c)
     }
     out = conn_begin_bytes(c->conn);
     if (out) {
+        size_t at = out->size;
         redis_status_error(out, STATUS_BUSY);
+        redis_stats_rejected(c->door, c->last, redis_written_since(out, at));
         conn_end_bytes(c->conn);
     }
     return true;
@@ -186,6 +188,7 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
     if (!cmd)
         return refuse_busy(c) && refused(c, what);
     cmd->muted = is_muted(c);
+    redis_stats_start(cmd, a);
     if (c->door->kept > REDIS_KEEP_ALL) {
         redis_status_error(redis_begin(cmd), STATUS_BUSY);
         redis_end(cmd);
@@ -213,11 +216,17 @@ static void write_now(struct redis_client *c, const struct redis_command *what,
                       const struct redis_args *a, const char *text,
                       struct buf *out)
 {
+    size_t at = out->size;
+
     if (!text && what && redis_arity_fits(what, a->n)) {
-        if (is_queued(c, what))
+        if (is_queued(c, what)) {
             redis_multi_queue(c, what, a, out);
-        else
-            what->now(c, a, out);
+            redis_stats_queued(c, what, a, redis_written_since(out, at));
+        } else if (what->name) {
+            redis_stats_run(c, what, a, out);
+        } else {
+            what->now(c, a, out); /* no command: redis_say() */
+        }
         return;
     }
     if (text)
@@ -226,6 +235,8 @@ static void write_now(struct redis_client *c, const struct redis_command *what,
         redis_unknown_command(out, a);
     else
         redis_arity_error(out, what->name);
+    redis_stats_rejected(c->door, a && a->n ? c->last : NULL,
+                         redis_written_since(out, at));
     if (redis_multi_is_open(c))
         c->multi->spoiled = true;
 }
@@ -400,7 +411,6 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
         c->skips--;
     if (c->pushes.size)
         redis_push_kept(c);
-    c->door->commands++;
     return size;
 }
 
@@ -477,6 +487,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     redis_cmds_drop(c);
     redis_multi_free(c);
     redis_pubsub_forget(c);
+    redis_monitor_end(c);
     buf_release(&c->pushes);
     pass_end(&c->pass);
     assert(!c->count && !c->reads && !c->kept && !c->retrying);
@@ -546,6 +557,7 @@ static void *make(struct loop *l)
     TAILQ_INIT(&d->pieces);
     channels_init(&d->channels, d->seed);
     redis_deliveries_init(&d->deliveries);
+    redis_command_table_init(&d->stats.commands);
     d->publishing = redis_publishing_new();
     d->everywhere = redis_broadcast_new(rng_next(&d->rng));
     d->notifier = redis_notifier_new(rng_next(&d->rng));
@@ -567,6 +579,7 @@ static void turn(struct loop *l)
     redis_deliveries_turn(d);
     redis_notify_turn(d);
     redis_publish_turn(d);
+    redis_monitor_turn(d);
     if (d->hurry)
         d->hurry--;
 }
@@ -588,6 +601,7 @@ static void tick(struct loop *l)
     redis_notify_tick(d);
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
+    redis_stats_tick(d);
 }
 
 static void stop(struct loop *l)
@@ -614,6 +628,7 @@ static void release(struct loop *l)
     redis_senders_release(&redis_of(l)->senders);
     buf_release(&redis_of(l)->words);
     buf_release(&redis_of(l)->value);
+    redis_stats_release(&redis_of(l)->stats);
 }
 
 const struct door redis_door = {

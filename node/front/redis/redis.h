@@ -45,6 +45,7 @@
 #include "node/front/redis/pubsub/channels.h"
 #include "node/front/redis/pubsub/deliveries.h"
 #include "node/front/redis/retry_order.h"
+#include "node/front/redis/stats/stats.h"
 #include "node/shell/node.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
@@ -56,9 +57,6 @@
 struct acl_job;
 struct call_kind;
 struct redis_block;
-struct redis_client;
-struct redis_cmd;
-struct redis_command;
 struct redis_multi;
 
 /* As whom we pass: clients look at it to know what they may use. */
@@ -317,6 +315,7 @@ struct redis_cmd {
     uint64_t seen;                      /* client->seen when it began */
     uint64_t buckets;
     instant begun;
+    struct redis_timing timing;
     struct buf reply;                   /* before its turn */
 
     /* What it asks the shard for. */
@@ -414,7 +413,7 @@ struct redis {
     uint32_t n_clients, cap_clients, free_client; /* index + 1 */
     unsigned open;
     unsigned clients_max;   /* of all loops' */
-    uint64_t accepted, commands, boot;
+    uint64_t accepted, boot;
 
     struct redis_cmd **cmds;
     uint32_t n_cmds, cap_cmds;
@@ -449,6 +448,7 @@ struct redis {
     struct buf words, value; /* of the call that is being made: call.h */
     struct rng rng;         /* of RANDOMKEY and of calls */
     struct buf sink;        /* replies that nobody will read */
+    struct redis_stats stats;
 };
 
 static inline struct redis *redis_of(const struct loop *l)

@@ -144,6 +144,8 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     struct operation_reply r = *answer;
     struct buf *out;
 
+    if (!cmd->part_of)
+        redis_stats_result(cmd, &cmd->op, answer);
     if (cmd->op.flags & OPERATION_PIECES && redis_pieces_take(cmd, answer))
         return;
     r.status = redis_outcome(w, answer);

@@ -14,6 +14,8 @@
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/stats/slowlog.h"
+#include "node/front/redis/stats/totals.h"
 
 enum {
     W = REDIS_WRITE,
@@ -283,6 +285,15 @@ static const struct redis_command own[] = {
     {"info", -1, L | S, 0, 0, 0, NULL, redis_info,
      "server", "1.0.0", "O(1)",
      "Returns information about the node"},
+    {"slowlog", -2, A | L | S, 0, 0, 0, redis_slowlog, NULL,
+     "server", "2.2.12", "O(N)",
+     "Reads and resets the node's slow log"},
+    {"latency", -2, A | N | L | S | ALONE, 0, 0, 0, NULL, redis_latency,
+     "server", "2.8.13", "O(N)",
+     "Returns histograms of the commands' durations"},
+    {"monitor", 1, A | N | L | S | NO_MULTI | ALONE, 0, 0, 0, NULL,
+     redis_monitor, "server", "1.0.0", "O(1)",
+     "Streams the commands that clients send"},
     {"config", -2, A | L, 0, 0, 0, redis_config, NULL,
      "server", "2.0.0", "O(N)",
      "Reports the settings that clients commonly ask for"},
@@ -326,6 +337,12 @@ static const struct redis_command client_list = {
 static const struct redis_command notify_set = {
     .name = "config|set", .arity = 4, .flags = REDIS_HIDDEN | REDIS_ALONE,
     .start = redis_notify_set,
+};
+
+/* Other than the rest of CONFIG it visits all loops. */
+static const struct redis_command config_resetstat = {
+    .name = "config|resetstat", .arity = 2, .flags = REDIS_HIDDEN | REDIS_ALONE,
+    .start = redis_config_resetstat,
 };
 
 /* Other than the rest of ACL they ask the meta group. */
@@ -464,6 +481,9 @@ const struct redis_command *redis_command_of(const struct redis_args *a)
                : redis_arg_is(a, 1, "KILL")    ? &client_kill
                : redis_arg_is(a, 1, "UNBLOCK") ? &client_unblock
                                                : what;
+    if (what && what->now == redis_config && a->n > 1 &&
+        redis_arg_is(a, 1, "RESETSTAT"))
+        return &config_resetstat;
     return what && what->now == redis_config && a->n == 4 &&
                    redis_arg_is(a, 1, "SET") &&
                    redis_arg_is(a, 2, "NOTIFY-KEYSPACE-EVENTS")

@@ -81,6 +81,7 @@ static void merge_door(struct meter_door *to, const struct meter_door *from)
     for (unsigned op = 0; op < OP_NEXT; op++)
         to->requests[op] += from->requests[op];
     to->forwarded += from->forwarded;
+    to->slow += from->slow;
     to->traffic.opened += from->traffic.opened;
     to->traffic.closed += from->traffic.closed;
     to->traffic.malformed += from->traffic.malformed;

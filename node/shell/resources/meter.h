@@ -19,6 +19,7 @@ enum meter_login { METER_LET_IN, METER_WRONG, METER_BUSY, METER_LOGINS };
 struct meter_door {
     uint64_t requests[OP_NEXT]; /* by operation */
     uint64_t forwarded;         /* another node has answered them */
+    uint64_t slow;              /* requests for the slow log */
     struct conn_traffic traffic;
 };
 

@@ -206,7 +206,9 @@ static void written(struct node *n, const struct write_job *j)
     d->syncs++;
     tell_slow(d, j);
     latency_buckets_add(&n->loops[0].meter.sync, (uint32_t)j->took_us);
-    meter_synced(&n->recent_syncs, node_now(), j->took_us);
+    e.now = node_now();
+    meter_synced(&n->recent_syncs, e.now, j->took_us);
+    slow_log_synced(&n->slow_log, e.now, j->took_us);
     d->sync_us += ((double)j->took_us - d->sync_us) / 16;
     wal_on_written(n->journal.wal, j->status, node_now_us());
     /* What is on disk now is unknown, and a later sync may lie: the others

@@ -137,6 +137,8 @@ static void defaults_are_those_of_the_help(void **state)
     assert_false(c.node.unsafe_disk);
     assert_false(c.check_only);
     assert_int_equal(c.log_level, LOG_LEVEL_INFO);
+    assert_int_equal(c.node.slow_us, 100000);
+    assert_false(c.node.slow_keys);
     assert_int_equal(c.node.disk_reserve_bytes, 256u << 20);
     assert_int_equal(c.node.snapshot_rate, 128u << 20);
     /* 0: the node's own defaults */
@@ -168,6 +170,8 @@ static void file_sets_everything_it_names(void **state)
                                    "disk-reserve-mib: 10\n"
                                    "disk-quota-mib: 5000000\n"
                                    "snapshot-mib: 30\n"
+                                   "slow-ms: off\n"
+                                   "slow-keys: true\n"
                                    "threads: 3\n");
     struct config c = read_good("", "--config", file, NULL);
 
@@ -188,6 +192,7 @@ static void file_sets_everything_it_names(void **state)
     assert_int_equal(c.node.disk_reserve_bytes, 10u << 20);
     assert_int_equal(c.node.snapshot_rate, 30u << 20);
     assert_int_equal(c.node.threads, 3);
+    assert_true(c.node.slow_us < 0 && c.node.slow_keys);
 }
 
 /* Would break: a trial on the command line that the file overrules. */
@@ -279,6 +284,7 @@ static void numbers_out_of_range_are_named(void **state)
         {"segment-fill-mib", "1025", "1..1024"},
         {"election-ms", "199", "200..60000"},
         {"election-ms", "60001", "200..60000"},
+        {"slow-ms", "-1", "0..3600000"},
         {"threads", "65", "1..64"},
         {"memory-mib", "63", "64..10000000"},
         {"disk-quota-mib", "100000001", "1..100000000"},

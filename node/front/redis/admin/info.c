@@ -5,14 +5,18 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/stats/totals.h"
 #include "node/script/sources.h"
+#include "node/shell/resources/activity.h"
 #include "node/shell/scripts.h"
 #include "node/shell/store/stores.h"
+#include "node/store/key_estimate.h"
 #include "node/store/store.h"
 
 static void line(struct buf *b, const char *fmt, ...) PRINTF(2, 3);
@@ -32,25 +36,37 @@ static void info_server(struct redis_client *c, struct buf *b)
 {
     const struct node *n = c->door->l->node;
     uint64_t up = (node_now().ms - n->started_ms) / 1000;
+    struct utsname os = {0};
 
+    uname(&os);
     line(b, "redis_version:%s", REDIS_VERSION);
     line(b, "redis_mode:%s",
          redis_claims_cluster(c) ? "cluster" : "standalone");
     line(b, "server_name:coatcheck");
     line(b, "coatcheck_version:%s", COAT_VERSION);
+    line(b, "os:%s %s %s", os.sysname, os.release, os.machine);
     line(b, "arch_bits:%u", (unsigned)sizeof(void *) * 8);
     line(b, "process_id:%ld", (long)getpid());
+    line(b, "run_id:%016" PRIx64 "%016" PRIx64 "%08x",
+         get_u64(n->dir.directory), get_u64(n->dir.directory + 8),
+         (unsigned)c->door->boot);
     line(b, "tcp_port:%u", redis_listen_address(c->door->l, c->port)->port);
+    line(b, "server_time_usec:%" PRIu64, node_wall_ms() * 1000);
     line(b, "uptime_in_seconds:%" PRIu64, up);
     line(b, "uptime_in_days:%" PRIu64, up / 86400);
 }
 
 static void info_clients(struct redis_client *c, struct buf *b)
 {
-    line(b, "connected_clients:%u", c->door->open);
     line(b, "blocked_clients:%u",
          atomic_load(&c->door->l->node->redis_blocked));
     line(b, "maxclients:%u", c->door->clients_max);
+}
+
+static void total_clients(const struct redis_totals *t, struct buf *b)
+{
+    line(b, "connected_clients:%" PRIu64, t->clients);
+    line(b, "pubsub_clients:%" PRIu64, t->subscribers);
 }
 
 /* As a number, and for people. */
@@ -65,24 +81,24 @@ static void memory_lines(struct buf *b, const char *name, unsigned long bytes)
 
 static void info_memory(struct redis_client *c, struct buf *b)
 {
-    unsigned long total, resident = 0;
-    FILE *f = fopen("/proc/self/statm", "re");
+    unsigned long resident = activity_resident_bytes();
     struct rusage usage = {0};
 
-    if (f && fscanf(f, "%lu %lu", &total, &resident) != 2)
-        resident = 0;
-    if (f)
-        fclose(f);
-    resident *= (unsigned long)sysconf(_SC_PAGESIZE);
     getrusage(RUSAGE_SELF, &usage);
     memory_lines(b, "used_memory", resident);
     memory_lines(b, "used_memory_rss", resident);
     memory_lines(b, "used_memory_peak",
                  MAX_OF(resident, (unsigned long)usage.ru_maxrss * 1024));
+    memory_lines(b, "total_system_memory", uv_get_total_memory());
     line(b, "maxmemory:0");
     line(b, "maxmemory_policy:noeviction");
     line(b, "number_of_cached_scripts:%u",
          sources_count(scripts_sources(c->door->l->node->scripts)));
+}
+
+static void total_memory(const struct redis_totals *t, struct buf *b)
+{
+    line(b, "mem_clients_normal:%" PRIu64, t->client_bytes);
 }
 
 static void info_persistence(struct redis_client *c, struct buf *b)
@@ -94,12 +110,37 @@ static void info_persistence(struct redis_client *c, struct buf *b)
     line(b, "rdb_last_save_time:%" PRIu64, node_wall_ms() / 1000);
     line(b, "rdb_last_bgsave_status:ok");
     line(b, "aof_enabled:1");
+    line(b, "aof_rewrite_in_progress:0");
 }
 
-static void info_stats(struct redis_client *c, struct buf *b)
+static void total_persistence(const struct redis_totals *t, struct buf *b)
 {
-    line(b, "total_connections_received:%" PRIu64, c->door->accepted);
-    line(b, "total_commands_processed:%" PRIu64, c->door->commands);
+    line(b, "aof_current_size:%" PRIu64, t->log_bytes);
+}
+
+static void total_stats(const struct redis_totals *t, struct buf *b)
+{
+    static const char *const names[REDIS_COUNTERS] = {
+        [REDIS_COUNT_COMMANDS] = "total_commands_processed",
+        [REDIS_COUNT_ERRORS] = "total_error_replies",
+        [REDIS_COUNT_HITS] = "keyspace_hits",
+        [REDIS_COUNT_MISSES] = "keyspace_misses",
+        [REDIS_COUNT_CUT_OFF] = "client_output_buffer_limit_disconnections",
+        [REDIS_COUNT_INPUT] = "total_net_input_bytes",
+        [REDIS_COUNT_OUTPUT] = "total_net_output_bytes",
+        [REDIS_COUNT_ACCEPTED] = "total_connections_received",
+        [REDIS_COUNT_TURNED_AWAY] = "rejected_connections",
+        [REDIS_COUNT_EXPIRED] = "expired_keys",
+    };
+
+    for (unsigned i = 0; i < REDIS_COUNTERS; i++)
+        line(b, "%s:%" PRIu64, names[i], t->counters[i]);
+    line(b, "instantaneous_ops_per_sec:%.0f", t->commands_per_s);
+    line(b, "instantaneous_input_kbps:%.2f", t->input_per_s / 1024);
+    line(b, "instantaneous_output_kbps:%.2f", t->output_per_s / 1024);
+    line(b, "pubsub_channels:%" PRIu64, t->channels[SPACE_CHANNELS]);
+    line(b, "pubsub_patterns:%" PRIu64, t->channels[SPACE_PATTERNS]);
+    line(b, "pubsubshard_channels:%" PRIu64, t->channels[SPACE_SHARDS]);
 }
 
 static void info_replication(struct redis_client *c, struct buf *b)
@@ -109,20 +150,66 @@ static void info_replication(struct redis_client *c, struct buf *b)
     line(b, "connected_slaves:0");
 }
 
+static void info_cpu(struct redis_client *c, struct buf *b)
+{
+    struct rusage u = {0};
+
+    (void)c;
+    getrusage(RUSAGE_SELF, &u);
+    line(b, "used_cpu_sys:%ld.%06ld", u.ru_stime.tv_sec, u.ru_stime.tv_usec);
+    line(b, "used_cpu_user:%ld.%06ld", u.ru_utime.tv_sec, u.ru_utime.tv_usec);
+}
+
+/* The mean leaves out calls inside transactions, which are not timed. */
+static void total_commands(const struct redis_totals *t, struct buf *b)
+{
+    for (unsigned i = 0; i < t->commands.n; i++) {
+        const struct redis_command_stats *s = &t->commands.v[i];
+        uint64_t timed = latency_buckets_count(&s->durations);
+        if (s->calls || s->rejected)
+            line(b, "cmdstat_%s:calls=%" PRIu64 ",usec=%" PRIu64
+                    ",usec_per_call=%.2f,rejected_calls=%" PRIu64
+                    ",failed_calls=%" PRIu64,
+                 s->name, s->calls, s->durations.sum_us,
+                 timed ? (double)s->durations.sum_us / (double)timed : 0,
+                 s->rejected, s->failed);
+    }
+}
+
+static void total_errors(const struct redis_totals *t, struct buf *b)
+{
+    for (unsigned i = 0; i < t->errors.n; i++)
+        line(b, "errorstat_%s:count=%" PRIu64, t->errors.v[i].code,
+             t->errors.v[i].count);
+}
+
+static void total_latencies(const struct redis_totals *t, struct buf *b)
+{
+    for (unsigned i = 0; i < t->commands.n; i++) {
+        const struct latency_buckets *d = &t->commands.v[i].durations;
+        if (latency_buckets_count(d))
+            line(b, "latency_percentiles_usec_%s:p50=%.3f,p99=%.3f,p99.9=%.3f",
+                 t->commands.v[i].name, latency_buckets_quantile(d, 0.5),
+                 latency_buckets_quantile(d, 0.99),
+                 latency_buckets_quantile(d, 0.999));
+    }
+}
+
 static void info_cluster(struct redis_client *c, struct buf *b)
 {
     line(b, "cluster_enabled:%d", redis_claims_cluster(c));
 }
 
 /* Is the section one of those asked for? */
-static bool wants(const struct redis_args *a, const char *section)
+static bool wants(const struct redis_args *a, const char *section,
+                  bool by_default)
 {
-    bool wanted = a->n == 1;
+    bool wanted = a->n == 1 && by_default;
 
     for (uint32_t k = 1; k < a->n; k++)
         wanted |= redis_arg_is(a, k, section) || redis_arg_is(a, k, "ALL") ||
                   redis_arg_is(a, k, "EVERYTHING") ||
-                  redis_arg_is(a, k, "DEFAULT");
+                  (by_default && redis_arg_is(a, k, "DEFAULT"));
     return wanted;
 }
 
@@ -143,7 +230,7 @@ static void info_end(struct redis_cmd *cmd)
 
 /* Of the estimate that `status` has, what each database holds. */
 static void add_keys(const struct cluster_map *map, struct store *store,
-                     uint64_t keys[REDIS_DATABASES])
+                     uint64_t clock_ms, struct key_counts *keys)
 {
     char name[REDIS_KEYSPACE_SIZE];
 
@@ -151,15 +238,22 @@ static void add_keys(const struct cluster_map *map, struct store *store,
         const struct map_keyspace *k =
             map_keyspace_named(map, redis_keyspace(n, name));
         if (k)
-            keys[n] += store_keys(store, k->id);
+            store_add_key_counts(store, k->id, clock_ms, &keys[n]);
     }
+}
+
+static uint64_t mean_ttl_ms(const struct key_counts *k)
+{
+    double ms = k->expiring ? k->ttl_ms / (double)k->expiring : 0;
+
+    return (uint64_t)MIN_OF(ms, (double)OPERATION_EXPIRE_MAX);
 }
 
 void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
 {
     const struct cluster_map *map = l->shard ? shard_map(l->shard) : NULL;
-    uint64_t keys[REDIS_DATABASES] = {0};
-    uint8_t row[sizeof keys];
+    struct key_counts keys[REDIS_DATABASES] = {0};
+    struct buf row = {0};
 
     for (unsigned i = 0; map && i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];
@@ -167,11 +261,15 @@ void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
         if (store && (asker == l->node->id ||
                       (shard_leader_node(l->shard, g->id) == l->node->id &&
                        !map_replica_on(g, asker))))
-            add_keys(map, store, keys);
+            add_keys(map, store, shard_clock(l->shard), keys);
     }
-    for (unsigned n = 0; n < REDIS_DATABASES; n++)
-        put_u64(row + n * sizeof *keys, keys[n]);
-    tally_name(tally, slice_of(row, sizeof row));
+    for (unsigned n = 0; n < REDIS_DATABASES; n++) {
+        buf_u64(&row, keys[n].keys);
+        buf_u64(&row, keys[n].expiring);
+        buf_u64(&row, mean_ttl_ms(&keys[n]));
+    }
+    tally_name(tally, buf_slice(&row));
+    buf_release(&row);
 }
 
 /* Databases without keys are left out, as Redis does. */
@@ -182,21 +280,26 @@ static void on_key_counts(struct redis *d,
 {
     struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
     struct reader rows = reader_of(answer->body);
-    uint64_t keys[REDIS_DATABASES] = {0};
+    struct key_counts keys[REDIS_DATABASES] = {0};
     struct broadcast_message_row row;
 
     if (!cmd)
         return;
     while (broadcast_message_next(&rows, &row)) {
         struct reader r = reader_of(row.name);
-        for (unsigned n = 0; n < REDIS_DATABASES; n++)
-            keys[n] += reader_u64(&r);
+        for (unsigned n = 0; n < REDIS_DATABASES; n++) {
+            uint64_t all = reader_u64(&r), expiring = reader_u64(&r);
+            keys[n].keys += all;
+            keys[n].expiring += expiring;
+            keys[n].ttl_ms += (double)expiring * (double)reader_u64(&r);
+        }
     }
     begin_section(&cmd->gathered, "Keyspace");
     for (unsigned n = 0; n < REDIS_DATABASES; n++)
-        if (keys[n])
-            line(&cmd->gathered, "db%u:keys=%" PRIu64 ",expires=0,avg_ttl=0",
-                 n, keys[n]);
+        if (keys[n].keys)
+            line(&cmd->gathered,
+                 "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64,
+                 n, keys[n].keys, keys[n].expiring, mean_ttl_ms(&keys[n]));
     info_end(cmd);
 }
 
@@ -227,29 +330,57 @@ static void ask_key_counts(struct redis_cmd *cmd)
 
 /* ---- the command ---- */
 
-void redis_info(struct redis_cmd *cmd, const struct redis_args *a)
+/* A section has lines that are sums over all loops, others, or both. */
+static const struct section {
+    const char *name, *title;
+    void (*write)(struct redis_client *c, struct buf *b);
+    void (*write_totals)(const struct redis_totals *t, struct buf *b);
+    bool per_command; /* it is not among the default sections */
+} sections[] = {
+    {"SERVER", "Server", info_server},
+    {"CLIENTS", "Clients", info_clients, total_clients},
+    {"MEMORY", "Memory", info_memory, total_memory},
+    {"PERSISTENCE", "Persistence", info_persistence, total_persistence},
+    {"STATS", "Stats", NULL, total_stats},
+    {"REPLICATION", "Replication", info_replication},
+    {"CPU", "CPU", info_cpu},
+    {"COMMANDSTATS", "Commandstats", NULL, total_commands, true},
+    {"ERRORSTATS", "Errorstats", NULL, total_errors},
+    {"LATENCYSTATS", "Latencystats", NULL, total_latencies, true},
+    {"CLUSTER", "Cluster", info_cluster},
+};
+
+/* The command's `flags` have a bit for each wanted section, and then this. */
+enum { WANTS_KEYSPACE = 1 << ARRAY_LEN(sections) };
+
+static void write_sections(struct redis_cmd *cmd, const struct redis_totals *t)
 {
-    static const struct {
-        const char *name, *title;
-        void (*write)(struct redis_client *c, struct buf *b);
-    } sections[] = {
-        {"SERVER", "Server", info_server},
-        {"CLIENTS", "Clients", info_clients},
-        {"MEMORY", "Memory", info_memory},
-        {"PERSISTENCE", "Persistence", info_persistence},
-        {"STATS", "Stats", info_stats},
-        {"REPLICATION", "Replication", info_replication},
-        {"CLUSTER", "Cluster", info_cluster},
-    };
     struct buf *b = &cmd->gathered;
 
-    for (unsigned i = 0; i < ARRAY_LEN(sections); i++)
-        if (wants(a, sections[i].name)) {
-            begin_section(b, sections[i].title);
+    for (unsigned i = 0; i < ARRAY_LEN(sections); i++) {
+        if (!(cmd->flags >> i & 1))
+            continue;
+        begin_section(b, sections[i].title);
+        if (sections[i].write_totals)
+            sections[i].write_totals(t, b);
+        if (sections[i].write)
             sections[i].write(cmd->client, b);
-        }
-    if (wants(a, "KEYSPACE"))
+    }
+    if (cmd->flags & WANTS_KEYSPACE)
         ask_key_counts(cmd);
     else
         info_end(cmd);
+}
+
+void redis_info(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    bool per_command = false;
+
+    cmd->flags = wants(a, "KEYSPACE", true) ? WANTS_KEYSPACE : 0;
+    for (unsigned i = 0; i < ARRAY_LEN(sections); i++)
+        if (wants(a, sections[i].name, !sections[i].per_command)) {
+            cmd->flags |= 1u << i;
+            per_command |= sections[i].per_command;
+        }
+    redis_totals_ask(cmd, per_command, write_sections);
 }

@@ -34,6 +34,8 @@ static const struct {
     {"acl|deluser", NEED_ADMIN},
     {"client|kill", NEED_OPERATE}, {"client|unblock", NEED_OPERATE},
     {"config|set", NEED_OPERATE},
+    {"config|resetstat", NEED_OPERATE}, {"slowlog", NEED_OPERATE},
+    {"latency", NEED_OPERATE},   {"monitor", NEED_ADMIN},
     /* What a pattern lets one hear is looked at for each message: push.c. */
     {"publish", NEED_PUBLISH},   {"spublish", NEED_PUBLISH},
     {"subscribe", NEED_LISTEN},  {"ssubscribe", NEED_LISTEN},

@@ -14,6 +14,7 @@
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/stats/slowlog.h"
 #include "proto/call/calls.h"
 
 /* In capitals. */
@@ -64,6 +65,7 @@ void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
             redis_error(out, text);
         } else {
             s->run(c, a, out);
+            c->door->stats.subcommand = s->small;
         }
         return;
     }
@@ -148,6 +150,7 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     c->skips = 0;
     redis_multi_end(c);
     redis_pubsub_forget(c);
+    redis_monitor_end(c);
     pass_become(&c->pass, NULL, NULL);
     rename_client(&c->name, slice_of("", 0));
     resp_simple(out, "RESET");
@@ -296,6 +299,8 @@ static void client_setinfo(struct redis_client *c, const struct redis_args *a,
 
 static const char *flags_of(const struct redis_client *c)
 {
+    if (redis_is_monitor(c))
+        return "O";
     if (c->subscriber.all)
         return redis_is_blocked(c) ? "Pb" : "P";
     return redis_is_blocked(c) ? "b" : "N";
@@ -423,6 +428,7 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     notify_flags_write(redis_notify_setting(c->door->l), notify);
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
         visit(arg, pairs[i][0], pairs[i][1]);
+    redis_slowlog_settings(c->door->l->node, visit, arg);
     for (unsigned i = 0; redis_ignored_config_name(i); i++) {
         number[resp_from_integer(number, redis_ignored_config_get(i))] = 0;
         visit(arg, redis_ignored_config_name(i), number);
@@ -480,6 +486,8 @@ static const char *refusal_of(const struct redis_client *c,
     unsigned tuning;
     int64_t value;
 
+    if (redis_slowlog_is_setting(w.name))
+        return redis_slowlog_refusal(w.name, w.value);
     if (redis_ignored_config_find(w.name, &tuning))
         return redis_ignored_config_parse(w.value, &value)
                    ? NULL
@@ -515,6 +523,9 @@ static void config_set(struct redis_client *c, const struct redis_args *a,
         if (redis_ignored_config_find(redis_arg(a, i), &tuning) &&
             redis_ignored_config_parse(redis_arg(a, i + 1), &value))
             redis_ignored_config_set(tuning, value);
+        else
+            redis_slowlog_set(c->door->l->node, redis_arg(a, i),
+                              redis_arg(a, i + 1));
     resp_simple(out, "OK");
 }
 
@@ -524,6 +535,7 @@ void redis_config(struct redis_client *c, const struct redis_args *a,
     static const struct redis_sub subs[] = {
         {"GET", "get", -3, config_get},
         {"SET", "set", -4, config_set},
+        {"RESETSTAT", "resetstat", 2, NULL}, /* a command of its own for us */
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "config", c, a, out);

@@ -440,6 +440,7 @@ static void whole(struct redis_cmd *cmd, enum redis_more *more)
     }
     b->phase = PHASE_WAITING;
     *more = REDIS_HELD;
+    redis_stats_pause(cmd);
     put_in_line(b);
 }
 
@@ -462,6 +463,7 @@ static void take(struct redis_block *b, uint32_t i)
         prepare_one(b, i);
     b->cmd->begun = node_now();
     b->cmd->hurried = true;
+    redis_stats_resume(b->cmd);
     redis_hurry(door_of(b));
     redis_issue(b->cmd);
 }

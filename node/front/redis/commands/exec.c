@@ -165,10 +165,16 @@ static void looking_whole(struct redis_cmd *cmd, enum redis_more *more)
 
 static void looking_joined(struct redis_cmd *cmd, struct buf *out)
 {
-    if (cmd->sum)
+    struct redis_multi *m = cmd->client->multi;
+    const struct operation o = operation_of(m);
+
+    if (cmd->sum) {
         redis_no_array(out, cmd->protocol);
-    else
-        cmd->client->multi->phase = REDIS_REPLYING;
+        return;
+    }
+    m->phase = REDIS_REPLYING;
+    redis_stats_result(
+        cmd, &o, &(struct operation_reply){.value = buf_slice(&m->answers)});
 }
 
 static void start_looking(struct redis_cmd *cmd, const struct redis_args *a)
@@ -218,6 +224,17 @@ static const char *guest_refusal(struct redis_client *c, char *text,
     return refusal;
 }
 
+/* Without asking the shard: with `error`, or if that is NULL as if a watched
+ * key had changed. False: it has to wait. */
+static bool abort_exec(struct redis_client *c, const struct redis_args *a,
+                       const char *error)
+{
+    if (!(error ? redis_say_error(c, error) : redis_say(c, say_no_array)))
+        return false;
+    redis_stats_exec(c, a, error != NULL);
+    return true;
+}
+
 /* False: it has to wait. If its phase is still OPEN all is said, or will be. */
 static bool decide(struct redis_client *c, const struct redis_args *a)
 {
@@ -231,13 +248,11 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
     char text[240];
 
     if (m->spoiled)
-        return redis_say_error(c, "EXECABORT Transaction discarded because of "
-                                  "previous errors.");
+        return abort_exec(c, a, "EXECABORT Transaction discarded because of "
+                                "previous errors.");
     refusal = m->n_guests ? guest_refusal(c, text, sizeof text) : NULL;
-    if (refusal)
-        return redis_say_error(c, refusal);
-    if (m->watches.broken)
-        return redis_say(c, say_no_array);
+    if (refusal || m->watches.broken)
+        return abort_exec(c, a, refusal);
     if (m->watches.n && !m->writes)
         return redis_launch(c, &looking, a,
                             (struct redis_plan){UINT64_MAX, true, crosses(c)});
@@ -246,6 +261,7 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
             c, m->writes ? &writing : &reading, a,
             (struct redis_plan){m->watches.n ? UINT64_MAX : m->buckets,
                                 m->alone || !m->key.size, crosses(c)});
+    redis_stats_exec(c, a, false);
     m->phase = REDIS_REPLYING;
     return true;
 }

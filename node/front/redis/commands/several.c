@@ -187,6 +187,7 @@ static bool mget_gather(struct redis_cmd *cmd, uint32_t part,
     else
         resp_null(&cmd->gathered, cmd->protocol);
     p->size = (uint32_t)cmd->gathered.size - p->at;
+    cmd->sum += r->status == STATUS_OK;
     return true;
 }
 
@@ -196,6 +197,8 @@ static bool call_gather(struct redis_cmd *cmd, const struct operation_reply *r)
     struct collecting *x = cmd->state;
 
     x->changed = r->status == STATUS_TOO_LARGE && !cmd->crosses;
+    if (!x->changed)
+        redis_stats_result(cmd, &x->call, r);
     return x->changed || redis_answer_call(cmd, r, &cmd->gathered);
 }
 
@@ -273,6 +276,8 @@ static void read_joined(struct redis_cmd *cmd, struct buf *out)
 {
     const struct collecting *x = cmd->state;
 
+    if (!x || x->step != STEP_CALL)
+        redis_stats_lookups(cmd, cmd->n_parts, (uint64_t)cmd->sum);
     if (x && x->step == STEP_CALL) {
         buf_append(out, cmd->gathered.data, cmd->gathered.size);
     } else if (!wants_values(cmd)) {

@@ -113,6 +113,7 @@ void redis_tell_follower(struct redis_cmd *cmd, enum status st)
         redis_result(get, 0, &refused);
         return;
     }
+    redis_stats_result(get, &get->op, &found);
     (void)get->answer(get, &found, redis_begin(get));
     redis_end(get);
 }

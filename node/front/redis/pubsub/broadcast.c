@@ -149,6 +149,12 @@ static bool answer_row(struct redis *d, struct broadcast_job *x,
     case BROADCAST_MESSAGE_KEY_COUNTS:
         redis_info_count_keys(d->l, get_u32(row->text.data), &x->tally);
         return true;
+    case BROADCAST_MESSAGE_MONITOR_WANTED:
+        redis_monitor_wanted(d, x->from != 0);
+        return true;
+    case BROADCAST_MESSAGE_MONITOR_LINES:
+        redis_monitor_deliver(d, row->text, x->from != 0);
+        return true;
     case BROADCAST_MESSAGE_CLIENT_END:
         count = redis_clients_end(d, row->text);
         break;

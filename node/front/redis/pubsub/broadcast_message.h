@@ -24,7 +24,10 @@
  *                of each client that matches; `cut` if there are too many
  *   CLIENT_END   the same: disconnect or unblock them -> COUNTS: how many
  *   KEY_COUNTS   its text is u32 node (admin/info.c) -> NAMES: a row from each
- *                loop, whose name is a u64 for each database
+ *                loop, whose name has three u64 for each database: keys, keys
+ *                with a deadline, and their mean time to live in ms
+ *   MONITOR_WANTED  empty: report commands (stats/monitor.c) -> COUNTS: 0
+ *   MONITOR_LINES   its text is lines of MONITOR, in RESP -> COUNTS: 0
  *
  * A reply has the ID of its query. Pure; the decoder checks bounds. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
@@ -48,7 +51,9 @@ enum broadcast_message_kind {
     BROADCAST_MESSAGE_CLIENT_LIST = 9,
     BROADCAST_MESSAGE_CLIENT_END = 10,
     BROADCAST_MESSAGE_KEY_COUNTS = 11,
-    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_KEY_COUNTS,
+    BROADCAST_MESSAGE_MONITOR_WANTED = 12,
+    BROADCAST_MESSAGE_MONITOR_LINES = 13,
+    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_MONITOR_LINES,
 };
 
 enum {

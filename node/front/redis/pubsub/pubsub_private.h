@@ -92,6 +92,9 @@ void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
 bool redis_push(struct redis *d, struct delivery *x,
                 const struct broadcast_message_row *message,
                 struct slice secret, uint32_t *count);
+/* Send RESP that the client did not ask for, or disconnect it if too much waits
+ * for it already. */
+void redis_push_bytes(struct redis_client *c, struct slice bytes);
 /* May so much more wait for the clients of this loop? */
 bool redis_push_has_room(const struct redis *d, size_t size);
 /* A command is over: what had to wait for that leaves. */

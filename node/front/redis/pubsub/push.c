@@ -118,6 +118,21 @@ static bool is_too_slow(const struct redis_client *c, size_t size)
            (redis_push_has_room(c->door, size) ? REDIS_PUSHED_MAX : PUSHED_FEW);
 }
 
+void redis_push_bytes(struct redis_client *c, struct slice bytes)
+{
+    struct buf *out;
+
+    if (is_too_slow(c, bytes.size)) {
+        redis_cut_off(c);
+        return;
+    }
+    out = push_begin(c);
+    if (!out)
+        return;
+    buf_append(out, bytes.data, bytes.size);
+    push_end(c, out, bytes.size);
+}
+
 /* False: there are none. */
 static bool cut_off_slow_listeners(struct redis *d)
 {

@@ -17,7 +17,7 @@ coat_unit_tests(
   datadir/damaged_data datadir/doubt datadir/removed datadir/replica_create
   datadir/replicas
   peer/greet peer/heal peer/items peer/join peer/join_probe peer/links
-  resources/vitals
+  resources/activity resources/vitals
   security/users
   snapshot/checkpoints
   store/backups store/expiry_scan store/move_reader store/read_calls store/scans
@@ -46,6 +46,7 @@ coat_unit_tests(
   WITH scratch.c
   LIBS coat_shell coat_tls_test)
 coat_unit_tests(resources/meter security/password_worker LIBS coat_shell)
+coat_unit_tests(resources/keyspace_meter resources/slow_log LIBS coat_shell)
 coat_unit_tests(wal/disk WITH bare.c LIBS coat_daemon_test)
 coat_unit_tests(failpoint WITH ${root}/node/shell/failpoint.c LIBS coat_base)
 coat_unit_tests(

@@ -121,6 +121,7 @@ int staged_begin(void **state UNUSED)
                                   .groups = s->groups, .next_keyspace = 1};
     s->node.loops = &s->loop;
     s->node.n_loops = 1;
+    s->node.slow_log.threshold_us = -1;
     s->loop.node = &s->node;
     s->loop.uv = &s->uv;
     s->loop.shard = (struct shard *)&s->map; /* only its map is asked for */

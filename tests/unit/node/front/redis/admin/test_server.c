@@ -88,8 +88,8 @@ static void a_client_can_say_who_it_is(void **state)
          "-ERR unknown subcommand 'foo'. Try CLIENT HELP.\r\n");
     /* ... which is there. */
     talk(fd, "config help\r\n",
-         "*4\r\n+CONFIG <subcommand> [...]. Subcommands are:\r\n"
-         "+GET\r\n+SET\r\n+HELP\r\n");
+         "*5\r\n+CONFIG <subcommand> [...]. Subcommands are:\r\n"
+         "+GET\r\n+SET\r\n+RESETSTAT\r\n+HELP\r\n");
     talk_close(fd);
 }
 

@@ -1,0 +1,20 @@
+/* slowlog.h - SLOWLOG, and the two settings of the slow log in CONFIG. */
+#ifndef NODE_FRONT_REDIS_STATS_SLOWLOG_H
+#define NODE_FRONT_REDIS_STATS_SLOWLOG_H
+
+#include "node/front/redis/redis.h"
+
+redis_now redis_slowlog;
+
+/* Visit the settings' names and values. */
+void redis_slowlog_settings(struct node *n,
+                            void (*visit)(void *arg, const char *name,
+                                          const char *value),
+                            void *arg);
+bool redis_slowlog_is_setting(struct slice name);
+/* Why one of these settings cannot have this value; NULL: it can. Static. */
+const char *redis_slowlog_refusal(struct slice name, struct slice value);
+/* Does nothing for another setting. */
+void redis_slowlog_set(struct node *n, struct slice name, struct slice value);
+
+#endif

@@ -1,0 +1,188 @@
+/* stats.h - what the Redis frontend records about the commands of one event
+ * loop: the counters of INFO, slow log entries and the lines of MONITOR.
+ *
+ *   stats.c      counts and times commands; adds slow ones to the slow log
+ *   lookups.c    keyspace hits and misses; the commands inside an EXEC
+ *   arguments.c  the arguments that may be shown
+ *   totals.h     the sums over all loops, for INFO and LATENCY
+ *   slowlog.h    SLOWLOG and its settings
+ *   monitor.c    MONITOR
+ *
+ * A command that asks the shard is timed by the clock readings that the loop
+ * takes anyway (node_last_us()), and nothing is allocated for it unless
+ * `slow-keys` is set or a client monitors.
+ *
+ * redis.h includes this header, because its structs embed these. */
+#ifndef NODE_FRONT_REDIS_STATS_STATS_H
+#define NODE_FRONT_REDIS_STATS_STATS_H
+
+#include "proto/base/blob.h"
+#include "proto/base/latency_buckets.h"
+#include "proto/op/operation.h"
+
+struct redis;
+struct redis_args;
+struct redis_client;
+struct redis_cmd;
+struct redis_command;
+
+enum {
+    REDIS_STATS_NAME_SIZE = 32,
+    REDIS_STATS_SUBCOMMANDS = 128, /* more than there are */
+    REDIS_STATS_ERRORS = 128,      /* further codes count only in the total */
+    REDIS_STATS_SAMPLES = 16,      /* one per tick */
+};
+
+enum redis_counter {
+    REDIS_COUNT_COMMANDS,
+    REDIS_COUNT_ERRORS,
+    REDIS_COUNT_HITS,
+    REDIS_COUNT_MISSES,
+    REDIS_COUNT_CUT_OFF,
+    /* These are counted elsewhere, and read by totals.c. */
+    REDIS_COUNT_INPUT,
+    REDIS_COUNT_OUTPUT,
+    REDIS_COUNT_ACCEPTED,
+    REDIS_COUNT_TURNED_AWAY,
+    REDIS_COUNT_EXPIRED,
+    REDIS_COUNTERS
+};
+
+struct redis_command_stats {
+    uint64_t calls, rejected, failed;
+    struct latency_buckets durations;
+    char name[REDIS_STATS_NAME_SIZE];
+};
+
+/* The rows of redis_commands in their order, then subcommands as they occur. */
+struct redis_command_table {
+    struct redis_command_stats *v;
+    unsigned n;
+};
+
+struct redis_error_table {
+    struct {
+        char code[REDIS_STATS_NAME_SIZE];
+        uint64_t count;
+    } v[REDIS_STATS_ERRORS];
+    unsigned n;
+};
+
+/* Of the rates that INFO calls instantaneous. */
+struct redis_sample {
+    uint64_t ms, commands, input, output;
+};
+
+struct redis_monitors {
+    struct redis_client **v; /* this loop's clients that monitor */
+    unsigned n;
+    /* Ticks for which this loop still reports its commands to monitors on this
+     * node, and to those on all nodes. */
+    unsigned near_ticks, far_ticks;
+    struct buf lines;        /* that leave at the end of the turn */
+    size_t unanswered_bytes; /* of those that have left */
+};
+
+struct redis_stats {
+    uint64_t counters[REDIS_COUNTERS];
+    struct redis_monitors monitors;
+    struct redis_command_table commands;
+    const char *subcommand; /* that redis_sub() has run last; static */
+    uint64_t at_reset[REDIS_COUNTERS];
+    struct redis_sample samples[REDIS_STATS_SAMPLES];
+    struct redis_error_table errors;
+};
+
+/* Part of a command that asks the shard. */
+struct redis_timing {
+    struct redis_command_stats *stats; /* NULL: it is not to be counted */
+    struct blob *arguments;            /* with `slow-keys` only */
+    const struct buf *out;             /* its reply begins there, ... */
+    size_t reply_at;                   /* ... at this offset */
+    uint32_t us;         /* when it started; while paused, how long it took */
+    uint32_t n_arguments : 30;
+    bool paused : 1;
+    bool looked_up : 1;  /* its hits and misses are counted */
+};
+
+static inline struct slice redis_written_since(const struct buf *out, size_t at)
+{
+    return out->size > at ? slice_of(out->data + at, out->size - at)
+                          : slice_of("", 0);
+}
+
+/* ---- stats.c ---- */
+
+void redis_command_table_init(struct redis_command_table *t);
+/* The row with this name, which is added if necessary. */
+struct redis_command_stats *
+redis_command_table_row(struct redis_command_table *t, const char *name);
+void redis_error_table_add(struct redis_error_table *t, const char *code,
+                           uint64_t count);
+
+void redis_stats_release(struct redis_stats *s);
+void redis_stats_tick(struct redis *d);
+
+/* Run a command that is answered at once. */
+void redis_stats_run(struct redis_client *c, const struct redis_command *what,
+                     const struct redis_args *a, struct buf *out);
+/* MULTI has queued a command, or has rejected it with the error `reply`. */
+void redis_stats_queued(struct redis_client *c,
+                        const struct redis_command *what,
+                        const struct redis_args *a, struct slice reply);
+/* The error `reply` was sent instead of running `what`, which may be NULL. */
+void redis_stats_rejected(struct redis *d, const struct redis_command *what,
+                          struct slice reply);
+/* An EXEC has ended without asking the shard. */
+void redis_stats_exec(struct redis_client *c, const struct redis_args *a,
+                      bool failed);
+/* Count an error with this text, such as "ERR syntax error". */
+void redis_stats_error(struct redis *d, struct slice text);
+
+/* A command that asks the shard starts; its reply has been written. */
+void redis_stats_start(struct redis_cmd *cmd, const struct redis_args *a);
+void redis_stats_end(struct redis_cmd *cmd);
+/* The time between these two does not count. */
+void redis_stats_pause(struct redis_cmd *cmd);
+void redis_stats_resume(struct redis_cmd *cmd);
+
+/* ---- lookups.c ---- */
+
+/* `r` is the final reply to `o`, the only operation of the command. */
+void redis_stats_result(struct redis_cmd *cmd, const struct operation *o,
+                        const struct operation_reply *r);
+/* The command has read its keys one by one. */
+void redis_stats_lookups(struct redis_cmd *cmd, uint64_t keys, uint64_t found);
+
+/* ---- arguments.c ---- */
+
+struct redis_argument_limits {
+    uint32_t count;
+    size_t bytes_each, bytes_all;
+};
+
+/* Append each argument as a u32 size and its bytes. Secrets are replaced, and
+ * what exceeds a limit is summarized as Redis does in its slow log. */
+void redis_arguments_show(const struct redis_command *what,
+                          const struct redis_args *a,
+                          struct redis_argument_limits limits, struct buf *out);
+/* Append the name of a command of `n` arguments in the same format, and a
+ * summary in place of the others. */
+void redis_arguments_hide(const char *name, uint32_t n, struct buf *out);
+
+/* ---- monitor.c ---- */
+
+void redis_monitor(struct redis_cmd *cmd, const struct redis_args *a);
+bool redis_is_monitor(const struct redis_client *c);
+void redis_monitor_end(struct redis_client *c);
+/* Report a command to the monitors; only while `near_ticks` is not 0. */
+void redis_monitor_feed(struct redis_client *c,
+                        const struct redis_command *what,
+                        const struct redis_args *a);
+/* This loop's part of the two broadcasts; `remote`: they are another node's. */
+void redis_monitor_wanted(struct redis *d, bool remote);
+void redis_monitor_deliver(struct redis *d, struct slice lines, bool remote);
+void redis_monitor_turn(struct redis *d);
+void redis_monitor_tick(struct redis *d);
+
+#endif

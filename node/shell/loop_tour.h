@@ -1,0 +1,21 @@
+/* loop_tour.h - visits each loop of the node in turn, and returns to the loop
+ * that started it. Callers embed a tour in the state that it collects. */
+#ifndef NODE_SHELL_LOOP_TOUR_H
+#define NODE_SHELL_LOOP_TOUR_H
+
+#include "node/shell/post.h"
+
+struct loop_tour;
+typedef void loop_tour_step(struct loop *l, struct loop_tour *t);
+
+struct loop_tour {
+    struct post post;      /* set `bytes` to the size of the state */
+    loop_tour_step *visit; /* on each loop; first on the main loop */
+    loop_tour_step *done;  /* owns the tour */
+    struct loop *home;
+};
+
+/* With one loop, `done` is called before this returns. */
+void loop_tour_start(struct loop *from, struct loop_tour *t);
+
+#endif

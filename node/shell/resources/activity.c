@@ -1,0 +1,139 @@
+/* activity.c - see activity.h. */
+#include "node/shell/resources/activity.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "node/core/vitals.h"
+#include "node/shell/loop_tour.h"
+#include "node/shell/node.h"
+
+uint64_t activity_resident_bytes(void)
+{
+    unsigned long total, resident = 0;
+    FILE *f = fopen("/proc/self/statm", "re");
+
+    if (!f)
+        return 0;
+    if (fscanf(f, "%lu %lu", &total, &resident) != 2)
+        resident = 0;
+    fclose(f);
+    return resident * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+void activity_note_slow(struct loop *l, unsigned door, struct slow_request *r)
+{
+    l->meter.doors[door].slow++;
+    r->protocol = slice_str(l->node->o.doors[door]->name);
+    r->ended_ms = node_wall_ms();
+    slow_log_add(&l->node->slow_log, r, node_now());
+}
+
+/* ---- on each loop ---- */
+
+struct gathering {
+    struct loop_tour tour;
+    struct origin to;
+    activity_done *done;
+    uint32_t slow_max;
+    struct meter meter;
+    struct shard_vitals shards;
+    struct buf keyspaces; /* struct keyspace_meter_row, from all loops */
+};
+
+static void visit(struct loop *l, struct loop_tour *t)
+{
+    struct gathering *g = CONTAINER_OF(t, struct gathering, tour);
+
+    meter_merge(&g->meter, &l->meter);
+    if (l->shard)
+        vitals_add(l->shard, &g->shards);
+    for (unsigned i = 0; i < KEYSPACE_METER_ROWS; i++)
+        if (l->keyspace_meter.rows[i].requests)
+            buf_append(&g->keyspaces, &l->keyspace_meter.rows[i],
+                       sizeof l->keyspace_meter.rows[i]);
+}
+
+/* ---- the result ---- */
+
+static void add_meter(const struct meter *m, struct activity *a)
+{
+    for (const struct meter_door *d = m->doors; d < m->doors + DOORS_MAX; d++) {
+        for (unsigned op = 0; op < OP_NEXT; op++)
+            a->requests += op == OP_AWAIT ? 0 : d->requests[op];
+        a->connections += d->traffic.opened - d->traffic.closed;
+        a->slow_requests += d->slow;
+    }
+    for (unsigned i = 0; i < METER_STATUSES; i++)
+        a->errors += m->errors[i];
+    for (unsigned i = 0; i < METER_KINDS; i++)
+        latency_buckets_merge(&a->durations, &m->requests[i]);
+    a->syncs = m->sync;
+}
+
+static void add_keyspaces(const struct cluster_map *map,
+                          const struct gathering *g, struct activity *a)
+{
+    const struct keyspace_meter_row *rows = (const void *)g->keyspaces.data;
+    uint64_t *sums = xcalloc(map->n_keyspaces + 1, sizeof *sums);
+
+    for (size_t i = 0; i < g->keyspaces.size / sizeof *rows; i++) {
+        const struct map_keyspace *k = map_keyspace_find(map, rows[i].id);
+        if (k && k->state == KEYSPACE_ACTIVE)
+            sums[k - map->keyspaces] += rows[i].requests;
+    }
+    for (unsigned i = 0; i < map->n_keyspaces; i++)
+        if (sums[i])
+            activity_add_keyspace(
+                a, (struct keyspace_requests){slice_str(map->keyspaces[i].name),
+                                              sums[i]});
+    free(sums);
+}
+
+static uint64_t cpu_us(void)
+{
+    struct rusage u = {0};
+
+    getrusage(RUSAGE_SELF, &u);
+    return (uint64_t)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) * 1000000 +
+           (uint64_t)(u.ru_utime.tv_usec + u.ru_stime.tv_usec);
+}
+
+static void finish(struct loop *l, struct loop_tour *t)
+{
+    struct gathering *g = CONTAINER_OF(t, struct gathering, tour);
+    struct activity a = {
+        .uptime_us = node_now_us().us - l->node->started_ms * 1000,
+        .cpu_us = cpu_us(),
+        .resident_bytes = activity_resident_bytes(),
+        .leaders = g->shards.roles[VITAL_LEADER]};
+    struct buf slow = {0};
+    unsigned n = slow_log_read(&l->node->slow_log, g->slow_max, &slow);
+
+    for (struct reader r = reader_of(buf_slice(&slow)); n; n--)
+        activity_add_slow(&a, reader_bytes(&r, reader_u32(&r)));
+    add_meter(&g->meter, &a);
+    if (l->shard) {
+        a.node = l->node->id;
+        a.map_epoch = shard_map(l->shard)->epoch;
+        add_keyspaces(shard_map(l->shard), g, &a);
+    }
+    g->done(l, g->to, &a);
+    activity_release(&a);
+    buf_release(&slow);
+    buf_release(&g->keyspaces);
+    free(g);
+}
+
+void activity_gather(struct loop *l, uint32_t slow_max, struct origin to,
+                     activity_done *done)
+{
+    struct gathering *g = xmalloc(sizeof *g);
+
+    *g = (struct gathering){
+        .tour = {.post.bytes = sizeof *g, .visit = visit, .done = finish},
+        .to = to, .done = done, .slow_max = slow_max};
+    loop_tour_start(l, &g->tour);
+}

@@ -1,0 +1,21 @@
+/* activity.h - collects a node's load and its slow requests from all loops. */
+#ifndef NODE_SHELL_RESOURCES_ACTIVITY_H
+#define NODE_SHELL_RESOURCES_ACTIVITY_H
+
+#include "node/shell/loop.h"
+#include "proto/codec/activity.h"
+
+/* The process's resident memory; 0 without /proc. Any thread. */
+uint64_t activity_resident_bytes(void);
+
+/* Add a request to the slow log, as ended now, and count it for `door`. */
+void activity_note_slow(struct loop *l, unsigned door, struct slow_request *r);
+
+/* `done` is called on `l`, maybe before this returns. It gets `to` back, and
+ * borrows `a`, which has the newest `slow_max` slow requests. */
+typedef void activity_done(struct loop *l, struct origin to,
+                           const struct activity *a);
+void activity_gather(struct loop *l, uint32_t slow_max, struct origin to,
+                     activity_done *done);
+
+#endif

@@ -1,0 +1,235 @@
+/* activity.c - see activity.h.
+ *
+ * The slow log stores its entries encoded, and a reply embeds them as they are.
+ * So these messages use wire.h, not the generated code. */
+#include "proto/codec/activity.h"
+
+#include <stddef.h>
+#include <stdlib.h>
+
+#include "proto/codec/codec_parts.h"
+
+/* ---- fields that are a uint64_t or a slice of a struct ---- */
+
+struct field {
+    uint32_t number;
+    enum wire_type type;
+    size_t offset;
+};
+
+#define NUMBER(number, of, member) {number, WIRE_VARINT, offsetof(of, member)}
+#define TEXT(number, of, member) {number, WIRE_BYTES, offsetof(of, member)}
+
+static void put_number(struct buf *out, uint32_t field, uint64_t v)
+{
+    encode_end(out,
+               wire_put_number(buf_reserve(out, WIRE_FIELD_MAX), field, v));
+}
+
+static void put_bytes(struct buf *out, uint32_t field, struct slice s)
+{
+    encode_end(out, wire_put_bytes(buf_reserve(out, WIRE_FIELD_MAX + s.size),
+                                   field, s));
+}
+
+/* Zeros and empty texts are left out. */
+static void put_fields(struct buf *out, const struct field *fields, size_t n,
+                       const void *m)
+{
+    for (const struct field *f = fields; f < fields + n; f++) {
+        const void *member = (const char *)m + f->offset;
+        const struct slice *text = member;
+        const uint64_t *number = member;
+        if (f->type == WIRE_BYTES && text->size)
+            put_bytes(out, f->number, *text);
+        else if (f->type == WIRE_VARINT && *number)
+            put_number(out, f->number, *number);
+    }
+}
+
+static void take_field(struct reader *r, const struct wire_field *got,
+                       const struct field *fields, size_t n, void *m)
+{
+    for (const struct field *f = fields; f < fields + n; f++) {
+        void *member = (char *)m + f->offset;
+        if (f->number == got->number && f->type == WIRE_BYTES)
+            wire_take_bytes(r, got, member);
+        else if (f->number == got->number)
+            wire_take_u64(r, got, member);
+    }
+}
+
+static enum status status_of(const struct reader *r)
+{
+    return r->failed ? STATUS_BAD_MESSAGE : STATUS_OK;
+}
+
+/* ---- SlowRequest ---- */
+
+enum { SLOW_SLOT = 16, SLOW_ARGUMENTS = 17 };
+
+static const struct field slow_fields[] = {
+    NUMBER(1, struct slow_request, id),
+    NUMBER(2, struct slow_request, ended_ms),
+    NUMBER(3, struct slow_request, duration_us),
+    TEXT(4, struct slow_request, protocol),
+    TEXT(5, struct slow_request, command),
+    TEXT(6, struct slow_request, keyspace),
+    TEXT(7, struct slow_request, user),
+    TEXT(8, struct slow_request, address),
+    TEXT(9, struct slow_request, client_name),
+    TEXT(10, struct slow_request, error),
+    TEXT(11, struct slow_request, retried),
+    NUMBER(12, struct slow_request, request_bytes),
+    NUMBER(13, struct slow_request, reply_bytes),
+    NUMBER(14, struct slow_request, sync_us),
+};
+
+void slow_request_encode(const struct slow_request *m, struct buf *out)
+{
+    put_fields(out, slow_fields, ARRAY_LEN(slow_fields), m);
+    if (m->has_slot)
+        put_number(out, SLOW_SLOT, m->slot);
+    for (unsigned i = 0; i < m->n_arguments; i++)
+        put_bytes(out, SLOW_ARGUMENTS, m->arguments[i]);
+}
+
+enum status slow_request_decode(struct slice bytes, struct slow_request *m)
+{
+    struct reader r = reader_of(bytes);
+    struct wire_field f;
+
+    *m = (struct slow_request){0};
+    while (wire_next(&r, &f)) {
+        take_field(&r, &f, slow_fields, ARRAY_LEN(slow_fields), m);
+        m->has_slot |= f.number == SLOW_SLOT;
+        if (f.number == SLOW_SLOT)
+            wire_take_u64(&r, &f, &m->slot);
+        if (f.number == SLOW_ARGUMENTS && m->n_arguments < SLOW_ARGUMENTS_MAX)
+            wire_take_bytes(&r, &f, &m->arguments[m->n_arguments++]);
+    }
+    return status_of(&r);
+}
+
+/* ---- ActivityRequest ---- */
+
+void activity_request_encode(uint32_t slow_max, struct buf *out)
+{
+    put_number(out, 1, slow_max);
+}
+
+enum status activity_request_decode(struct slice bytes, uint32_t *slow_max)
+{
+    struct reader r = reader_of(bytes);
+    struct wire_field f;
+
+    *slow_max = 0;
+    while (wire_next(&r, &f))
+        if (f.number == 1)
+            wire_take_u32(&r, &f, slow_max);
+    return status_of(&r);
+}
+
+/* ---- ActivityReply ---- */
+
+enum { STATUS = 1, DURATIONS = 12, SYNCS = 13, KEYSPACES = 14, SLOW = 15 };
+
+static const struct field activity_fields[] = {
+    NUMBER(2, struct activity, node),
+    NUMBER(3, struct activity, map_epoch),
+    NUMBER(4, struct activity, uptime_us),
+    NUMBER(5, struct activity, cpu_us),
+    NUMBER(6, struct activity, resident_bytes),
+    NUMBER(7, struct activity, leaders),
+    NUMBER(8, struct activity, connections),
+    NUMBER(9, struct activity, requests),
+    NUMBER(10, struct activity, errors),
+    NUMBER(11, struct activity, slow_requests),
+}, keyspace_fields[] = {
+    TEXT(1, struct keyspace_requests, name),
+    NUMBER(2, struct keyspace_requests, requests),
+};
+
+/* An array of `n` items doubles whenever `n` is a power of two. */
+static void *with_room(void *array, unsigned n, size_t size)
+{
+    return n & (n - 1) ? array : xrealloc(array, (n ? 2ul * n : 1) * size);
+}
+
+void activity_add_keyspace(struct activity *m, struct keyspace_requests k)
+{
+    m->keyspaces = with_room(m->keyspaces, m->n_keyspaces, sizeof k);
+    m->keyspaces[m->n_keyspaces++] = k;
+}
+
+void activity_add_slow(struct activity *m, struct slice encoded)
+{
+    m->slow = with_room(m->slow, m->n_slow, sizeof encoded);
+    m->slow[m->n_slow++] = encoded;
+}
+
+void activity_release(struct activity *m)
+{
+    free(m->keyspaces);
+    free(m->slow);
+    *m = (struct activity){0};
+}
+
+void activity_encode(const struct activity *m, struct buf *out)
+{
+    struct buf row = {0};
+
+    put_number(out, STATUS, STATUS_OK);
+    put_fields(out, activity_fields, ARRAY_LEN(activity_fields), m);
+    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
+        put_number(out, DURATIONS, m->durations.buckets[i]);
+    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
+        put_number(out, SYNCS, m->syncs.buckets[i]);
+    for (unsigned i = 0; i < m->n_keyspaces; i++) {
+        buf_clear(&row);
+        put_fields(&row, keyspace_fields, ARRAY_LEN(keyspace_fields),
+                   &m->keyspaces[i]);
+        put_bytes(out, KEYSPACES, buf_slice(&row));
+    }
+    for (unsigned i = 0; i < m->n_slow; i++)
+        put_bytes(out, SLOW, m->slow[i]);
+    buf_release(&row);
+}
+
+/* False: malformed. */
+static bool take_keyspace(struct slice bytes, struct activity *m)
+{
+    struct keyspace_requests k = {.name = slice_str("")};
+    struct reader r = reader_of(bytes);
+    struct wire_field f;
+
+    while (wire_next(&r, &f))
+        take_field(&r, &f, keyspace_fields, ARRAY_LEN(keyspace_fields), &k);
+    activity_add_keyspace(m, k);
+    return !r.failed;
+}
+
+enum status activity_decode(struct slice bytes, struct activity *m)
+{
+    struct reader r = reader_of(bytes);
+    unsigned durations = 0, syncs = 0;
+    uint64_t status = STATUS_BAD_MESSAGE;
+    struct wire_field f;
+
+    *m = (struct activity){0};
+    while (wire_next(&r, &f)) {
+        if (f.number == STATUS)
+            wire_take_u64(&r, &f, &status);
+        else if (f.number == DURATIONS && durations <= LATENCY_BUCKETS_ENDS)
+            wire_take_u64(&r, &f, &m->durations.buckets[durations++]);
+        else if (f.number == SYNCS && syncs <= LATENCY_BUCKETS_ENDS)
+            wire_take_u64(&r, &f, &m->syncs.buckets[syncs++]);
+        else if (f.number == KEYSPACES && wire_is(&r, &f, WIRE_BYTES))
+            r.failed = !take_keyspace(f.bytes, m);
+        else if (f.number == SLOW && wire_is(&r, &f, WIRE_BYTES))
+            activity_add_slow(m, f.bytes);
+        else
+            take_field(&r, &f, activity_fields, ARRAY_LEN(activity_fields), m);
+    }
+    return status == STATUS_OK ? status_of(&r) : STATUS_BAD_MESSAGE;
+}
