@@ -7,6 +7,7 @@ pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 add_library(coat_cli STATIC
   cli.c cmd_help.c operands.c parse.c password.c progress.c report.c shell.c
   suggest.c words.c
+  admin/activity.c admin/node_load.c admin/slow_rows.c
   admin/alarms.c admin/ask.c admin/change_map.c admin/copy_progress.c
   admin/current_map.c admin/group_slots.c admin/meta_request.c admin/plan.c
   admin/slot_locks.c admin/survey.c admin/wait_options.c admin/waiting.c
@@ -21,6 +22,7 @@ add_library(coat_cli STATIC
   cluster/cmd_node_change.c cluster/cmd_node_list.c cluster/cmd_node_wait.c
   cluster/cmd_plan.c cluster/cmd_recover.c cluster/cmd_replica.c
   cluster/cmd_settings.c cluster/cmd_status.c cluster/cmd_upgrade.c
+  cluster/cmd_slow.c cluster/cmd_top.c
   cluster/recover_force.c cluster/recover_read.c
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/collection_rows.c dump/jsonl.c dump/keyspace_rows.c

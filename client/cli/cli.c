@@ -50,6 +50,8 @@ static const struct command commands[] = {
     {"status", "show the state of all nodes and groups", cmd_status,
      .heading = "Inspect the cluster"},
     {"health", "check whether a node is alive or ready", cmd_health},
+    {"top", "show the load of all nodes, every second", cmd_top},
+    {"slow", "list the slow requests of all nodes", cmd_slow},
     {"map", "show the cluster map: nodes, groups and slots", cmd_map},
     {"plan", "show running, waiting and planned changes", cmd_plan},
     {"cluster", "form a cluster from empty nodes (cluster init)", cmd_cluster,

@@ -1,0 +1,135 @@
+/* activity.c - see activity.h. */
+#include "client/cli/admin/activity.h"
+
+#include <stdlib.h>
+
+#include "rpc/types.h"
+
+static const char earlier_release[] =
+    "it runs an earlier release, which does not report its activity";
+
+/* An earlier release denies unknown messages to all but admins. If it tells its
+ * status, which needs the same right, the user's rights were not the cause. */
+static bool may_ask_status(const struct ask *denied, duration timeout)
+{
+    struct ask a = {.address = denied->address, .tls = denied->tls,
+                    .type = MESSAGE_STATUS};
+    bool may;
+
+    ask_all(&a, 1, timeout);
+    may = a.status == STATUS_OK;
+    ask_release(&a, 1);
+    return may;
+}
+
+/* Takes the reply. */
+static void read_node(struct node_activity *n, struct ask *a, duration timeout)
+{
+    const char *why = a->detail[0] ? a->detail : status_text(a->status);
+
+    n->status = a->status;
+    n->reply = a->reply;
+    a->reply = (struct buf){0};
+    if (n->status == STATUS_BAD_MESSAGE ||
+        (n->status == STATUS_DENIED && may_ask_status(a, timeout))) {
+        n->status = STATUS_WRONG_VERSION;
+        why = earlier_release;
+    } else if (n->status == STATUS_OK) {
+        n->status = activity_decode(buf_slice(&n->reply), &n->activity);
+        why = "its reply cannot be read";
+    }
+    if (n->status == STATUS_OK && n->activity.node != n->node) {
+        n->status = STATUS_UNAVAILABLE;
+        why = "it is not serving, or another node has its address";
+    }
+    if (n->status == STATUS_OK)
+        return;
+    snprintf(n->trouble, sizeof n->trouble, "%s", why);
+    activity_release(&n->activity);
+}
+
+static int newest_first(const void *x, const void *y)
+{
+    const struct slow_row *a = x, *b = y;
+
+    if (a->request.ended_ms != b->request.ended_ms)
+        return a->request.ended_ms > b->request.ended_ms ? -1 : 1;
+    if (a->node != b->node)
+        return a->node < b->node ? -1 : 1;
+    return a->request.id > b->request.id ? -1 : a->request.id < b->request.id;
+}
+
+/* Keeps at most `max` rows, so that memory does not grow with the nodes. */
+static void merge_slow(struct cluster_activity *all,
+                       const struct node_activity *n, uint32_t max)
+{
+    unsigned more = MIN_OF(n->activity.n_slow, max);
+
+    if (!more)
+        return;
+    all->slow = xrealloc(all->slow, (all->n_slow + more) * sizeof *all->slow);
+    for (unsigned i = 0; i < more; i++) {
+        struct slow_row *row = &all->slow[all->n_slow];
+        row->node = n->node;
+        all->n_slow += slow_request_decode(n->activity.slow[i],
+                                           &row->request) == STATUS_OK;
+    }
+    qsort(all->slow, all->n_slow, sizeof *all->slow, newest_first);
+    all->n_slow = MIN_OF(all->n_slow, max);
+}
+
+void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
+                          duration timeout, struct cluster_activity *out)
+{
+    struct ask *asks = xcalloc(s->n_nodes + 1, sizeof *asks);
+    struct buf question = {0};
+
+    activity_request_encode(slow_max, &question);
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        asks[i] = (struct ask){.address = s->nodes[i].address, .tls = s->tls,
+                               .type = MESSAGE_ACTIVITY,
+                               .payload = buf_slice(&question)};
+    ask_all(asks, s->n_nodes, timeout);
+    *out = (struct cluster_activity){
+        .nodes = xcalloc(s->n_nodes + 1, sizeof *out->nodes),
+        .n_nodes = s->n_nodes};
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        struct node_activity *n = &out->nodes[i];
+        n->node = s->nodes[i].in_map->id;
+        memcpy(n->address, s->nodes[i].text, sizeof n->address);
+        read_node(n, &asks[i], timeout);
+        out->n_answered += n->status == STATUS_OK;
+        merge_slow(out, n, slow_max);
+    }
+    ask_release(asks, s->n_nodes);
+    buf_release(&question);
+    free(asks);
+}
+
+void cluster_activity_release(struct cluster_activity *a)
+{
+    for (unsigned i = 0; i < a->n_nodes; i++) {
+        activity_release(&a->nodes[i].activity);
+        buf_release(&a->nodes[i].reply);
+    }
+    free(a->nodes);
+    free(a->slow);
+    *a = (struct cluster_activity){0};
+}
+
+int cluster_activity_check(struct cli *cli, const char *what,
+                           const struct cluster_activity *a)
+{
+    if (a->n_answered)
+        return 0;
+    for (const struct node_activity *n = a->nodes; n < a->nodes + a->n_nodes;
+         n++) {
+        if (n->status == STATUS_WRONG_VERSION)
+            return cli_error(cli, EXIT_REFUSED, "%s: node %u: %s; upgrade the "
+                             "nodes first", what, n->node, n->trouble);
+        if (n->status == STATUS_DENIED || n->status == STATUS_UNAUTHENTICATED)
+            return cli_fail(cli, what, (enum coat_status)n->status, n->trouble);
+    }
+    return cli_error(cli, EXIT_UNAVAILABLE, "%s: no node has answered (%s); "
+                     "see `coatcheck status`", what, a->nodes[0].trouble);
+}

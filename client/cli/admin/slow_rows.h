@@ -1,0 +1,16 @@
+/* slow_rows.h - prints slow requests, for `slow` and `top`. */
+#ifndef CLIENT_CLI_ADMIN_SLOW_ROWS_H
+#define CLIENT_CLI_ADMIN_SLOW_ROWS_H
+
+#include "client/cli/admin/activity.h"
+#include "client/cli/report.h"
+
+enum { MICROS_TEXT_SIZE = 24 };
+
+/* "850 us", "12.3 ms", "1.25 s"; "-" for 0. */
+void micros_format(double us, char text[MICROS_TEXT_SIZE]);
+
+void slow_rows_print(const struct cluster_activity *a, FILE *out);
+json_t *slow_rows_json(const struct cluster_activity *a);
+
+#endif

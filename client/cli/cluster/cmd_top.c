@@ -1,0 +1,306 @@
+/* cmd_top.c - the command top: the load of all nodes, again and again. */
+#include <argp.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+#include <time.h>
+#include <uv.h>
+
+#include "client/cli/admin/node_load.h"
+#include "client/cli/admin/slow_rows.h"
+#include "client/cli/parse.h"
+#include "client/cli/words.h"
+
+enum {
+    KEY_ONCE = 300,
+    KEY_INTERVAL,
+    INTERVAL_MIN_MS = 100,
+    INTERVAL_MAX_MS = 3600000,
+    ANSWER_MS = 2000, /* a silent node delays a refresh by no more */
+    KEYSPACES_SHOWN = 5,
+    SLOW_SHOWN = 5,
+    NUMBER_SIZE = 24,
+};
+
+struct top {
+    bool once;
+    uint64_t interval_ms;
+    struct survey survey;
+    struct cluster_activity before, now;
+};
+
+static const struct argp_option options[] = {
+    {"once", KEY_ONCE, NULL, 0, "Measure for one interval, print, and exit", 0},
+    {"interval", KEY_INTERVAL, "DURATION", 0,
+     "Time between refreshes (default: 1s)", 0},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct top *t = state->input;
+
+    if (key == KEY_ONCE)
+        t->once = true;
+    else if (key != KEY_INTERVAL)
+        return ARGP_ERR_UNKNOWN;
+    else if (!parse_duration(arg, &t->interval_ms) ||
+             t->interval_ms < INTERVAL_MIN_MS ||
+             t->interval_ms > INTERVAL_MAX_MS)
+        argp_error(state, "--interval must be a duration from 100ms to 1h");
+    return 0;
+}
+
+static const struct argp argp = {
+    .options = options,
+    .parser = take,
+    .args_doc = "",
+    .children = cli_common,
+    .doc =
+    "Show each node's load, the busiest keyspaces and the latest slow "
+    "requests, until interrupted.\v"
+    "On a terminal, each refresh replaces the previous one. Otherwise, it is "
+    "appended; with -o json, as one line.",
+};
+
+/* ---- tables ---- */
+
+static void add_node(struct report *table, const struct top *t,
+                     const struct node_activity *n)
+{
+    enum {
+        NODE, ADDRESS, REQUESTS, ERRORS, P50, P99, SYNCS, SYNC_P99, CPU, MEMORY,
+        CLIENTS, LEADS, COLUMNS
+    };
+    char text[COLUMNS][NUMBER_SIZE];
+    const char *cells[COLUMNS];
+    struct node_load l;
+
+    for (unsigned i = 0; i < COLUMNS; i++)
+        cells[i] = memcpy(text[i], "-", sizeof "-");
+    cells[ADDRESS] = n->address;
+    snprintf(text[NODE], NUMBER_SIZE, "%" PRIu32, n->node);
+    if (n->status == STATUS_OK) {
+        size_format(n->activity.resident_bytes, text[MEMORY]);
+        snprintf(text[CLIENTS], NUMBER_SIZE, "%" PRIu64,
+                 n->activity.connections);
+        snprintf(text[LEADS], NUMBER_SIZE, "%" PRIu64, n->activity.leaders);
+    }
+    if (node_load_of(&t->before, n, &l)) {
+        snprintf(text[REQUESTS], NUMBER_SIZE, "%.0f", l.requests_per_s);
+        snprintf(text[ERRORS], NUMBER_SIZE, "%.0f", l.errors_per_s);
+        micros_format(l.p50_us, text[P50]);
+        micros_format(l.p99_us, text[P99]);
+        snprintf(text[SYNCS], NUMBER_SIZE, "%.0f", l.syncs_per_s);
+        micros_format(l.sync_p99_us, text[SYNC_P99]);
+        snprintf(text[CPU], NUMBER_SIZE, "%.0f%%", l.cpu_percent);
+    }
+    report_row(table, cells);
+}
+
+static void print_nodes(const struct top *t, FILE *out)
+{
+    static const struct report_column columns[] = {
+        {"NODE", true},    {"ADDRESS", false}, {"REQ/S", true},
+        {"ERR/S", true},   {"P50", true},      {"P99", true},
+        {"SYNCS/S", true}, {"SYNC P99", true}, {"CPU", true},
+        {"MEMORY", true},  {"CLIENTS", true},  {"LEADS", true}};
+    struct report table;
+
+    report_init(&table, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < t->now.n_nodes; i++)
+        add_node(&table, t, &t->now.nodes[i]);
+    report_print(&table, out);
+    report_release(&table);
+    for (unsigned i = 0; i < t->now.n_nodes; i++) {
+        if (t->now.nodes[i].status == STATUS_OK)
+            continue;
+        fprintf(out, "node %" PRIu32 " has no figures: ", t->now.nodes[i].node);
+        text_escape_controls(slice_str(t->now.nodes[i].trouble), out);
+        fputc('\n', out);
+    }
+}
+
+static void print_keyspaces(const struct keyspace_load *v, unsigned n,
+                            FILE *out)
+{
+    static const struct report_column columns[] = {{"KEYSPACE", false},
+                                                   {"REQ/S", true}};
+    struct report table;
+
+    if (!n) {
+        fputs("no keyspace had requests\n", out);
+        return;
+    }
+    report_init(&table, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < n && i < KEYSPACES_SHOWN; i++) {
+        char name[KEYSPACE_NAME_MAX + 1], rate[NUMBER_SIZE];
+        snprintf(name, sizeof name, "%.*s", (int)v[i].name.size,
+                 (const char *)v[i].name.data);
+        snprintf(rate, sizeof rate, "%.0f", v[i].requests_per_s);
+        report_row(&table, (const char *const[]){name, rate});
+    }
+    report_print(&table, out);
+    report_release(&table);
+}
+
+static void print_tables(const struct cli *cli, const struct top *t,
+                         const struct keyspace_load *keyspaces, unsigned n)
+{
+    static const char clear_screen[] = "\033[H\033[J";
+    time_t seconds = time(NULL);
+    char when[32] = "";
+    struct tm tm;
+
+    if (gmtime_r(&seconds, &tm))
+        strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    fprintf(cli->out, "%s%s  %u of %u nodes answered\n",
+            cli->out_is_terminal && !t->once ? clear_screen : "", when,
+            t->now.n_answered, t->now.n_nodes);
+    print_nodes(t, cli->out);
+    fputc('\n', cli->out);
+    print_keyspaces(keyspaces, n, cli->out);
+    fputc('\n', cli->out);
+    slow_rows_print(&t->now, cli->out);
+    if (!t->once)
+        fputc('\n', cli->out);
+}
+
+/* ---- JSON ---- */
+
+static void set_rounded(json_t *j, const char *name, double v)
+{
+    json_object_set_new(j, name, json_integer(llround(v)));
+}
+
+static json_t *node_json(const struct top *t, const struct node_activity *n)
+{
+    json_t *j = json_object();
+    struct node_load l;
+
+    json_object_set_new(j, "node", json_integer(n->node));
+    json_set_bytes(j, "address", slice_str(n->address));
+    if (n->status != STATUS_OK) {
+        json_set_bytes(j, "error", slice_str(n->trouble));
+        return j;
+    }
+    if (node_load_of(&t->before, n, &l)) {
+        set_rounded(j, "requests_per_second", l.requests_per_s);
+        set_rounded(j, "errors_per_second", l.errors_per_s);
+        set_rounded(j, "slow_per_second", l.slow_per_s);
+        set_rounded(j, "p50_us", l.p50_us);
+        set_rounded(j, "p99_us", l.p99_us);
+        set_rounded(j, "syncs_per_second", l.syncs_per_s);
+        set_rounded(j, "sync_p99_us", l.sync_p99_us);
+        set_rounded(j, "cpu_percent", l.cpu_percent);
+    }
+    json_object_set_new(j, "resident_bytes",
+                        json_u64(n->activity.resident_bytes));
+    set_rounded(j, "connections", (double)n->activity.connections);
+    set_rounded(j, "leads", (double)n->activity.leaders);
+    return j;
+}
+
+static void print_json(const struct cli *cli, const struct top *t,
+                       const struct keyspace_load *v, unsigned n)
+{
+    json_t *j = json_object(), *nodes = json_array(), *busy = json_array();
+
+    for (unsigned i = 0; i < t->now.n_nodes; i++)
+        json_array_append_new(nodes, node_json(t, &t->now.nodes[i]));
+    for (unsigned i = 0; i < n; i++) {
+        json_t *one = json_object();
+        json_set_bytes(one, "name", v[i].name);
+        set_rounded(one, "requests_per_second", v[i].requests_per_s);
+        json_array_append_new(busy, one);
+    }
+    json_object_set_new(j, "time_ms", json_u64((uint64_t)time(NULL) * 1000));
+    json_object_set_new(j, "nodes", nodes);
+    json_object_set_new(j, "keyspaces", busy);
+    json_object_set_new(j, "slow", slow_rows_json(&t->now));
+    json_print_line(j, cli->out);
+}
+
+/* ---- refreshing ---- */
+
+/* Nodes may have joined or left. Ask a node that has a newer map, because the
+ * endpoints may be gone. */
+static void follow_map(const struct cli *cli, struct top *t)
+{
+    for (unsigned i = 0; i < t->now.n_nodes; i++) {
+        struct cli asking = *cli;
+        struct survey s;
+        if (t->now.nodes[i].activity.map_epoch <= t->survey.map->epoch)
+            continue;
+        asking.endpoints = t->now.nodes[i].address;
+        if (!survey_map(&asking, &s) && s.map) {
+            survey_release(&t->survey);
+            t->survey = s;
+        } else {
+            survey_release(&s);
+        }
+        return;
+    }
+}
+
+static void sample(const struct cli *cli, struct top *t)
+{
+    unsigned ms = cli->timeout_given ? cli->timeout : ANSWER_MS;
+
+    follow_map(cli, t);
+    cluster_activity_release(&t->before);
+    t->before = t->now;
+    cluster_activity_ask(&t->survey, SLOW_SHOWN, MS(ms), &t->now);
+}
+
+/* False: nobody reads it. */
+static bool print(const struct cli *cli, const struct top *t)
+{
+    unsigned n;
+    struct keyspace_load *v = node_load_keyspaces(&t->before, &t->now, &n);
+
+    if (cli->output == OUTPUT_JSON)
+        print_json(cli, t, v, n);
+    else
+        print_tables(cli, t, v, n);
+    free(v);
+    return !fflush(cli->out) && !ferror(cli->out);
+}
+
+/* Once it runs, it outlasts the failure of all nodes. */
+static int run(struct cli *cli, struct top *t)
+{
+    uint64_t began = uv_hrtime();
+    int code;
+
+    sample(cli, t);
+    code = cluster_activity_check(cli, "top", &t->now);
+    while (!code) {
+        uint64_t ms = (uv_hrtime() - began) / 1000000;
+        if (ms < t->interval_ms)
+            uv_sleep((unsigned)(t->interval_ms - ms));
+        began = uv_hrtime();
+        sample(cli, t);
+        if (!print(cli, t) || t->once)
+            break;
+    }
+    return code;
+}
+
+int cmd_top(struct cli *cli, int argc, char **argv)
+{
+    struct top t = {.interval_ms = 1000};
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &t))
+        return EXIT_USAGE;
+    code = survey_map(cli, &t.survey);
+    if (!code && !t.survey.map)
+        code = cli_fail(cli, "top", COAT_NOT_INITIALISED, "");
+    if (!code)
+        code = run(cli, &t);
+    cluster_activity_release(&t.before);
+    cluster_activity_release(&t.now);
+    survey_release(&t.survey);
+    return code;
+}

@@ -1,0 +1,56 @@
+/* test_node_load.c - rates from two samples. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#include "client/cli/admin/node_load.h"
+
+/* Would break: `top` shows totals as rates, or nonsense after a restart. */
+static void rates_cover_the_time_between_the_samples(void **state UNUSED)
+{
+    struct keyspace_requests was[] = {{slice_str("a"), 500}};
+    struct keyspace_requests is[] = {{slice_str("a"), 520},
+                                     {slice_str("b"), 180}};
+    struct node_activity first = {
+        .node = 1,
+        .activity = {.uptime_us = 5000000, .requests = 500, .cpu_us = 7,
+                     .durations.buckets[9] = 500, .keyspaces = was,
+                     .n_keyspaces = 1}};
+    struct node_activity second = {
+        .node = 1,
+        .activity = {.uptime_us = 7000000, .requests = 700, .cpu_us = 500007,
+                     .durations.buckets = {[1] = 200, [9] = 500},
+                     .keyspaces = is, .n_keyspaces = 2}};
+    const struct cluster_activity before = {.nodes = &first, .n_nodes = 1};
+    const struct cluster_activity now = {.nodes = &second, .n_nodes = 1};
+    struct keyspace_load *busy;
+    struct node_load l;
+    unsigned n;
+
+    assert_true(node_load_of(&before, &second, &l));
+    assert_int_equal((int)l.requests_per_s, 100);
+    assert_int_equal((int)l.cpu_percent, 25);
+    assert_int_equal((int)l.p50_us, 98); /* between 65 and 131 */
+    assert_int_equal((int)l.sync_p99_us, 0);
+    busy = node_load_keyspaces(&before, &now, &n);
+    assert_int_equal(n, 2);
+    assert_true(slice_equal(busy[0].name, slice_str("b")));
+    assert_int_equal((int)busy[1].requests_per_s, 10);
+    free(busy);
+
+    second.activity.uptime_us = 1000;
+    assert_false(node_load_of(&before, &second, &l));
+    assert_null(node_load_keyspaces(&before, &now, &n));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rates_cover_the_time_between_the_samples),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
