@@ -22,6 +22,7 @@ TEST_PACKAGES=(
     python3-celery python3-django-redis ruby-sidekiq python3-rq
     php-cli php-redis php-illuminate-queue php-illuminate-redis
     php-illuminate-events
+    prometheus-redis-exporter
     clang-tidy shellcheck pyflakes3
     autoconf automake libtool liblz4-dev dpkg-dev zsh fish
 )
