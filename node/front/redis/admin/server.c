@@ -14,6 +14,7 @@
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/stats/slowlog.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/call/calls.h"
 
@@ -65,6 +66,7 @@ void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
             redis_error(out, text);
         } else {
             s->run(c, a, out);
+            c->door->stats.subcommand = s->small;
         }
         return;
     }
@@ -150,6 +152,7 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     redis_multi_end(c);
     redis_pubsub_forget(c);
     redis_tracking_off(c);
+    redis_monitor_end(c);
     pass_become(&c->pass, NULL, NULL);
     rename_client(&c->name, slice_of("", 0));
     resp_simple(out, "RESET");
@@ -315,7 +318,8 @@ static void client_capa(struct redis_client *c, const struct redis_args *a,
 void redis_client_flags(const struct redis_client *c,
                         char text[CLIENT_FLAGS_SIZE])
 {
-    snprintf(text, CLIENT_FLAGS_SIZE, "%s%s%s", c->subscriber.all ? "P" : "",
+    snprintf(text, CLIENT_FLAGS_SIZE, "%s%s%s%s",
+             redis_is_monitor(c) ? "O" : "", c->subscriber.all ? "P" : "",
              redis_is_blocked(c) ? "b" : "", redis_tracking_flags(c));
     if (!text[0])
         snprintf(text, CLIENT_FLAGS_SIZE, "N");
@@ -463,6 +467,7 @@ static void settings(const struct redis_client *c, setting_visit *visit,
         visit(arg, pairs[i][0], pairs[i][1]);
     snprintf(number, sizeof number, "%" PRIu64, redis_tracking_keys_max());
     visit(arg, REDIS_TRACKING_KEYS_MAX, number);
+    redis_slowlog_settings(c->door->l->node, visit, arg);
     for (unsigned i = 0; redis_ignored_config_name(i); i++) {
         number[resp_from_integer(number, redis_ignored_config_get(i))] = 0;
         visit(arg, redis_ignored_config_name(i), number);
@@ -524,6 +529,8 @@ static const char *refusal_of(const struct redis_client *c,
         return resp_to_integer(w.value, &value) && value >= 0
                    ? NULL
                    : "argument must be a non-negative integer";
+    if (redis_slowlog_is_setting(w.name))
+        return redis_slowlog_refusal(w.name, w.value);
     if (redis_ignored_config_find(w.name, &tuning))
         return redis_ignored_config_parse(w.value, &value)
                    ? NULL
@@ -562,6 +569,9 @@ static void config_set(struct redis_client *c, const struct redis_args *a,
         else if (call_word_is(redis_arg(a, i), REDIS_TRACKING_KEYS_MAX) &&
                  resp_to_integer(redis_arg(a, i + 1), &value))
             redis_tracking_set_keys_max((uint64_t)value);
+        else
+            redis_slowlog_set(c->door->l->node, redis_arg(a, i),
+                              redis_arg(a, i + 1));
     resp_simple(out, "OK");
 }
 
@@ -571,6 +581,7 @@ void redis_config(struct redis_client *c, const struct redis_args *a,
     static const struct redis_sub subs[] = {
         {"GET", "get", -3, config_get},
         {"SET", "set", -4, config_set},
+        {"RESETSTAT", "resetstat", 2, NULL}, /* a command of its own for us */
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "config", c, a, out);
