@@ -23,7 +23,13 @@ add_library(coat_machine STATIC
   state/tree_owner.c state/written.c
   txn/lock_read.c txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
+  types/bitmap.c types/geo.c types/geo_search.c types/geohash.c
+  types/hyperloglog.c types/trig.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
   types/zset_combine.c types/zset_range.c)
 target_link_libraries(coat_machine PUBLIC coat_proto m)
+# A fused multiply-add rounds differently, and only some CPUs have one.
+set_source_files_properties(
+  types/geo.c types/geo_search.c types/geohash.c types/hyperloglog.c
+  types/trig.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)

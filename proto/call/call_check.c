@@ -2,7 +2,7 @@
 #include "proto/call/call_check.h"
 
 #include "proto/call/answer.h"
-#include "proto/call/calls.h"
+#include "proto/call/call_level.h"
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
 #include "proto/op/round.h"
@@ -51,7 +51,7 @@ static enum status keys_of(const struct operation *o, operation_key *visit,
     enum status st;
 
     if (kind && kind->first == 1 && kind->last == 1 && !kind->counted &&
-        kind->number != CALL_SORT) {
+        !call_stores_by_option(kind)) {
         st = only_key(o, kind, &key);
         return st != STATUS_OK || visit(arg, key) ? st : STATUS_CANCELLED;
     }
@@ -84,7 +84,7 @@ bool call_may_be_long(const struct operation *o)
     enum { COUNT_DIGITS = 4, PATTERN_BYTES = 128, SOURCES = 16 };
     struct reader r = reader_of(o->value);
 
-    switch ((uint32_t)o->argument) {
+    switch ((uint32_t)o->argument & ~(uint32_t)CALL_NEW_OPTION) {
     case CALL_LCS:
         return true;
     case CALL_SRANDMEMBER: /* the same one again and again */
@@ -105,6 +105,8 @@ bool call_may_be_long(const struct operation *o)
     case CALL_ZINTERCARD:
     case CALL_ZUNION:
     case CALL_ZDIFF:
+    case CALL_PFCOUNT:
+    case CALL_GEOSEARCH: /* each member against each vertex */
         return has_more_words(r, SOURCES);
     default:
         return false;
@@ -222,6 +224,16 @@ enum status call_check(const struct operation *o, const char **why)
     return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, 0, why);
 }
 
+static unsigned level_of_call(const struct operation *o)
+{
+    const struct call_kind *kind = call_kind_of(o);
+
+    if (!kind)
+        return LEVEL_OF_CALLS;
+    return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS
+                                         : call_kind_level(kind);
+}
+
 static unsigned level_of_list(struct slice checks, struct slice calls)
 {
     struct reader r = reader_of(checks);
@@ -234,8 +246,8 @@ static unsigned level_of_list(struct slice checks, struct slice calls)
             level = LEVEL_OF_ROUNDS;
     r = reader_of(calls);
     while (operation_decode(&r, &inside) == STATUS_OK)
-        if (inside.op != OP_EVAL && call_kind_of(&inside))
-            level = MAX_OF(level, call_kind_level(call_kind_of(&inside)));
+        if (inside.op != OP_EVAL)
+            level = MAX_OF(level, level_of_call(&inside));
     return level;
 }
 
@@ -249,7 +261,6 @@ unsigned call_level(const struct operation *o)
     if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK)
         return e.flags & EVAL_MAY_CROSS ? LEVEL_OF_ROUNDS
                                         : level_of_list(e.checks, e.steps);
-    return o->op != OP_EXEC && o->op != OP_EVAL && call_kind_of(o)
-               ? call_kind_level(call_kind_of(o))
-               : LEVEL_OF_CALLS;
+    return o->op != OP_EXEC && o->op != OP_EVAL ? level_of_call(o)
+                                                : LEVEL_OF_CALLS;
 }

@@ -23,7 +23,8 @@ bool operation_adds(const struct operation *o);
 MUST_CHECK enum status call_check_logged(const struct operation *o,
                                          const char **why);
 
-/* The feature level that a CALL, LOOK, EXEC or EVAL needs. */
+/* The feature level that a CALL, LOOK, EXEC or EVAL needs. The commands of a
+ * script are checked when it runs. */
 unsigned call_level(const struct operation *o);
 
 #endif

@@ -22,7 +22,7 @@ static bool visit_word(void *arg, uint32_t place, unsigned use)
 static bool has_one_key(const struct call_kind *k)
 {
     return k->first && k->first == k->last && !k->counted &&
-           k->number != CALL_SORT;
+           !call_stores_by_option(k);
 }
 
 static bool of_call(struct visiting *x, const struct operation *o)

@@ -104,8 +104,8 @@
     X(ZCARD, 82, "zcard", zcard, ZSET, 2, F, 1, 1, 1, 0)                       \
     X(ZSCORE, 83, "zscore", zscore, ZSET, 3, F, 1, 1, 1, 0)                    \
     X(ZMSCORE, 84, "zmscore", zscore, ZSET, -3, F, 1, 1, 1, 0)                 \
-    X(ZRANK, 85, "zrank", zrank, ZSET, 3, F, 1, 1, 1, 0)                       \
-    X(ZREVRANK, 86, "zrevrank", zrank, ZSET, 3, F, 1, 1, 1, 0)                 \
+    X(ZRANK, 85, "zrank", zrank, ZSET, -3, F, 1, 1, 1, 0)                      \
+    X(ZREVRANK, 86, "zrevrank", zrank, ZSET, -3, F, 1, 1, 1, 0)                \
     X(ZCOUNT, 87, "zcount", zcount, ZSET, 4, F, 1, 1, 1, 0)                    \
     X(ZLEXCOUNT, 88, "zlexcount", zcount, ZSET, 4, F, 1, 1, 1, 0)              \
     X(ZRANGE, 89, "zrange", zrange, ZSET, -4, 0, 1, 1, 1, 0)                   \
@@ -175,6 +175,32 @@
     /* from feature level 6 on */                                              \
     X(ASSIGN, 144, "assign", assign, KEY, 4, W | A | I, 1, 1, 1, 0)            \
     X(EXTRACT, 145, "extract", extract, KEY, 2, I, 1, 1, 1, 0)                 \
-    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)
+    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)                 \
+    X(PFADD, 147, "pfadd", pfadd, STRING, -2, W | A | F, 1, 1, 1, 0)           \
+    X(PFCOUNT, 148, "pfcount", pfcount, STRING, -2, 0, 1, -1, 1, 0)            \
+    X(PFMERGE, 149, "pfmerge", pfmerge,                                        \
+      STRING, -2, W | A | T | S, 1, -1, 1, 0)                                  \
+    X(BITFIELD, 150, "bitfield", bitfield,                                     \
+      STRING, -2, W | A | T | O, 1, 1, 1, 0)                                   \
+    X(BITFIELD_RO, 151, "bitfield_ro", bitfield, STRING, -2, F, 1, 1, 1, 0)    \
+    X(BITOP, 152, "bitop", bitop, STRING, -4, W | A | S, 2, -1, 1, 0)          \
+    X(BITPOS, 153, "bitpos", bitpos, STRING, -3, 0, 1, 1, 1, 0)                \
+    X(GEOADD, 154, "geoadd", geoadd, ZSET, -5, W | A, 1, 1, 1, 0)              \
+    X(GEOPOS, 155, "geopos", geopos, ZSET, -2, 0, 1, 1, 1, 0)                  \
+    X(GEOHASH, 156, "geohash", geopos, ZSET, -2, 0, 1, 1, 1, 0)                \
+    X(GEODIST, 157, "geodist", geodist, ZSET, -4, 0, 1, 1, 1, 0)               \
+    X(GEOSEARCH, 158, "geosearch", geosearch, ZSET, -7, 0, 1, 1, 1, 0)         \
+    X(GEOSEARCHSTORE, 159, "geosearchstore", geosearch,                        \
+      ZSET, -8, W | A | S, 1, 2, 1, 0)                                         \
+    X(GEORADIUS, 160, "georadius", geosearch,                                  \
+      ZSET, -6, W | A | C | O, 1, 1, 1, 0)                                     \
+    X(GEORADIUS_RO, 161, "georadius_ro", geosearch, ZSET, -6, 0, 1, 1, 1, 0)   \
+    X(GEORADIUSBYMEMBER, 162, "georadiusbymember", geosearch,                  \
+      ZSET, -5, W | A | C | O, 1, 1, 1, 0)                                     \
+    X(GEORADIUSBYMEMBER_RO, 163, "georadiusbymember_ro", geosearch,            \
+      ZSET, -5, 0, 1, 1, 1, 0)                                                 \
+    X(DELIFEQ, 164, "delifeq", string_delifeq,                                 \
+      STRING, 3, W | T | F, 1, 1, 1, 0)                                        \
+    X(MSETEX, 165, "msetex", string_msetex, STRING, -4, W | A, 0, 0, 0, 1)
 
 #endif

@@ -1,6 +1,8 @@
 /* calls.c - see calls.h. */
 #include "proto/call/calls.h"
 
+#include "proto/call/call_level.h"
+
 enum {
     W = CALL_WRITES,
     A = CALL_ADDS,
@@ -90,7 +92,7 @@ static bool has_word(const struct call_words *w, uint32_t from, uint32_t to,
 static bool tells(const struct call_words *w)
 {
     if (w->kind->number == CALL_SET)
-        return has_word(w, 3, w->n, "GET");
+        return has_word(w, 3, w->n, "GET") || has_word(w, 3, w->n, "IFEQ");
     if (w->kind->number == CALL_ZADD) /* INCR takes one member, the last */
         return w->n > 4 && w->words[w->n - 3].size <= 4 &&
                has_word(w, 2, w->n - 2, "INCR");
@@ -102,6 +104,9 @@ static unsigned use_of(const struct call_words *w, bool first)
     unsigned traits = w->kind->traits;
 
     if (!(traits & W) || traits & (first ? C : S))
+        return USE_READ;
+    if (w->kind->number == CALL_BITFIELD && !has_word(w, 2, w->n, "SET") &&
+        !has_word(w, 2, w->n, "INCRBY"))
         return USE_READ;
     /* Where something is moved to is not told. */
     if (!first && w->kind->last == 2)
@@ -128,6 +133,18 @@ static uint32_t sort_options(const struct call_words *w, bool *patterns)
     return store;
 }
 
+/* The same of GEORADIUS and GEORADIUSBYMEMBER. */
+static uint32_t geo_store(const struct call_words *w)
+{
+    uint32_t store = 0;
+
+    for (uint32_t i = (uint32_t)-w->kind->arity; i + 1 < w->n; i++)
+        if (call_word_is(w->words[i], "STORE") ||
+            call_word_is(w->words[i], "STOREDIST"))
+            store = ++i;
+    return store;
+}
+
 bool call_reads_any(const struct call_words *w)
 {
     bool patterns = false;
@@ -146,12 +163,13 @@ static uint32_t later_keys(const struct call_words *w, uint32_t *first)
     if (w->kind->counted) {
         *first = (uint32_t)w->kind->counted + 1;
         return call_word_integer(w->words[*first - 1], &n) && n > 0 &&
-                       n <= w->n - *first
+                       n <= (w->n - *first) / call_counted_step(w->kind)
                    ? (uint32_t)n
                    : 0;
     }
-    if (w->kind->number == CALL_SORT) {
-        *first = sort_options(w, &patterns);
+    if (call_stores_by_option(w->kind)) {
+        *first = w->kind->number == CALL_SORT ? sort_options(w, &patterns)
+                                              : geo_store(w);
         return *first != 0;
     }
     for (uint32_t i = 1; w->kind->number == CALL_XREAD && i < w->n; i += 2)
@@ -173,8 +191,8 @@ bool call_keys(const struct call_words *w, call_key *visit, void *arg)
          i += k->step)
         if (!visit(arg, (uint32_t)i, i == k->first ? first : other))
             return false;
-    for (uint32_t i = from; i < from + n; i++)
-        if (!visit(arg, i, other))
+    for (uint32_t i = 0; i < n; i++)
+        if (!visit(arg, from + i * call_counted_step(k), other))
             return false;
     return true;
 }
@@ -202,7 +220,8 @@ void call_encode(const struct call_words *w, uint32_t chance, struct buf *value,
     }
     *out = (struct operation){
         .op = w->kind->traits & W ? OP_CALL : OP_LOOK,
-        .argument = w->kind->number | (uint64_t)chance << 32,
+        .argument = w->kind->number | (uint64_t)chance << 32 |
+                    (call_new_option(w) ? CALL_NEW_OPTION : 0),
         .key = first ? w->words[first] : slice_str(w->kind->name),
         .value = slice_of(value->data + at, value->size - at)};
 }
@@ -229,5 +248,7 @@ enum status call_decode(const struct operation *o, struct buf *room,
     if (!call_arity_fits(out->kind, out->n) ||
         (o->op == OP_LOOK && out->kind->traits & W))
         return STATUS_BAD_MESSAGE;
+    if (!(o->argument & CALL_NEW_OPTION))
+        call_hide_new_option(out, room);
     return STATUS_OK;
 }

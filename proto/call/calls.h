@@ -4,7 +4,7 @@
  *
  *   key       the first of its keys: it routes
  *   argument  the call's number | 32 random bits of the sender << 32, from
- *             which all replicas pick the same elements
+ *             which all replicas pick the same elements | CALL_NEW_OPTION
  *   value     its words behind the name, as typed: {u32 size, the bytes} each
  *
  * The reply's status is OK whenever it was executed; its value is an answer
@@ -26,6 +26,7 @@
 enum {
     LEVEL_OF_CALLS = 5,      /* limits.h */
     CALL_WORDS_MAX = 1 << 20, /* with the name */
+    CALL_NEW_OPTION = 1 << 30, /* in `argument`: call_level.h */
 };
 
 enum call_family {
@@ -76,6 +77,18 @@ static inline unsigned call_kind_level(const struct call_kind *k)
     return k->number <= CALL_MEMORY ? LEVEL_OF_CALLS : LEVEL_OF_CALLS + 1;
 }
 
+/* Can STORE among its options name a second key? SORT, GEORADIUS ... */
+static inline bool call_stores_by_option(const struct call_kind *k)
+{
+    return k->traits & CALL_COPIES && k->traits & CALL_OPTIONS;
+}
+
+/* The distance between the keys that follow its `counted` argument. */
+static inline uint32_t call_counted_step(const struct call_kind *k)
+{
+    return k->number == CALL_MSETEX ? 2 : 1;
+}
+
 /* A call as typed: words[0] is its name. */
 struct call_words {
     const struct call_kind *kind;
@@ -114,7 +127,7 @@ MUST_CHECK enum status call_decode(const struct operation *o, struct buf *room,
 
 static inline const struct call_kind *call_kind_of(const struct operation *o)
 {
-    return call_kind((uint32_t)o->argument);
+    return call_kind((uint32_t)o->argument & ~(uint32_t)CALL_NEW_OPTION);
 }
 
 static inline uint32_t call_chance_of(const struct operation *o)

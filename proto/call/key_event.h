@@ -55,7 +55,10 @@
     X(ZPOPMAX, 44, "zpopmax", ZSET)                                            \
     X(XADD, 45, "xadd", STREAM)                                                \
     X(XTRIM, 46, "xtrim", STREAM)                                              \
-    X(XDEL, 47, "xdel", STREAM)
+    X(XDEL, 47, "xdel", STREAM)                                                \
+    X(PFADD, 48, "pfadd", STRING)                                              \
+    X(GEORADIUSSTORE, 49, "georadiusstore", ZSET)                              \
+    X(GEOSEARCHSTORE, 50, "geosearchstore", ZSET)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

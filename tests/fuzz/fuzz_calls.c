@@ -14,7 +14,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { KEYS = 4, WORDS_MAX = 12, STEPS_MAX = 64, LONG_MAX_BYTES = 5000 };
+enum { KEYS = 4, WORDS_MAX = 16, STEPS_MAX = 64, LONG_MAX_BYTES = 5000 };
 
 static const char *const vocabulary[] = {
     "a", "b", "c", "d", /* the keys */
@@ -26,6 +26,10 @@ static const char *const vocabulary[] = {
     "LT", "CH", "INCR", "BYSCORE", "BYLEX", "REV", "MIN", "MAX", "SUM",
     "WEIGHTS", "AGGREGATE", "STREAMS", "BLOCK", "NOMKSTREAM", "BY", "GET",
     "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
+    "IFEQ", "WITHSCORE", "BYTE", "AND", "NOT", "SET", "INCRBY", "OVERFLOW",
+    "SAT", "FAIL", "u8", "i64", "#1", "m", "km", "180", "FROMMEMBER",
+    "FROMLONLAT", "BYRADIUS", "BYBOX", "BYPOLYGON", "ANY", "STOREDIST",
+    "WITHDIST", "WITHHASH", "WITHCOORD",
     "ENCODING", "IDX", "LEN", "BIT"};
 
 static struct slice long_word(size_t size)

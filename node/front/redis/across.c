@@ -54,6 +54,7 @@ void redis_spread_add_all(const struct redis_client *c, struct redis_spread *s,
 static bool is_divisible(const struct call_kind *k)
 {
     return k && (k->number == CALL_MSET || k->number == CALL_MSETNX ||
+                 k->number == CALL_MSETEX ||
                  k->number == CALL_DEL || k->number == CALL_UNLINK);
 }
 

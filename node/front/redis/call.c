@@ -38,7 +38,7 @@ bool redis_keys_move(const struct redis_command *what)
     const struct call_kind *k = what->call;
 
     return what->flags & REDIS_SCRIPT ||
-           (k && (!k->first || k->counted || k->number == CALL_SORT ||
+           (k && (!k->first || k->counted || call_stores_by_option(k) ||
                   k->number == CALL_SORT_RO));
 }
 
@@ -81,14 +81,31 @@ static bool is_only_read(void *arg, uint32_t place, unsigned use)
     return use == USE_READ;
 }
 
+/* The call that does the same if the arguments ask for no write, or 0. */
+static unsigned read_only_form(const struct call_kind *kind)
+{
+    switch (kind->number) {
+    case CALL_SORT:
+        return CALL_SORT_RO;
+    case CALL_BITFIELD:
+        return CALL_BITFIELD_RO;
+    case CALL_GEORADIUS:
+        return CALL_GEORADIUS_RO;
+    case CALL_GEORADIUSBYMEMBER:
+        return CALL_GEORADIUSBYMEMBER_RO;
+    default:
+        return 0;
+    }
+}
+
 bool redis_call_operation(struct redis *d, const struct call_kind *kind,
                           const struct redis_args *a, struct operation *o)
 {
     struct call_words w = redis_call_words(kind, a, &d->words);
 
-    /* Without STORE it needs neither the log nor room on the disk. */
-    if (kind->number == CALL_SORT && call_keys(&w, is_only_read, NULL))
-        w.kind = call_kind(CALL_SORT_RO);
+    /* A read needs neither the log nor room on the disk. */
+    if (read_only_form(kind) && call_keys(&w, is_only_read, NULL))
+        w.kind = call_kind(read_only_form(kind));
     buf_clear(&d->value);
     call_encode(&w, (uint32_t)rng_next(&d->rng), &d->value, o);
     return kind->first == 1 || !call_keys(&w, is_none, NULL);

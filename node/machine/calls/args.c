@@ -70,16 +70,24 @@ static const char *take_time(const struct call_words *w, struct time_given t,
     return NULL;
 }
 
-static bool set_options(const struct call_words *w, uint32_t *flags,
-                        struct time_given *t)
+/* Those from argument `i` on. NX, XX and IFEQ exclude each other. */
+static bool set_options(const struct call_words *w, uint32_t i,
+                        struct operation *o, struct time_given *t)
 {
-    for (uint32_t i = 3; i < w->n; i++) {
-        if (is(w, i, "NX") && !(*flags & OPERATION_IF_PRESENT))
-            *flags |= OPERATION_IF_ABSENT;
-        else if (is(w, i, "XX") && !(*flags & OPERATION_IF_ABSENT))
-            *flags |= OPERATION_IF_PRESENT;
-        else if (is(w, i, "GET"))
+    enum { NX = OPERATION_IF_ABSENT, XX = OPERATION_IF_PRESENT };
+    bool set = w->kind->number == CALL_SET;
+    uint32_t *flags = &o->flags;
+
+    for (; i < w->n; i++) {
+        if (is(w, i, "NX") && !(*flags & XX) && !o->argument)
+            *flags |= NX;
+        else if (is(w, i, "XX") && !(*flags & NX) && !o->argument)
+            *flags |= XX;
+        else if (set && is(w, i, "GET"))
             *flags |= OPERATION_PREVIOUS;
+        else if (set && is(w, i, "IFEQ") && i + 1 < w->n &&
+                 !(*flags & (NX | XX)) && !o->argument)
+            o->argument = ++i;
         else if (is(w, i, "KEEPTTL") && t->unit == UNIT_NONE)
             *flags |= OPERATION_KEEP_TTL;
         else if (!(*flags & OPERATION_KEEP_TTL) && take_unit(w, i, t))
@@ -104,10 +112,28 @@ const char *args_set(const struct call_words *w, struct operation *o,
     } else if (call != CALL_SET) {
         o->flags = call == CALL_SETNX ? OPERATION_IF_ABSENT
                                       : OPERATION_PREVIOUS;
-    } else if (!set_options(w, &o->flags, &t)) {
+    } else if (!set_options(w, 3, o, &t)) {
         return ARGS_SYNTAX;
+    } else if (o->argument) {
+        o->op = OP_CALL;
     }
     return take_time(w, t, o, room);
+}
+
+const char *args_msetex(const struct call_words *w, struct operation *o,
+                        uint32_t *end, struct args_error *room)
+{
+    struct time_given t = {UNIT_NONE, 0};
+    int64_t keys;
+
+    *o = (struct operation){.op = OP_SET};
+    *end = 0;
+    if (!call_word_integer(w->words[1], &keys) || keys < 1 || keys > INT32_MAX)
+        return "ERR invalid numkeys value or out of range";
+    if (2 + 2 * keys > w->n)
+        return ARGS_SYNTAX;
+    *end = (uint32_t)(2 + 2 * keys);
+    return set_options(w, *end, o, &t) ? take_time(w, t, o, room) : ARGS_SYNTAX;
 }
 
 const char *args_getex(const struct call_words *w, struct operation *o,
@@ -285,12 +311,12 @@ const char *args_range(const struct call_words *w, struct args_range *out)
     *out = (struct args_range){.to = -1};
     if (w->n == 2)
         return NULL;
-    if (w->n != 4 && w->n != 5)
+    if (w->n > 5)
         return ARGS_SYNTAX;
     if (!call_word_integer(w->words[2], &out->from) ||
-        !call_word_integer(w->words[3], &out->to))
+        (w->n > 3 && !call_word_integer(w->words[3], &out->to)))
         return ARGS_NOT_AN_INTEGER;
-    if (w->n == 4 || is_crossed(out))
+    if (w->n < 5 || is_crossed(out))
         return NULL;
     out->bits = is(w, 4, "BIT");
     return out->bits || is(w, 4, "BYTE") ? NULL : ARGS_SYNTAX;

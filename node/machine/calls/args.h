@@ -36,9 +36,15 @@ struct args_error {
 /* Each takes a call with a valid arity and returns an error or NULL. Operations
  * borrow from the arguments. */
 
-/* SET, SETEX, PSETEX, SETNX, GETSET as an OP_SET. */
+/* SET, SETEX, PSETEX, SETNX, GETSET as an OP_SET. With IFEQ, only a call can
+ * execute it: `op` is OP_CALL, and `argument` the position of the value to
+ * compare with. */
 const char *args_set(const struct call_words *w, struct operation *o,
                      struct args_error *room);
+/* MSETEX: its options as an OP_SET without key and value, and the position
+ * after its last value. */
+const char *args_msetex(const struct call_words *w, struct operation *o,
+                        uint32_t *end, struct args_error *room);
 /* EXPIRE and its kin, PERSIST as an OP_EXPIRE. */
 const char *args_expire(const struct call_words *w, struct operation *o,
                         struct args_error *room);

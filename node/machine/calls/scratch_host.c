@@ -87,9 +87,15 @@ static enum status write_key(struct call *c, struct slice key,
     return STATUS_OK;
 }
 
+/* Of a SET or MSETEX that writes, so its arguments are valid. */
 static bool keeps_ttl(const struct call *c)
 {
-    for (uint32_t i = 3; i < c->n; i++)
+    int64_t keys = 0;
+    uint32_t i = 3;
+
+    if (c->kind->counted && call_word_integer(c->words[1], &keys))
+        i = (uint32_t)(2 + 2 * keys);
+    for (; i < c->n; i += call_is(c, i, "IFEQ") ? 2 : 1)
         if (call_is(c, i, "KEEPTTL"))
             return true;
     return false;
@@ -102,13 +108,20 @@ bool call_lives_by_default(const struct call *c, const struct held *to,
         return false;
     switch (c->kind->number) {
     case CALL_SET:
+    case CALL_MSETEX:
         return !keeps_ttl(c);
     case CALL_SETNX:
     case CALL_GETSET:
     case CALL_MSET:
     case CALL_MSETNX:
     case CALL_SORT:
+    case CALL_BITOP:
+    case CALL_GEORADIUS:
+    case CALL_GEORADIUSBYMEMBER:
         return true;
+    case CALL_PFADD: /* as a set */
+    case CALL_PFMERGE:
+        return made;
     case CALL_COPY:
     case CALL_ASSIGN:
         return false;

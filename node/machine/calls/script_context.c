@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/machine/calls/script_scan.h"
+#include "proto/call/call_level.h"
 #include "proto/call/key_event.h"
 
 /* ---- limits ---- */
@@ -151,6 +152,12 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
     if (fault)
         return fail(answer, fault);
+    if (c->level && call_words_level(w) > c->level) {
+        script_context_stop(c, STATUS_INVALID,
+                            "ERR Script used a command or option that requires "
+                            "all nodes to be upgraded: nothing was written");
+        return false;
+    }
     st = (c->run_call ? c->run_call : run_and_keep)(c, w, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);

@@ -46,6 +46,7 @@ struct script_context {
     uint32_t keyspace;
     uint64_t clock_ms;
     struct rng rng;
+    unsigned level;          /* as struct script_run */
     bool slow;
     bool may_cross;          /* beyond a limit of size it stops with
                                 CROSS_GROUP: the coordinator's are higher */

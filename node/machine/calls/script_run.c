@@ -273,6 +273,7 @@ void script_run_run(struct script_run *r,
     x.context = (struct script_context){.tools = tools,
                                         .draft = x.draft,
                                         .slow = r->slow,
+                                        .level = r->level,
                                         .keyspace = r->keyspace,
                                         .clock_ms = r->clock_ms};
     rng_init(&x.context.rng, r->seed);

@@ -62,6 +62,8 @@ struct script_run {
     uint64_t clock_ms;             /* the scripts' */
     uint64_t applied_clock_ms;     /* of the records */
     uint64_t seed;
+    unsigned level;                /* the cluster's feature level, if it lacks
+                                      some calls; else 0 */
     size_t bytes_max;              /* of an entry with several commands */
     bool disk_full;                /* nothing may be added */
     bool slow;                     /* it has one take, which gets all the time

@@ -284,7 +284,8 @@ static bool is_same_slot(void *arg, uint32_t place, unsigned use)
 static bool is_replayed(const struct pass *x, const struct call_words *w)
 {
     struct slots s = {w, x->r->keyspace, -1};
-    bool each_key = w->kind->last == -1 && !(w->kind->traits & CALL_STORES);
+    bool each_key = (w->kind->last == -1 && !(w->kind->traits & CALL_STORES)) ||
+                    w->kind->number == CALL_MSETEX;
     size_t bytes = OPERATION_HEADER_BYTES + KEY_BYTES_MAX;
 
     for (uint32_t i = 1; i < w->n; i++)

@@ -10,23 +10,31 @@
 #include "node/machine/calls/args.h"
 #include "node/machine/types/number.h"
 #include "node/machine/types/type_key.h"
+#include "node/machine/types/type_string.h"
 
-/* Its first key, with `want` bytes; absent is empty. False: another type. */
-static bool read_string(struct call *c, uint32_t want, struct held *h)
+bool string_read(struct call *c, struct slice key, uint32_t want,
+                 struct held *h)
 {
-    call_read(c, c->words[1], want, h);
+    call_read(c, key, want, h);
     if (h->type != LAYOUT_TYPE_BYTES)
         call_wrong_type(c);
     return h->type == LAYOUT_TYPE_BYTES;
 }
 
-static void write_string(struct call *c, struct slice key, struct slice value,
-                         uint64_t deadline, enum key_event key_event)
+/* The same of its first key. */
+static bool read_string(struct call *c, uint32_t want, struct held *h)
+{
+    return string_read(c, c->words[1], want, h);
+}
+
+void string_write(struct call *c, struct slice key, struct slice value,
+                  uint64_t deadline, enum key_event key_event)
 {
     call_write(c, key, &(struct held){.present = true, .deadline = deadline,
                                       .size = (uint32_t)value.size,
                                       .body = value});
-    call_key_event(c, key, key_event);
+    if (key_event != KEY_EVENT_NONE)
+        call_key_event(c, key, key_event);
 }
 
 static void answer_value(struct call *c, const struct held *h)
@@ -74,7 +82,7 @@ static void store(struct call *c, const struct operation *o,
     uint64_t deadline = key_deadline_of(c, o);
 
     if (!deadline || deadline > c->clock_ms) {
-        write_string(c, o->key, o->value,
+        string_write(c, o->key, o->value,
                      o->flags & OPERATION_KEEP_TTL ? h->deadline : deadline,
                      KEY_EVENT_SET);
         if (deadline)
@@ -95,12 +103,14 @@ void call_string_set(struct call *c)
 
     if (call_fails(c, args_set(&w, &o, &room)))
         return;
-    if (!(o.flags & OPERATION_PREVIOUS))
+    if (!(o.flags & OPERATION_PREVIOUS) && o.op == OP_SET)
         call_read(c, o.key, 0, &h);
     else if (!read_string(c, HELD_WHOLE, &h))
         return;
     sets = !(o.flags &
              (h.present ? OPERATION_IF_ABSENT : OPERATION_IF_PRESENT));
+    if (o.op == OP_CALL)
+        sets = h.present && slice_equal(h.body, c->words[o.argument]);
     if (o.flags & OPERATION_PREVIOUS)
         answer_value(c, &h);
     else if (c->kind->number == CALL_SETNX)
@@ -111,6 +121,21 @@ void call_string_set(struct call *c)
         answer_null(c->out);
     if (sets)
         store(c, &o, &h);
+}
+
+void call_string_delifeq(struct call *c)
+{
+    struct held h;
+    bool equal;
+
+    if (!read_string(c, HELD_WHOLE, &h))
+        return;
+    equal = h.present && slice_equal(h.body, c->words[2]);
+    if (equal) {
+        call_remove(c, c->words[1]);
+        call_key_event(c, c->words[1], KEY_EVENT_DEL);
+    }
+    answer_integer(c->out, equal);
 }
 
 void call_string_mget(struct call *c)
@@ -139,11 +164,35 @@ void call_string_mset(struct call *c)
         if (call_read(c, c->words[i], 0, &h) && only_new)
             sets = false;
     for (uint32_t i = 1; sets && i < c->n; i += 2)
-        write_string(c, c->words[i], c->words[i + 1], 0, KEY_EVENT_SET);
+        string_write(c, c->words[i], c->words[i + 1], 0, KEY_EVENT_SET);
     if (only_new)
         answer_integer(c->out, sets);
     else
         answer_ok(c->out);
+}
+
+void call_string_msetex(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct args_error room;
+    struct operation o;
+    bool sets = true;
+    struct held h;
+    uint32_t end;
+
+    if (call_fails(c, args_msetex(&w, &o, &end, &room)))
+        return;
+    for (uint32_t i = 2; i < end; i += 2)
+        if (o.flags & (call_read(c, c->words[i], 0, &h) ? OPERATION_IF_ABSENT
+                                                        : OPERATION_IF_PRESENT))
+            sets = false;
+    for (uint32_t i = 2; sets && i < end && !call_over(c); i += 2) {
+        o.key = c->words[i];
+        o.value = c->words[i + 1];
+        call_read(c, o.key, 0, &h);
+        store(c, &o, &h);
+    }
+    answer_integer(c->out, sets);
 }
 
 /* ---- numbers ---- */
@@ -164,7 +213,7 @@ void call_string_incr(struct call *c)
         call_error(c, "ERR increment or decrement would overflow");
     } else {
         snprintf(text, sizeof text, "%lld", (long long)n);
-        write_string(c, c->words[1], slice_str(text), h.deadline,
+        string_write(c, c->words[1], slice_str(text), h.deadline,
                      KEY_EVENT_INCRBY);
         answer_integer(c->out, n);
     }
@@ -187,7 +236,7 @@ void call_string_incrbyfloat(struct call *c)
         call_error(c, ARGS_NOT_FINITE);
     } else {
         sum = slice_of(text, number_print(n + by, text));
-        write_string(c, c->words[1], sum, h.deadline, KEY_EVENT_INCRBYFLOAT);
+        string_write(c, c->words[1], sum, h.deadline, KEY_EVENT_INCRBYFLOAT);
         answer_bytes(c->out, sum);
     }
 }
@@ -215,7 +264,7 @@ static int64_t patch(struct call *c, const struct held *h, int64_t at,
     memset(value + h->body.size, 0, size - h->body.size);
     if (bytes.size)
         memcpy(value + at, bytes.data, bytes.size);
-    write_string(c, c->words[1], slice_of(value, size), h->deadline, key_event);
+    string_write(c, c->words[1], slice_of(value, size), h->deadline, key_event);
     return (int64_t)size;
 }
 

@@ -154,21 +154,31 @@ static bool is_before(const void *arg, const struct element *e)
 
 void call_zrank(struct call *c)
 {
-    struct collection *k = open_zset(c, 1);
+    bool scored = call_is(c, 3, "WITHSCORE");
+    struct collection *k;
     struct element e;
     uint64_t rank;
 
+    if (c->n > 4)
+        call_arity_error(c);
+    else if (c->n == 4 && !scored)
+        call_syntax_error(c);
+    k = c->failed ? NULL : open_zset(c, 1);
     if (!k)
         return;
     if (!collection_find(k, c->words[2], &e)) {
-        answer_null(c->out);
+        (scored ? answer_no_array : answer_null)(c->out);
         return;
     }
     e.name = c->words[2];
     rank = collection_search(k, is_before, &e);
     if (c->kind->number == CALL_ZREVRANK)
         rank = collection_count(k) - 1 - rank;
+    if (scored)
+        answer_begin(c->out, ANSWER_ARRAY, 2);
     answer_integer(c->out, (int64_t)rank);
+    if (scored)
+        answer_double(c->out, e.score);
 }
 
 /* ---- pops ---- */

@@ -5,6 +5,7 @@ coat_unit_tests(
   backup/backup backup/backup_file backup/copy_item backup/restore
   base/crc base/decimal base/glob
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
+  call/call_level
   codec/codec codec/codec_fast codec/envelope codec/codec_operate
   codec/codec_plan codec/codec_stream codec/join codec/map_codec
   map/claims map/map map/map_change map/map_group map/map_initial map/map_move

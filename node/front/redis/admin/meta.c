@@ -87,7 +87,8 @@ static void spec_moving(unsigned p, const struct redis_command *w,
         spec_half(p, "find_keys", "keynum", 3, out);
         spec_number("keynumidx", 0, out);
         spec_number("firstkey", 1, out);
-        spec_number("keystep", 1, out);
+        spec_number("keystep", w->call ? (int)call_counted_step(w->call) : 1,
+                    out);
     } else if (w->call && w->call->number == CALL_XREAD) {
         spec_half(p, "begin_search", "keyword", 2, out);
         resp_bulk_text(out, "keyword");
@@ -214,22 +215,45 @@ struct listing {
     const struct redis_args *a;
     struct buf keys;
     size_t n;
+    const struct redis_command *what;
+    unsigned protocol; /* of the flags; 0: none are wanted */
 };
+
+/* They follow from the rights that the key requires. */
+static void list_flags(struct listing *x, unsigned use)
+{
+    const struct call_kind *k = x->what->call;
+    bool moves = k && k->last == 2 && k->traits & CALL_TELLS;
+
+    if (x->what->flags & REDIS_SCRIPT)
+        use = strchr(x->what->name, '_') ? USE_READ : USE_READ | USE_WRITE;
+    resp_set(&x->keys, x->protocol, use == (USE_READ | USE_WRITE) ? 3 : 2);
+    resp_simple(&x->keys, use & USE_WRITE ? "RW" : "RO");
+    if (use & USE_READ)
+        resp_simple(&x->keys, "access");
+    if (use & USE_WRITE)
+        resp_simple(&x->keys, !moves ? "update" : x->n ? "insert" : "delete");
+}
 
 static bool list_key(void *arg, uint32_t place, unsigned use)
 {
     struct listing *x = arg;
 
-    (void)use;
+    if (x->protocol)
+        resp_array(&x->keys, 2);
     resp_bulk(&x->keys, redis_arg(x->a, place));
+    if (x->protocol)
+        list_flags(x, use);
     x->n++;
     return true;
 }
 
 static void reply_keys(struct redis_client *c, const struct redis_command *w,
-                       const struct redis_args *asked, struct buf *out)
+                       const struct redis_args *asked, bool flags,
+                       struct buf *out)
 {
-    struct listing x = {.a = asked};
+    struct listing x = {.a = asked, .what = w,
+                        .protocol = flags ? c->protocol : 0};
 
     redis_each_key(w, asked, &c->door->words, list_key, &x);
     if (x.n || w->flags & REDIS_SCRIPT) {
@@ -259,7 +283,7 @@ static void command_getkeys(struct redis_client *c, const struct redis_args *a,
         redis_error(out,
                     "ERR Invalid number of arguments specified for command");
     else
-        reply_keys(c, w, &asked, out);
+        reply_keys(c, w, &asked, !redis_arg_is(a, 1, "GETKEYS"), out);
 }
 
 /* All, or FILTERBY PATTERN p; the other filters know nothing here. */
@@ -298,6 +322,7 @@ void redis_command(struct redis_client *c, const struct redis_args *a,
         {"INFO", "info", -2, command_info},
         {"LIST", "list", -2, command_list},
         {"GETKEYS", "getkeys", -3, command_getkeys},
+        {"GETKEYSANDFLAGS", "getkeysandflags", -3, command_getkeys},
     };
 
     if (a->n == 1)

@@ -43,7 +43,7 @@ static const struct {
     {"eval", NEED_SCRIPTS},      {"eval_ro", NEED_SCRIPTS},
     {"evalsha", NEED_SCRIPTS},   {"evalsha_ro", NEED_SCRIPTS},
     {"script", NEED_LOGIN},      {"script|load", NEED_SCRIPTS},
-    {"script|exists", NEED_SCRIPTS},
+    {"script|exists", NEED_SCRIPTS}, {"script|show", NEED_SCRIPTS},
     {"script|flush", NEED_OPERATE}, {"script|kill", NEED_OPERATE},
     /* About the connection; and what libraries ask before they begin. */
     {"echo", NEED_LOGIN},        {"hello", NEED_LOGIN},

@@ -358,6 +358,34 @@ static void exists(struct redis_cmd *cmd, const struct redis_args *a)
     go_to_shelf(cmd, EVAL_EXISTS, words, n, answer_exists);
 }
 
+static const char not_shown[] = "NOSCRIPT No matching script.";
+
+static bool answer_source(struct redis_cmd *cmd,
+                          const struct operation_reply *r, struct buf *out)
+{
+    if (r->status != STATUS_OK || item_of(r).kind != ANSWER_NULL)
+        return redis_answer_call(cmd, r, out);
+    redis_error(out, not_shown);
+    return true;
+}
+
+static void show(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    char sha[EVAL_SHA_BYTES] = "";
+    const struct slice word = slice_of(sha, sizeof sha);
+    struct buf source = {0};
+
+    if (!sha_typed(redis_arg(a, 2), sha)) {
+        redis_fail(cmd, not_shown);
+    } else if (sources_find(sources_of(cmd->client->door), sha, &source)) {
+        resp_bulk(redis_begin(cmd), buf_slice(&source));
+        redis_end(cmd);
+    } else {
+        go_to_shelf(cmd, EVAL_SOURCE, &word, 1, answer_source);
+    }
+    buf_release(&source);
+}
+
 static void flush(struct redis_cmd *cmd, const struct redis_args *a)
 {
     if (a->n > 3 || (a->n == 3 && !redis_arg_is(a, 2, "SYNC") &&
@@ -381,6 +409,7 @@ const struct redis_command *redis_script_row(const struct redis_command *what,
     static const struct redis_command rows[] = {
         {.name = "script|load", .arity = 3, .flags = ASKS, .start = load},
         {.name = "script|exists", .arity = -3, .flags = ASKS, .start = exists},
+        {.name = "script|show", .arity = 3, .flags = ASKS, .start = show},
         {.name = "script|flush", .arity = -2, .flags = ASKS | REDIS_ALONE,
          .start = flush},
         {.name = "script|kill", .arity = 2, .flags = REDIS_HIDDEN,
@@ -399,6 +428,7 @@ void redis_script(struct redis_cmd *cmd, const struct redis_args *a)
     static const struct redis_sub subs[] = {
         {"EXISTS", "exists", -3, NULL}, {"FLUSH", "flush", -2, NULL},
         {"KILL", "kill", 2, NULL},      {"LOAD", "load", 3, NULL},
+        {"SHOW", "show", 3, NULL},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "script", cmd->client, a,

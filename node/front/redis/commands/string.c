@@ -133,7 +133,11 @@ void redis_set(struct redis_cmd *cmd, const struct redis_args *a)
     const struct call_words w = redis_words(cmd, a);
     struct args_error room;
 
-    if (!redis_fails(cmd, args_set(&w, &cmd->op, &room)))
+    if (redis_fails(cmd, args_set(&w, &cmd->op, &room)))
+        return;
+    if (cmd->op.op == OP_CALL) /* IFEQ */
+        redis_call(cmd, a);
+    else
         redis_go(cmd, cmd->op.flags & OPERATION_PREVIOUS ? answer_value
                       : w.kind->number == CALL_SETNX     ? answer_done
                                                          : answer_set);

@@ -113,9 +113,25 @@ static void results_outlast_the_rounds_of_their_entry(void **state UNUSED)
     trial_converge(&t);
 }
 
+static void new_options_wait_for_their_level(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+
+    o.level = LEVEL_OF_CALLS;
+    leader = begin(o);
+    assert_int_equal(ask_once(leader, "SET k a")->status, STATUS_OK);
+    assert_int_equal(ask_once(leader, "SET k bb IFEQ a")->status,
+                     STATUS_WRONG_VERSION);
+    assert_int_equal(ask_once(leader, "DELIFEQ k a")->status,
+                     STATUS_WRONG_VERSION);
+    assert_int_equal(ask_number(leader, "STRLEN k"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(new_options_wait_for_their_level, end),
         cmocka_unit_test_teardown(calls_wait_for_their_level, end),
         cmocka_unit_test_teardown(a_full_disk_lets_pops_go_on, end),
         cmocka_unit_test_teardown(a_look_sees_the_large_call_before_it, end),

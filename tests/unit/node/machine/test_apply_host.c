@@ -152,6 +152,12 @@ static void a_default_ttl_is_for_what_is_set_or_made(void **state)
              "SET s v; PTTL s; INCR n; PTTL n; SADD k a; PTTL k; PERSIST k;"
              "SADD k b; PTTL k; SET n 1 KEEPTTL; PTTL n");
     assert_string_equal(rig_ends(r), "[+OK 50 1 -1 1 50 1 1 -1 +OK -1]");
+    rig_exec(r, (struct exec){0},
+             "PFADD h; PTTL h; PERSIST h; PFMERGE h; PTTL h; BITOP NOT b s;"
+             "PTTL b; MSETEX 1 m KEEPTTL; PTTL m; PERSIST m;"
+             "SET m v IFEQ KEEPTTL; PTTL m; MSETEX 1 n 1 KEEPTTL; PTTL n");
+    assert_string_equal(rig_ends(r),
+                        "[1 50 1 +OK -1 1 50 1 50 1 +OK 50 1 -1]");
 }
 
 /* Broken: one command takes all memory of every replica, or its loop for

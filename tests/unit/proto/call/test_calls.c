@@ -60,6 +60,17 @@ static void keys_and_their_use_are_found(void **state UNUSED)
     has_keys("SORT a LIMIT 0 1 GET store STORE b STORE c", "a< c> ");
     has_keys("XREAD COUNT 1 STREAMS a b 0 0", "a< b< ");
     has_keys("OBJECT HELP", "");
+    has_keys("SET a 1 IFEQ 2", "a<> ");
+    has_keys("DELIFEQ a 1", "a<> ");
+    has_keys("MSETEX 2 a 1 b 2 EX 5", "a> b> ");
+    has_keys("MSETEX 2 a 1 b", "");
+    has_keys("PFMERGE a b c", "a<> b< c< ");
+    has_keys("BITOP AND a b c", "a> b< c< ");
+    has_keys("BITFIELD a GET u8 0", "a< ");
+    has_keys("BITFIELD a GET u8 0 incrby u8 0 1", "a<> ");
+    has_keys("GEOSEARCHSTORE a b FROMMEMBER m BYRADIUS 1 m", "a> b< ");
+    has_keys("GEORADIUS a 0 0 1 m STORE store STOREDIST c", "a< c> ");
+    has_keys("GEORADIUSBYMEMBER a store 1 m", "a< ");
 }
 
 /* Broken: a row's number or name finds another row. */

@@ -78,9 +78,26 @@ static void each_command_needs_its_rights(void **state UNUSED)
         "[1 0 1 0 0 1 0 1 0 0]");
 }
 
+/* Broken: a script logs a call that replicas of level 5 cannot apply. */
+static void new_calls_and_options_wait_for_their_level(void **state UNUSED)
+{
+    static const char *const sources[] = {
+        "redis.call('set', 'k', 1) redis.pcall('pfadd', 'h')",
+        "redis.call('set', 'k', 1) redis.pcall('set', 'k', 2, 'ifeq', 1)"};
+
+    for (size_t i = 0; i < ARRAY_LEN(sources); i++) {
+        theatre_clear(t);
+        t->script_run.level = LEVEL_OF_CALLS;
+        theatre_script(t, sources[i], "0");
+        assert_non_null(strstr(theatre_play(t), "all nodes to be upgraded"));
+        SAYS("return redis.call('exists', 'k', 'h')", "0");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(new_calls_and_options_wait_for_their_level),
         THEATRE_TEST(lists_need_the_right_to_their_beginning),
         THEATRE_TEST(commands_without_keys_are_few),
         THEATRE_TEST(messages_wait_for_the_log),

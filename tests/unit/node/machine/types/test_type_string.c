@@ -97,9 +97,39 @@ static void other_types_are_no_strings(void **state)
     assert_says(c, "get h", "'v'");
 }
 
+static void a_value_is_replaced_or_deleted_only_if_it_is_equal(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "set k a ifeq \"\"", "null");
+    assert_says(c, "set k a", "+OK");
+    assert_says(c, "set k b ifeq aa get", "'a'");
+    assert_says(c, "set k b ifeq a nx", "-ERR syntax error");
+    assert_says(c, "set k b ifeq a", "+OK");
+    assert_says(c, "delifeq k a", "0");
+    assert_says(c, "delifeq k b", "1");
+    assert_string_equal(caller_key_events(c), "del:k ");
+}
+
+static void msetex_sets_all_keys_or_none(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "msetex 2 a 1 b 2 nx ex 50", "1");
+    assert_string_equal(caller_key_events(c), "set:a expire:a set:b expire:b ");
+    assert_says(c, "msetex 2 a 3 c 4 xx", "0");
+    assert_says(c, "msetex 2 a 3 c", "-ERR syntax error");
+    assert_says(c, "msetex 2 b 5 c 6 keepttl", "1");
+    assert_says(c, "mget a b c", "['1' '5' '6']");
+    assert_says(c, "ttl b", "50");
+    assert_says(c, "ttl c", "-1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        CALLER_TEST(msetex_sets_all_keys_or_none),
+        CALLER_TEST(a_value_is_replaced_or_deleted_only_if_it_is_equal),
         CALLER_TEST(values_are_set_by_their_options),
         CALLER_TEST(numbers_keep_their_deadline),
         CALLER_TEST(parts_are_read_and_written),

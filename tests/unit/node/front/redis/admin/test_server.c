@@ -161,6 +161,9 @@ static void the_table_of_commands_can_be_read(void **state)
          "-ERR The command has no key arguments\r\n"
          "-ERR The command has no key arguments\r\n");
     talk(fd, "command getkeys object encoding k\r\n", "*1\r\n$1\r\nk\r\n");
+    talk(fd, "command getkeysandflags copy a b\r\n",
+         "*2\r\n*2\r\n$1\r\na\r\n*2\r\n+RO\r\n+access\r\n"
+         "*2\r\n$1\r\nb\r\n*2\r\n+RW\r\n+update\r\n");
     talk(fd, "command getkeys none\r\n", "-ERR Invalid command specified\r\n");
     talk(fd, "command getkeys get\r\n",
          "-ERR Invalid number of arguments specified for command\r\n");

@@ -32,7 +32,7 @@ static void bits_are_counted_in_ranges(void **state)
          "+OK\r\n:56\r\n:4\r\n:6\r\n:17\r\n:1\r\n:7\r\n:0\r\n:0\r\n");
     talk(fd, "bitcount f 1\r\nbitcount f x 1\r\nbitcount f 1 2 foo\r\n"
              "bitcount none x 1\r\n",
-         "-ERR syntax error\r\n-ERR value is not an integer or out of range\r\n"
+         ":52\r\n-ERR value is not an integer or out of range\r\n"
          "-ERR syntax error\r\n:0\r\n");
     talk_close(fd);
 }

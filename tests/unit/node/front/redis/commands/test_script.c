@@ -15,6 +15,8 @@ static void a_script_is_known_to_the_next_command(void **state)
              "script load 'return 1'\r\nevalsha_ro " ONE " 1 k\r\n",
          NO_SCRIPT ":1\r\n:1\r\n*2\r\n:1\r\n:0\r\n+OK\r\n" NO_SCRIPT
          "$40\r\n" ONE "\r\n:1\r\n");
+    talk(fd, "script show " ONE "\r\nscript show x\r\n",
+         "$8\r\nreturn 1\r\n-NOSCRIPT No matching script.\r\n");
     talk_close(fd);
 }
 

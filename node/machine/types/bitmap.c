@@ -1,0 +1,303 @@
+/* bitmap.c - BITPOS, BITOP and BITFIELD. The first bit of a string is the
+ * highest of its first byte. */
+#include "node/machine/calls/functions.h"
+
+#include "node/machine/calls/args.h"
+#include "node/machine/types/type_string.h"
+
+enum { BITS_MAX = VALUE_BYTES_MAX * 8 };
+
+/* The index of argument `i` among `n` names, or `n`. */
+static unsigned choice(const struct call *c, uint32_t i,
+                       const char *const *names, unsigned n)
+{
+    unsigned found = 0;
+
+    while (found < n && !call_is(c, i, names[found]))
+        found++;
+    return found;
+}
+
+/* ---- BITPOS ---- */
+
+/* The first such bit from `from` to `to`, which are within the value; or -1. */
+static int64_t find_bit(struct slice value, bool bit, int64_t from, int64_t to)
+{
+    const uint64_t others = bit ? 0 : UINT64_MAX;
+
+    while (from <= to) {
+        if (from % 64 == 0 && from + 63 <= to &&
+            get_u64(value.data + from / 8) == others)
+            from += 64;
+        else if (args_bit_of(value, from) == bit)
+            return from;
+        else
+            from++;
+    }
+    return -1;
+}
+
+static bool parse_bitpos(struct call *c, int64_t *bit, struct args_range *r)
+{
+    *r = (struct args_range){.to = -1, .bits = call_is(c, 5, "BIT")};
+    if (call_integer(c, 2, NULL, bit) && *bit != 0 && *bit != 1)
+        call_error(c, "ERR The bit argument must be 1 or 0.");
+    if (c->n > 6)
+        call_syntax_error(c);
+    if (c->n > 3)
+        call_integer(c, 3, NULL, &r->from);
+    if (c->n > 5 && !r->bits && !call_is(c, 5, "BYTE"))
+        call_syntax_error(c);
+    if (c->n > 4)
+        call_integer(c, 4, NULL, &r->to);
+    return !c->failed;
+}
+
+void call_bitpos(struct call *c)
+{
+    int64_t bit, unit, all, from, to, found = -1;
+    struct args_range r;
+    struct held h;
+
+    if (!parse_bitpos(c, &bit, &r) ||
+        !string_read(c, c->words[1], HELD_WHOLE, &h))
+        return;
+    unit = r.bits ? 1 : 8;
+    all = (int64_t)h.body.size * 8 / unit;
+    from = r.from < 0 ? MAX_OF(r.from + all, 0) : r.from;
+    to = r.to < 0 ? MAX_OF(r.to + all, 0) : r.to;
+    to = MIN_OF(to, all - 1);
+    if (from <= to)
+        found = find_bit(h.body, bit, from * unit, to * unit + unit - 1);
+    /* Zeroes follow the value, unless the range has an end. */
+    if (!bit && found < 0 && (!h.present || (from <= to && c->n < 5)))
+        found = all * unit;
+    answer_integer(c->out, found);
+}
+
+/* ---- BITOP ---- */
+
+enum logic { AND, OR, XOR, NOT, LOGICS };
+
+static uint64_t combined(enum logic how, uint64_t a, uint64_t b)
+{
+    return how == AND ? a & b : how == OR ? a | b : how == XOR ? a ^ b : ~b;
+}
+
+/* A source that is shorter than `size` continues with zeroes. */
+static void combine(enum logic how, uint8_t *result, size_t size,
+                    struct slice source)
+{
+    size_t i = 0;
+
+    for (; i + 8 <= source.size; i += 8)
+        put_u64(result + i,
+                combined(how, get_u64(result + i), get_u64(source.data + i)));
+    for (; i < source.size; i++)
+        result[i] = (uint8_t)combined(how, result[i], source.data[i]);
+    if (how == AND)
+        memset(result + i, 0, size - i);
+}
+
+void call_bitop(struct call *c)
+{
+    static const char *const names[] = {"AND", "OR", "XOR", "NOT"};
+    enum logic how = choice(c, 1, names, LOGICS);
+    struct slice key = c->words[2];
+    struct held h, old;
+    uint8_t *result;
+    size_t size = 0;
+
+    if (how == LOGICS)
+        call_syntax_error(c);
+    if (how == NOT && c->n != 4)
+        call_error(c, "ERR BITOP NOT must be called with a single source key.");
+    for (uint32_t i = 3; i < c->n && !c->failed; i++)
+        if (string_read(c, c->words[i], HELD_WHOLE, &h))
+            size = MAX_OF(size, h.body.size);
+    if (c->failed)
+        return;
+    call_read(c, key, 0, &old);
+    answer_integer(c->out, (int64_t)size);
+    if (!size && old.present) {
+        call_remove(c, key);
+        call_key_event(c, key, KEY_EVENT_DEL);
+    }
+    result = size && !call_over(c) ? call_alloc(c, size) : NULL;
+    if (!result)
+        return;
+    memset(result, how == AND ? UINT8_MAX : 0, size);
+    for (uint32_t i = 3; i < c->n && !call_over(c); i++)
+        if (string_read(c, c->words[i], HELD_WHOLE, &h))
+            combine(how, result, size, h.body);
+    string_write(c, key, slice_of(result, size), 0, KEY_EVENT_SET);
+}
+
+/* ---- BITFIELD ---- */
+
+enum action { GET, SET, INCRBY, OVERFLOW, ACTIONS };
+enum overflow { WRAP, SAT, FAIL, OVERFLOWS };
+
+struct field {
+    enum action action;
+    enum overflow overflow;
+    bool is_signed;
+    int64_t bits, at, operand;
+};
+
+struct fields {
+    struct field *v;
+    uint32_t n;
+    size_t read, written; /* bytes up to the end of the last such field */
+};
+
+/* The integer after the first `skip` bytes of `word`. */
+static bool integer_after(struct slice word, size_t skip, int64_t *out)
+{
+    return word.size > skip &&
+           call_word_integer(slice_of(word.data + skip, word.size - skip), out);
+}
+
+/* Its type, offset and operand are the arguments from `i` on. */
+static bool parse_field(struct call *c, uint32_t i, struct field *f)
+{
+    struct slice type = c->words[i], offset = c->words[i + 1];
+    bool in_fields = offset.size && offset.data[0] == '#';
+
+    f->is_signed = type.size && type.data[0] == 'i';
+    if (!integer_after(type, 1, &f->bits) ||
+        (!f->is_signed && type.data[0] != 'u') || f->bits < 1 ||
+        f->bits > 63 + f->is_signed)
+        call_error(c, "ERR Invalid bitfield type. Use something like i16 u8. "
+                      "Note that u64 is not supported but i64 is.");
+    else if (!integer_after(offset, in_fields, &f->at) || f->at < 0 ||
+             __builtin_mul_overflow(f->at, in_fields ? f->bits : 1, &f->at) ||
+             f->at >= BITS_MAX)
+        call_error(c, "ERR bit offset is not an integer or out of range");
+    else if (f->action != GET)
+        call_integer(c, i + 2, NULL, &f->operand);
+    return !c->failed;
+}
+
+static bool parse_fields(struct call *c, struct fields *all)
+{
+    static const char *const actions[] = {"GET", "SET", "INCRBY", "OVERFLOW"};
+    static const char *const overflows[] = {"WRAP", "SAT", "FAIL"};
+    static const uint32_t lengths[] = {3, 4, 4, 2, UINT32_MAX};
+    struct field f = {.overflow = WRAP};
+
+    *all = (struct fields){.v = call_alloc(c, (c->n / 3 + 1) * sizeof f)};
+    for (uint32_t i = 2; i < c->n && !call_over(c); i += lengths[f.action]) {
+        f.action = choice(c, i, actions, ACTIONS);
+        if (lengths[f.action] > c->n - i) {
+            call_syntax_error(c);
+        } else if (f.action == OVERFLOW) {
+            f.overflow = choice(c, i + 1, overflows, OVERFLOWS);
+            if (f.overflow == OVERFLOWS)
+                call_error(c, "ERR Invalid OVERFLOW type specified");
+        } else if (parse_field(c, i + 1, &f)) {
+            size_t *end = f.action == GET ? &all->read : &all->written;
+            *end = MAX_OF(*end, (size_t)(f.at + f.bits + 7) / 8);
+            all->v[all->n++] = f;
+        }
+    }
+    if (all->written && c->kind->number == CALL_BITFIELD_RO)
+        call_error(c, "ERR BITFIELD_RO only supports the GET subcommand");
+    if (all->written > VALUE_BYTES_MAX)
+        call_error(c, ARGS_TOO_LONG);
+    return !call_over(c);
+}
+
+/* The number that the low bits of `n` are in this field. */
+static int64_t wrapped(const struct field *f, uint64_t n)
+{
+    uint64_t mask = UINT64_MAX >> (64 - f->bits);
+
+    n &= mask;
+    return (int64_t)(f->is_signed && n > mask / 2 ? n | ~mask : n);
+}
+
+static int64_t get_field(struct slice value, const struct field *f)
+{
+    uint64_t n = 0;
+
+    for (int64_t i = 0; i < f->bits; i++)
+        n = n << 1 | args_bit_of(value, f->at + i);
+    return wrapped(f, n);
+}
+
+static void put_field(uint8_t *value, const struct field *f, uint64_t n)
+{
+    for (int64_t at = f->at + f->bits - 1; at >= f->at; at--, n >>= 1) {
+        unsigned mask = 0x80 >> at % 8, others = value[at / 8] & ~mask;
+        value[at / 8] = (uint8_t)(n & 1 ? others | mask : others);
+    }
+}
+
+/* The field's next number. False: it overflows, and must not. */
+static bool next_number(const struct field *f, int64_t old, int64_t *out)
+{
+    int64_t most = (int64_t)((1ULL << (f->bits - f->is_signed)) - 1);
+    int64_t least = f->is_signed ? -most - 1 : 0, sum;
+    bool beyond =
+        __builtin_add_overflow(f->action == SET ? 0 : old, f->operand, &sum);
+    /* SET takes a negative operand for a large unsigned one. */
+    bool up = f->operand > 0 || (f->action == SET && !f->is_signed);
+
+    *out = wrapped(f, (uint64_t)sum);
+    if (!beyond && sum >= least && sum <= most)
+        return true;
+    if (f->overflow == SAT)
+        *out = up ? most : least;
+    return f->overflow != FAIL;
+}
+
+/* `value` has room for all fields that are written. True: one has changed. */
+static bool update(struct call *c, const struct fields *all, uint8_t *value,
+                   size_t size, bool grown)
+{
+    bool changed = false;
+
+    for (const struct field *f = all->v; f < all->v + all->n; f++) {
+        int64_t old = get_field(slice_of(value, size), f), next;
+        if (f->action == GET) {
+            answer_integer(c->out, old);
+        } else if (next_number(f, old, &next)) {
+            answer_integer(c->out, f->action == SET ? old : next);
+            put_field(value, f, (uint64_t)next);
+            changed |= grown || next != old;
+        } else {
+            answer_null(c->out);
+        }
+    }
+    return changed;
+}
+
+void call_bitfield(struct call *c)
+{
+    struct fields all;
+    uint8_t *value;
+    struct held h;
+    bool changed;
+    size_t size;
+
+    if (!parse_fields(c, &all) ||
+        !string_read(c, c->words[1],
+                     all.written ? HELD_WHOLE : (uint32_t)all.read, &h))
+        return;
+    answer_begin(c->out, ANSWER_ARRAY, all.n);
+    for (uint32_t i = 0; !all.written && i < all.n; i++)
+        answer_integer(c->out, get_field(h.body, &all.v[i]));
+    size = MAX_OF(h.body.size, all.written);
+    value = all.written && !call_over(c) ? call_alloc(c, size) : NULL;
+    if (!value)
+        return;
+    if (h.body.size)
+        memcpy(value, h.body.data, h.body.size);
+    memset(value + h.body.size, 0, size - h.body.size);
+    changed = update(c, &all, value, size, size > h.body.size);
+    /* As in Redis, the string also grows for a field that overflows. */
+    if (changed || size > h.body.size)
+        string_write(c, c->words[1], slice_of(value, size), h.deadline,
+                     changed ? KEY_EVENT_SETBIT : KEY_EVENT_NONE);
+}

@@ -1,0 +1,18 @@
+/* geo.h - what the GEO calls have in common. */
+#ifndef NODE_MACHINE_TYPES_GEO_H
+#define NODE_MACHINE_TYPES_GEO_H
+
+#include "node/machine/collection/collection.h"
+#include "node/machine/types/geohash.h"
+
+/* Parse the arguments from `i` on. False: the call has failed. */
+bool geo_parse_point(struct call *c, uint32_t i, struct geo_point *out);
+bool geo_parse_unit(struct call *c, uint32_t i, double *meters);
+
+/* False: there is no such member. */
+bool geo_find(struct collection *k, struct slice member, struct geo_point *out);
+
+void geo_answer_point(struct buf *out, struct geo_point p);
+void geo_answer_distance(struct buf *out, double distance);
+
+#endif

@@ -1,0 +1,85 @@
+/* test_bitmap.c - BITPOS, BITOP and BITFIELD. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/node/machine/calls/caller.h"
+
+static void bits_are_found_within_their_range(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "bitpos k 0 5", "0");
+    assert_says(c, "bitpos k 1", "-1");
+    assert_says(c, "setbit k 1000 1", "0");
+    assert_says(c, "bitpos k 1", "1000");
+    assert_says(c, "bitpos k 1 3 999 bit", "-1");
+    assert_says(c, "bitpos k 0 -1", "1001");
+    assert_says(c, "bitfield ones set i16 0 -1", "[0]");
+    assert_says(c, "bitpos ones 0", "16");
+    assert_says(c, "bitpos ones 0 0 -1", "-1");
+    assert_says(c, "bitpos none 0 x",
+                "-ERR value is not an integer or out of range");
+}
+
+/* Broken: a short source counts as ones, or a source is overwritten first. */
+static void strings_are_combined(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "mset a abcdefghij b ______________", "+OK");
+    assert_says(c, "expire a 100", "1");
+    assert_says(c, "bitop and a a b", "14");
+    assert_string_equal(caller_key_events(c), "set:a ");
+    assert_says(c, "getrange a 0 9", "'ABCDEFGHIJ'");
+    assert_says(c, "bitcount a 10", "0");
+    assert_says(c, "ttl a", "-1");
+    assert_says(c, "bitop not a none", "0");
+    assert_string_equal(caller_key_events(c), "del:a ");
+}
+
+static void fields_overflow_as_asked(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "bitfield k set i8 #1 127 incrby i8 8 1 get u8 8",
+                "[0 -128 128]");
+    assert_string_equal(caller_key_events(c), "setbit:k ");
+    assert_says(c, "bitfield k overflow sat incrby i8 8 -1 set u3 0 -1 "
+                   "get u3 0 overflow fail incrby u3 0 1", "[-128 0 7 null]");
+    assert_says(c, "bitfield w overflow sat incrby i64 3 -9223372036854775808 "
+                   "incrby i64 3 -1",
+                "[-9223372036854775808 -9223372036854775808]");
+    assert_says(c, "bitfield k overflow fail set u2 100 9", "[null]");
+    assert_string_equal(caller_key_events(c), "");
+    assert_says(c, "strlen k", "13");
+}
+
+static void a_bad_field_changes_nothing(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "bitfield k set u8 0 1 get u8 #9223372036854775807",
+                "-ERR bit offset is not an integer or out of range");
+    assert_non_null(strstr(caller_says(c, "bitfield k set u8 134217727 1"),
+                           "maximum allowed size"));
+    assert_says(c, "bitfield_ro k set u8 0 1",
+                "-ERR BITFIELD_RO only supports the GET subcommand");
+    assert_says(c, "bitfield k get u8 0", "[0]");
+    assert_says(c, "exists k", "0");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(bits_are_found_within_their_range),
+        CALLER_TEST(strings_are_combined),
+        CALLER_TEST(fields_overflow_as_asked),
+        CALLER_TEST(a_bad_field_changes_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
