@@ -25,6 +25,16 @@ INCRBYFLOAT float (0.25|-1.5|3|x|inf); APPEND string text; STRLEN string
 GETRANGE string index index; SUBSTR string index index
 SETRANGE string count text; LCS (float|e1) (float|none) [(LEN|IDX)]
 GETBIT string count; SETBIT string count (0|1|2); BITCOUNT string [index index]
+BITOP (AND|OR|XOR|NOT|x) string string [string]
+BITPOS string (0|1|2) [whole [whole [(BIT|BYTE)]]]
+BITFIELD string bitfield [bitfield] [bitfield]; BITFIELD_RO string [bitfield]
+PFADD sketch [names]; PFADD sketch visitors; PFCOUNT sketch [sketch]
+PFMERGE sketch [sketch] [sketch]; PFCOUNT any any; DEL sketch
+GEOADD geo [(NX|XX)] [CH] places; GEOADD geo places; GEOPOS geo names
+GEOHASH geo names; GEODIST geo name name [unit]; GEOPOS any
+GEOSEARCH geo FROMLONLAT point (BYRADIUS|BYBOX length) length unit nearest
+GEORADIUS geo point length unit (nearest|STORE geo|STOREDIST distances)
+GEORADIUS_RO geo point length unit nearest; ZRANGE distances 0 -1
 HSET hash fields; HSET hash fields; HSETNX hash name text; HMSET hash fields
 HGET hash name; HMGET hash names; HDEL hash names; HLEN hash; HKEYS hash
 HSTRLEN hash name; HEXISTS hash name; HINCRBY hash name number; HVALS hash
@@ -77,6 +87,15 @@ XREAD [COUNT count] STREAMS stream (id|$)
 # first line makes and removes keys for them.
 NEWER = """
 SET string text; HSET hash fields; SADD set names; DEL any; TYPE any
+SET string text [XX] IFEQ text [GET] [(KEEPTTL|EXAT far)]; DELIFEQ string text
+MSETEX (2|2|2|1|3|0) string text string text [(NX|XX)] [(KEEPTTL|EXAT far)]
+BITCOUNT string whole; BITPOS string (0|1|x) [index [index [(BIT|x)]]]
+ZADD lex level; ZRANK lex name [WITHSCORE [x]]; ZREVRANK lex name (WITHSCORE|x)
+GEOADD geo places; GEOSEARCH geo FROMMEMBER place BYRADIUS length unit nearest
+GEOSEARCH geo [BYBOX 1 1 m] BYPOLYGON (4|4|5|x) point point point point nearest
+GEOSEARCHSTORE geo geo (BYPOLYGON 3 point point|BYBOX 9 99 mi FROMLONLAT) point
+GEORADIUSBYMEMBER geo place length unit (nearest|STORE geo)
+GEORADIUSBYMEMBER_RO geo place length unit nearest
 """
 PATTERNS, NEWER = ([p.strip() for p in re.split(r"[;\n]", text) if p.strip()]
                    for text in (PATTERNS, NEWER))
@@ -86,7 +105,9 @@ TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
          "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
 KEYS = [key for keys in TYPED.values() for key in keys]
 LITERAL = ("x", "foo", "inf", "none", "nosort", "numbers", "float", "floats",
-           "lex")
+           "lex", "distances", "m", "mi")
+# With an argument more or less, Redis 7.0 and Valkey 9 differ on these.
+CHANGED = ("BITCOUNT", "BITPOS", "ZRANK", "ZREVRANK", "GEOSEARCH")
 ALL_KEYS = [*KEYS, "numbers", "float", "floats", "lex"]
 
 
@@ -104,6 +125,8 @@ class Grammar:
                 else group[2].split("|")
             pattern = pattern.replace(group[0], self.r.choice(ways), 1)
         words = [w for word in pattern.split() for w in self._words(word)]
+        if words[0] in CHANGED:
+            return words
         # The words of a subcommand are counted when it runs, not before; an
         # SPOP without its count picks by chance.
         if self.r.random() < .02 and \
@@ -177,6 +200,51 @@ class Grammar:
 
     def weights(self):
         return self.r.choices([1, 2, 0.5, 3, "inf"], k=2)
+
+    def whole(self):
+        return self.r.randrange(-20, 20)
+
+    def bitfield(self):
+        r = self.r
+        field = [r.choice(["u1", "u5", "i8", "i13", "u63", "i64", "u64"]),
+                 r.choice([0, 3, 70, "#0", "#2", r.choice([9, -1])])]
+        n = r.choice([1, -1, 100, -5000, 2 ** 62, -2 ** 62])
+        return r.choice([["GET", *field], ["SET", *field, n],
+                         ["INCRBY", *field, n],
+                         ["OVERFLOW", r.choice(["WRAP", "SAT", "FAIL"])]])
+
+    def sketch(self):
+        """Not among KEYS: a real server writes its count into the value."""
+        return self.r.choice(["p1", "p2", "p3"])
+
+    def visitors(self):
+        return [self.r.getrandbits(80) for _ in range(3 * self._many())]
+
+    def geo(self):
+        return self.r.choice(["g1", "g1", "g2"])
+
+    def point(self):
+        return [self.r.uniform(-3, 3), self.r.uniform(48, 53)]
+
+    def place(self):
+        """Short, as our errors cut long names off."""
+        return self.name()[:20]
+
+    def places(self):
+        return [w for name in self.names() for w in (*self.point(), name)]
+
+    def length(self):
+        return self.r.choice([0, 30, 100, 300, 90000, self.r.choice([5, -1])])
+
+    def unit(self):
+        return self.r.choice(["km", "km", "KM", "mi", "m", "ft", "yd"])
+
+    def nearest(self):
+        r = self.r
+        return [*r.choice([[], ["ASC"], ["DESC"]]),
+                *r.choice([[], ["COUNT", self.count()]]),
+                *r.sample(["WITHDIST", "WITHHASH", "WITHCOORD"],
+                          r.randrange(4))]
 
     def side(self):
         return self.r.choice(["LEFT", "RIGHT", "left", "right", "up"])

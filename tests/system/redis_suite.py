@@ -23,7 +23,8 @@ SKIPS = os.path.join(os.path.dirname(os.path.abspath(__file__)),
 RELEASE = "bookworm"  # the one that has Redis 7.0
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # Tests that look into the server's process, files or replication stream.
-TAGS = "-needs:debug -needs:repl -needs:save -needs:config-maxmemory"
+TAGS = "-needs:debug -needs:repl -needs:save -needs:config-maxmemory" \
+    " -needs:pfdebug"
 # What of a unit runs, where names and tags cannot say it: its text, and ours.
 PARTS = {
     # Its tests run by FCALL and by EVAL under the same names.

@@ -29,6 +29,10 @@ def fill(r, name, n):
         ["SADD", f"set {name}", b"\xff", *numbers],
         ["ZADD", f"zset {name}", *[w for i in numbers for w in (i / 7, i)]],
         ["RPUSH", f"list {name}", *numbers],
+        ["PFADD", f"visitors {name}", *numbers],
+        ["GEOADD", f"places {name}", 13.4, 52.5, "a", 13.5, 52.4, "b"],
+        ["GEORADIUS", f"places {name}", 13, 52, 99, "km", "STOREDIST",
+         f"near {name}"],
         *[["XADD", f"stream {name}", i, "f", i] for i in numbers[:200]]])
 
 
@@ -146,6 +150,7 @@ def contents(dump):
             texts = [text.encode() for text in texts] + \
                 list(map(base64.b64decode, row.get("elements_base64", [])))
         elements += texts
+        elements += [row[n] for n in ("value", "value_base64") if n in row]
         if row.get("type") in ("hash", "set", "zset"):
             elements.sort()
     return keys

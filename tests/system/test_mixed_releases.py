@@ -49,6 +49,23 @@ def redis_has_only_strings(c):
            "upgraded" in got[7] and got[8] == b"1", f"not upgraded: {got}")
 
 
+def new_commands_change_nothing(c):
+    """Through each node. An old one logs IFEQ inside MULTI and then rejects
+    it, so new replicas must reject it too."""
+    ifeq = ("SET", "old", "changed", "IFEQ", "kept")
+    script = "redis.call(unpack(ARGV))"
+    for node in c.nodes.values():
+        r = Resp(node.redis_port)
+        r.ask("SET", "old", "kept")
+        for words in ifeq, ("DELIFEQ", "old", "kept"):
+            got = [r.ask(*words), r.ask("EVAL", script, 1, "old", *words),
+                   r.pipeline([("MULTI",), words, ("EXEC",)])[-1]]
+            expect(node.daemon == SECOND or
+                   ("upgraded" in got[0] and "upgraded" in got[2]), f"{got}")
+            expect(r.ask("GET", "old") == b"kept", f"{words}: {got}")
+        r.close()
+
+
 def change(c, number, daemon):
     """The node goes on with another program, as operators do it."""
     node = c.nodes[number]
@@ -140,6 +157,7 @@ def a_cluster_of_the_second_release_is_upgraded_under_load():
                                (3, "coatcheckd")):
             change(c, number, daemon)
             through_each(c, f"step{len(pushed)}")
+            new_commands_change_nothing(c)
             for n in c.nodes:
                 pushed.append(f"e{len(pushed)}")
                 done = c.cli("run", "RPUSH", "list", pushed[-1], endpoint=n)
@@ -150,5 +168,7 @@ def a_cluster_of_the_second_release_is_upgraded_under_load():
         hammer.verify()
         r = Resp(c.nodes[1].redis_port)
         got = r.ask("LRANGE", "list", 0, -1)
+        cluster.wait_until(lambda: r.ask("DELIFEQ", "old", "kept") == 1, 30,
+                           "new commands work after the upgrade")
         r.close()
         expect(got == [e.encode() for e in pushed], f"the list: {got}")

@@ -111,7 +111,7 @@ class Generator:
                                       ["DB", 99], ["foo"]])),
             ("MSETNX", a, v, b, "x"), ("MSETNX", a),
             ("GETBIT", k, at), ("SETBIT", k, at, r.choice([0, 1, 1, 2, "x"])),
-            ("BITCOUNT", k), ("BITCOUNT", k, at),
+            ("BITCOUNT", k), ("BITCOUNT", k, at, -1),
             ("BITCOUNT", k, r.randrange(-9, 9), r.randrange(-9, 9)),
             ("BITCOUNT", k, r.randrange(-70, 70), r.randrange(-70, 70),
              r.choice(["BIT", "byte", "foo"])),

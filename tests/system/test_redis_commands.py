@@ -1,8 +1,8 @@
 """test_redis_commands.py - the table of all of Redis' commands in the manual.
 
-Which commands there are is Redis 7.0's to say, which of them work the running
-cluster's. How one differs and why one is missing is written by hand, in the
-table itself; the rows "works" are made here."""
+The commands are those of Redis 7.0's source and of NEWER. The running cluster
+shows which of them work. How one differs and why one is missing is written by
+hand, in the table itself; the rows "works" are made here."""
 import collections
 import glob
 import json
@@ -12,6 +12,7 @@ import re
 import redis_suite
 from cluster import Cluster, build_folder, expect
 from harness import test
+from real_servers import VALKEY_9, RealRedis
 from resp import Error, Resp
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)),
@@ -19,11 +20,27 @@ MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)),
 ROW = re.compile(r"^\| (works|differs|not yet|never) \| (.*?) \| (.*?) \|\n",
                  re.M)
 MISSING = re.compile(r"unknown (sub)?command|between databases", re.I)
+# What Valkey 9.1 has beyond Redis 7.0, by group.
+NEWER = {
+    "cluster": "CLUSTERSCAN, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER FLUSHSLOT, "
+               "CLUSTER GETSLOTMIGRATIONS, CLUSTER MIGRATESLOTS, "
+               "CLUSTER MYSHARDID, CLUSTER SLOT-STATS, CLUSTER SYNCSLOTS",
+    "connection": "CLIENT CAPA, CLIENT IMPORT-SOURCE, CLIENT NO-TOUCH, "
+                  "CLIENT SETINFO",
+    "generic": "WAITAOF",
+    "hash": "HEXPIRE, HEXPIREAT, HEXPIRETIME, HGETDEL, HGETEX, HPERSIST, "
+            "HPEXPIRE, HPEXPIREAT, HPEXPIRETIME, HPTTL, HSETEX, HTTL",
+    "scripting": "SCRIPT SHOW",
+    "server": "COMMANDLOG GET, COMMANDLOG HELP, COMMANDLOG LEN, "
+              "COMMANDLOG RESET",
+    "string": "DELIFEQ, MSETEX",
+}
 
 
 def of_redis():
     """{"CLIENT ID": its group}; commands with subcommands only by those."""
-    found = {}
+    found = {name: group for group, names in NEWER.items()
+             for name in names.split(", ")}
     for path in glob.glob(redis_suite.fetch(build_folder()) +
                           "/src/commands/*.json"):
         with open(path) as f:
@@ -91,3 +108,14 @@ def the_manuals_table_of_commands_is_what_the_cluster_says():
     with open(path, "w") as f:
         f.write(made)
     expect(made == text, f"the manual has to be as {path} is")
+
+
+@test(full=True)
+def the_table_covers_all_commands_of_valkey():
+    """Breaks if NEWER lacks one."""
+    with RealRedis(VALKEY_9) as server:
+        names = {name.decode().upper().replace("|", " ")
+                 for name in Resp(server.port).ask("COMMAND", "LIST")}
+    left = names - {name.split()[0] for name in names if " " in name}
+    left -= set(of_redis())
+    expect(not left, f"not in NEWER: {sorted(left)}")

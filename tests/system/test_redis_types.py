@@ -31,6 +31,17 @@ def pairs(items):
     return sorted(zip(items[::2], items[1::2]))
 
 
+def with_numbers(reply):
+    """Coordinates are the same numbers in other digits."""
+    kind, value = reply
+    if isinstance(value, list):
+        return kind, [with_numbers(item) for item in value]
+    if kind in b"$," and value and len(value) < 30 and \
+            re.fullmatch(rb"-?\d+\.\d{5,}(e-\d+)?", os.fsencode(value)):
+        return kind, round(float(value), 7)
+    return reply
+
+
 def comparable(words, reply):
     """Without what Redis does not promise."""
     name, (kind, value) = words[0], reply
@@ -42,6 +53,11 @@ def comparable(words, reply):
         return kind, "some time"
     if not isinstance(value, list):
         return reply
+    if name.startswith("GEO"):
+        found = with_numbers(reply)[1]
+        ordered = name in ("GEOPOS", "GEOHASH") or \
+            {"ASC", "DESC", "COUNT"} & set(words)
+        return kind, found if ordered else sorted(found, key=repr)
     if name in NO_ORDER:
         return kind, sorted(value)
     if name == "HGETALL":
@@ -128,6 +144,25 @@ def every_call_is_answered_as_a_real_redis_does():
 def newer_calls_are_answered_as_valkey_9_does():
     """Breaks if a command or option that Redis 7.0 lacks differs."""
     compare(SPREAD, [4, 5], 150, VALKEY_9, NEWER)
+
+
+@test
+def hyperloglogs_are_exchanged_with_a_real_redis():
+    """Breaks if a sparse or dense value counts differently after a copy in
+    either direction, or cannot grow there."""
+    ours = Resp(shared_cluster().nodes[1].redis_port)
+    with RealRedis() as server:
+        real = Resp(server.port)
+        for n in 0, 1, 300, 1500, 20000:
+            for a, b in (ours, real), (real, ours):
+                a.pipeline([["DEL", "hll"], ["PFADD", "hll", *range(n)],
+                            ["PFCOUNT", "hll"]])
+                b.ask("SET", "hll", a.ask("GET", "hll"))
+                more = [["PFCOUNT", "hll"], ["PFADD", "hll", *range(-50, 5)],
+                        ["PFCOUNT", "hll"], ["GETRANGE", "hll", 16, -1]]
+                expect(a.pipeline(more) == b.pipeline(more), f"{n} elements")
+    ours.ask("DEL", "hll")
+    ours.close()
 
 
 @test(long=True)
