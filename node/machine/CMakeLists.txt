@@ -28,8 +28,14 @@ add_library(coat_machine STATIC
   types/stream.c types/stream_consume.c types/stream_export.c
   types/stream_group.c types/stream_info.c
   types/dump.c types/restore.c
+  types/bitmap.c types/geo.c types/geo_search.c types/geohash.c
+  types/hyperloglog.c types/trig.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
   types/hash_fields.c types/type_hash_expiry.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
   types/zset_combine.c types/zset_range.c)
 target_link_libraries(coat_machine PUBLIC coat_proto m)
+# A fused multiply-add rounds differently, and only some CPUs have one.
+set_source_files_properties(
+  types/geo.c types/geo_search.c types/geohash.c types/hyperloglog.c
+  types/trig.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)

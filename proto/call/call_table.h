@@ -104,8 +104,8 @@
     X(ZCARD, 82, "zcard", zcard, ZSET, 2, F, 1, 1, 1, 0)                       \
     X(ZSCORE, 83, "zscore", zscore, ZSET, 3, F, 1, 1, 1, 0)                    \
     X(ZMSCORE, 84, "zmscore", zscore, ZSET, -3, F, 1, 1, 1, 0)                 \
-    X(ZRANK, 85, "zrank", zrank, ZSET, 3, F, 1, 1, 1, 0)                       \
-    X(ZREVRANK, 86, "zrevrank", zrank, ZSET, 3, F, 1, 1, 1, 0)                 \
+    X(ZRANK, 85, "zrank", zrank, ZSET, -3, F, 1, 1, 1, 0)                      \
+    X(ZREVRANK, 86, "zrevrank", zrank, ZSET, -3, F, 1, 1, 1, 0)                \
     X(ZCOUNT, 87, "zcount", zcount, ZSET, 4, F, 1, 1, 1, 0)                    \
     X(ZLEXCOUNT, 88, "zlexcount", zcount, ZSET, 4, F, 1, 1, 1, 0)              \
     X(ZRANGE, 89, "zrange", zrange, ZSET, -4, 0, 1, 1, 1, 0)                   \
@@ -202,6 +202,32 @@
     X(DUMP, 168, "dump", key_dump, KEY, 2, 0, 1, 1, 1, 0)                      \
     X(RESTORE, 169, "restore", key_restore, KEY, -4, W | A, 1, 1, 1, 0)        \
     X(RESTORE_ASKING, 170, "restore-asking", key_restore,                      \
-      KEY, -4, W | A, 1, 1, 1, 0)
+      KEY, -4, W | A, 1, 1, 1, 0)                                              \
+    X(PFADD, 171, "pfadd", pfadd, STRING, -2, W | A | F, 1, 1, 1, 0)           \
+    X(PFCOUNT, 172, "pfcount", pfcount, STRING, -2, 0, 1, -1, 1, 0)            \
+    X(PFMERGE, 173, "pfmerge", pfmerge,                                        \
+      STRING, -2, W | A | T | S, 1, -1, 1, 0)                                  \
+    X(BITFIELD, 174, "bitfield", bitfield,                                     \
+      STRING, -2, W | A | T | O, 1, 1, 1, 0)                                   \
+    X(BITFIELD_RO, 175, "bitfield_ro", bitfield, STRING, -2, F, 1, 1, 1, 0)    \
+    X(BITOP, 176, "bitop", bitop, STRING, -4, W | A | S, 2, -1, 1, 0)          \
+    X(BITPOS, 177, "bitpos", bitpos, STRING, -3, 0, 1, 1, 1, 0)                \
+    X(GEOADD, 178, "geoadd", geoadd, ZSET, -5, W | A, 1, 1, 1, 0)              \
+    X(GEOPOS, 179, "geopos", geopos, ZSET, -2, 0, 1, 1, 1, 0)                  \
+    X(GEOHASH, 180, "geohash", geopos, ZSET, -2, 0, 1, 1, 1, 0)                \
+    X(GEODIST, 181, "geodist", geodist, ZSET, -4, 0, 1, 1, 1, 0)               \
+    X(GEOSEARCH, 182, "geosearch", geosearch, ZSET, -7, 0, 1, 1, 1, 0)         \
+    X(GEOSEARCHSTORE, 183, "geosearchstore", geosearch,                        \
+      ZSET, -8, W | A | S, 1, 2, 1, 0)                                         \
+    X(GEORADIUS, 184, "georadius", geosearch,                                  \
+      ZSET, -6, W | A | C | O, 1, 1, 1, 0)                                     \
+    X(GEORADIUS_RO, 185, "georadius_ro", geosearch, ZSET, -6, 0, 1, 1, 1, 0)   \
+    X(GEORADIUSBYMEMBER, 186, "georadiusbymember", geosearch,                  \
+      ZSET, -5, W | A | C | O, 1, 1, 1, 0)                                     \
+    X(GEORADIUSBYMEMBER_RO, 187, "georadiusbymember_ro", geosearch,            \
+      ZSET, -5, 0, 1, 1, 1, 0)                                                 \
+    X(DELIFEQ, 188, "delifeq", string_delifeq,                                 \
+      STRING, 3, W | T | F, 1, 1, 1, 0)                                        \
+    X(MSETEX, 189, "msetex", string_msetex, STRING, -4, W | A, 0, 0, 0, 1)
 
 #endif

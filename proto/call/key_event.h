@@ -66,7 +66,10 @@
     X(HPERSIST, 55, "hpersist", HASH)                                          \
     X(HEXPIRED, 56, "hexpired", HASH) /* by the clock */                       \
     X(HEXPIRED_AT_ONCE, 57, "hexpired", HASH) /* by a time in the past */      \
-    X(RESTORE, 58, "restore", KEY)
+    X(RESTORE, 58, "restore", KEY)                                             \
+    X(PFADD, 59, "pfadd", STRING)                                              \
+    X(GEORADIUSSTORE, 60, "georadiusstore", ZSET)                              \
+    X(GEOSEARCHSTORE, 61, "geosearchstore", ZSET)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

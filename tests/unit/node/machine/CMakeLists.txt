@@ -20,6 +20,8 @@ coat_unit_tests(
   collection/pager collection/tree
   collection/deadline_index collection/field_deadlines
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
+  types/bitmap types/geo types/geo_search types/geohash types/hyperloglog
+  types/trig
   types/type_hash types/type_key types/type_list types/type_members
   types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
