@@ -99,7 +99,8 @@ HPERSIST hash FIELDS counted; HGETDEL hash FIELDS counted
 HGETEX hash [(PERSIST|PXAT moment|EXAT far|EX 0|PX x|KEEPTTL)] FIELDS counted
 HSETEX hash [(NX|XX)] [(FNX|FXX)] [(KEEPTTL|EX 0|PX -1)] FIELDS valued
 HSETEX hash (PXAT moment|EXAT far) [(FXX|KEEPTTL)] FIELDS valued
-COPY hash hash REPLACE
+COPY hash hash REPLACE; HSCAN hash 0 (NOVALUES|NOSCORES) COUNT 100000
+ZSCAN lex 0 COUNT 100000 (NOSCORES|NOVALUES); SSCAN set 0 NOVALUES
 SET string text [XX] IFEQ text [GET] [(KEEPTTL|EXAT far)]; DELIFEQ string text
 MSETEX (2|2|2|1|3|0) string text string text [(NX|XX)] [(KEEPTTL|EXAT far)]
 BITCOUNT string whole; BITPOS string (0|1|x) [index [index [(BIT|x)]]]

@@ -64,7 +64,7 @@ def comparable(words, reply):
         return kind, sorted(value)
     if name == "HGETALL":
         return kind, pairs(value)
-    if name == "SSCAN":
+    if name == "SSCAN" or {"NOVALUES", "NOSCORES"} & set(words):
         return value[0], sorted(value[1][1])
     if name in ("HSCAN", "ZSCAN"):
         return value[0], pairs(value[1][1])

@@ -71,6 +71,7 @@ struct scanning {
     const struct slice *pattern; /* NULL: all */
     uint64_t steps;              /* that matching may have taken */
     uint32_t n;                  /* items of the answer */
+    bool only_names;
 };
 
 /* As strtoul() takes it. */
@@ -89,12 +90,29 @@ static bool parse_cursor(struct slice text, uint64_t *out)
     return true;
 }
 
+/* NOVALUES and NOSCORES. False: word `i` is neither. */
+static bool scan_names_option(struct scanning *s, uint32_t i)
+{
+    bool values = call_is(s->c, i, "NOVALUES");
+
+    if (!values && !call_is(s->c, i, "NOSCORES"))
+        return false;
+    if (s->c->kind->family != (values ? FAMILY_HASH : FAMILY_ZSET))
+        call_error(s->c, "ERR %s option can only be used in %s",
+                   values ? "NOVALUES" : "NOSCORES",
+                   values ? "HSCAN" : "ZSCAN");
+    s->only_names = true;
+    return true;
+}
+
 static bool scan_options(struct scanning *s, int64_t *count)
 {
     struct call *c = s->c;
 
     for (uint32_t i = 3; i < c->n && !c->failed; i += 2) {
-        if (i + 1 < c->n && call_is(c, i, "MATCH"))
+        if (scan_names_option(s, i))
+            i--; /* it has no argument */
+        else if (i + 1 < c->n && call_is(c, i, "MATCH"))
             s->pattern = &c->words[i + 1];
         else if (i + 1 == c->n || !call_is(c, i, "COUNT") ||
                  !call_integer(c, i + 1, NULL, count) || *count < 1)
@@ -119,12 +137,12 @@ static bool answer_scanned(void *arg, const struct element *e)
         !call_is_live(c, e->deadline))
         return true;
     answer_bytes(c->out, e->name);
-    if (c->kind->family == FAMILY_HASH)
-        answer_bytes(c->out, e->value);
-    else if (c->kind->family == FAMILY_ZSET)
+    s->n += s->only_names ? 1 : 2;
+    if (!s->only_names)
         answer_bytes(c->out,
-                     slice_of(text, answer_double_text(e->score, text)));
-    s->n += c->kind->family == FAMILY_SET ? 1 : 2;
+                     c->kind->family == FAMILY_HASH
+                         ? e->value
+                         : slice_of(text, answer_double_text(e->score, text)));
     return true;
 }
 
@@ -145,7 +163,7 @@ static void answer_cursor_at(struct buf *out, size_t place, uint64_t cursor)
 
 void call_members_scan(struct call *c)
 {
-    struct scanning s = {.c = c};
+    struct scanning s = {.c = c, .only_names = c->kind->family == FAMILY_SET};
     struct collection *k;
     int64_t count = 10;
     uint64_t cursor;

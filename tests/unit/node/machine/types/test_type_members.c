@@ -23,6 +23,11 @@ static void a_small_collection_is_scanned_whole(void **state)
     says(s, "HSCAN h 18446744073709551616", "-ERR invalid cursor");
     says(s, "HSET h ab 1 b 2 ac 3", "3");
     says(s, "HSCAN h 77 COUNT 1 match a*", "['0' ['ab' '1' 'ac' '3']]");
+    says(s, "HSCAN h 0 NOVALUES MATCH a*", "['0' ['ab' 'ac']]");
+    says(s, "HSCAN h 0 NOSCORES",
+         "-ERR NOSCORES option can only be used in ZSCAN");
+    says(s, "ZADD z 1 a", "1");
+    says(s, "ZSCAN z 0 COUNT 5 NOSCORES", "['0' ['a']]");
     says(s, "HSCAN h 0 COUNT 0", "-ERR syntax error");
     says(s, "HSCAN h 0 MATCH", "-ERR syntax error");
     says(s, "HSCAN h 0 TYPE hash", "-ERR syntax error");
