@@ -638,13 +638,15 @@ enum coat_keyspace_set {
     /* Redis' MSET, MGET, DEL, UNLINK, EXISTS and TOUCH across groups are: */
     COAT_KEYSPACE_ATOMIC = 1 << 4,  /* atomic (the default for a new one), */
     COAT_KEYSPACE_PER_KEY = 1 << 5, /* ... or executed key by key */
+    COAT_KEYSPACE_EVICT_NONE = 1 << 6,   /* at a limit, writes end COAT_QUOTA */
+    COAT_KEYSPACE_EVICT_TTL = 1 << 7,    /* ... keys that expire soonest go */
+    COAT_KEYSPACE_EVICT_OLDEST = 1 << 8, /* ... keys written longest ago go */
 };
 
-/* Writes beyond a limit end COAT_QUOTA. Limits are for the whole keyspace; each
- * group may still accept one write too many (docs/reference/cli.md). */
+/* Limits are for the whole keyspace, within a margin: docs/reference/cli.md. */
 struct coat_keyspace {
-    unsigned set;         /* enum coat_keyspace_set; output: TOGETHER, ATOMIC,
-                             and KEYS and BYTES if its keys are counted */
+    unsigned set;         /* coat_keyspace_set; output: TOGETHER, ATOMIC, any
+                             eviction, and KEYS and BYTES if it is counted */
     uint64_t keys_max;    /* 0: no limit */
     uint64_t bytes_max;   /* of keys and values; 0: no limit */
     uint64_t default_ttl; /* for sets without a ttl, ms; 0: none */
@@ -652,16 +654,15 @@ struct coat_keyspace {
     int dropping;         /* output only: its data is being deleted */
 };
 
-/* Create a keyspace. `settings` may be NULL: no limits, then or later, because
- * only keyspaces that are created with a limit have their keys counted.
- *
+/* Create a keyspace. `settings` may be NULL: no limits and no eviction.
  * This and the next two functions can be repeated without harm. After COAT_OK
  * the change holds at every node, after COAT_UNKNOWN maybe at some.
  *
  *   COAT_EXISTS         it exists with other settings (with the same: COAT_OK)
- *   COAT_INVALID        a name is at most 64 of A-Z a-z 0-9 . _ -
+ *   COAT_INVALID        a name is at most 64 of A-Z a-z 0-9 . _ -; or eviction
+ *                       without a limit
  *   COAT_TOO_LARGE      there are already 1,024 keyspaces
- *   COAT_WRONG_VERSION  TOGETHER, ATOMIC or PER_KEY needs a cluster upgrade */
+ *   COAT_WRONG_VERSION  a setting in `set` needs a cluster upgrade */
 enum coat_status coat_keyspace_create(struct coat_client *client,
                                       const char *name,
                                       const struct coat_keyspace *settings,
@@ -669,8 +670,8 @@ enum coat_status coat_keyspace_create(struct coat_client *client,
                                       coat_on_reply *on_reply, void *user);
 
 /* Change the settings that `set` names. COAT_NO_KEYSPACE: there is none of this
- * name. COAT_INVALID: a limit is given, but it was created without one; or
- * ATOMIC or PER_KEY is given, but it was created with TOGETHER. */
+ * name. COAT_INVALID: it would evict without a limit; ATOMIC or PER_KEY, but it
+ * was created with TOGETHER; its first limit, below feature level 6. */
 enum coat_status coat_keyspace_alter(struct coat_client *client,
                                      const char *name,
                                      const struct coat_keyspace *settings,

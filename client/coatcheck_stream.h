@@ -276,6 +276,8 @@ enum coat_before {
                             32 MiB of others were changed at the same moment */
 };
 
+enum { COAT_DELETE_EVICTED = 1 }; /* by the keyspace's eviction policy */
+
 struct coat_event {
     enum coat_event_kind kind;
     uint32_t group;
@@ -284,7 +286,8 @@ struct coat_event {
     struct coat_bytes value;  /* of PUT */
     enum coat_before before;
     uint32_t type;            /* of PUT: 0 a string; else as coat_look() tells
-                                 it, and there is no value */
+                                 it, and there is no value. Of DELETE: 0, or
+                                 COAT_DELETE_EVICTED */
     struct coat_bytes previous;
 };
 

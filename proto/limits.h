@@ -45,7 +45,8 @@ enum { PROTOCOL_VERSION = 1 };
  *   5  values have types: calls (calls.h), scripts, messages
  *   6  transactions across groups (round.h); backups leave marks (backup.h);
  *      replies tell what a script was denied; keyspaces may be atomic; nodes
- *      have a port for Redis Cluster clients */
+ *      have a port for Redis Cluster clients;
+ *      keyspaces may evict, and get their first limit later */
 enum { FEATURE_LEVEL = 6 };
 
 #endif

@@ -189,5 +189,6 @@ TESTED_BY = {
     "node/core/txn/gather.c": "coordinator",
     "node/core/txn/upload.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
+    "node/machine/state/eviction.c": "machine_evict",
     "node/shell/store/view_job.c": "scans",
 }

@@ -7,6 +7,7 @@
 
 #include "client/engine/retry.h"
 #include "client/stream/cursor.h"
+#include "proto/call/key_event.h"
 #include "proto/codec/codec.h"
 
 enum {
@@ -384,7 +385,8 @@ static void show(const struct strand *x, const struct watch_event *e,
         .version = e->version,
         .key = {e->key.data, e->key.size},
         .value = {e->value.data, e->value.size},
-        .type = e->type,
+        .type = e->key_event == KEY_EVENT_EVICTED ? COAT_DELETE_EVICTED
+                                                  : e->type,
         .previous = {e->previous.data, e->previous.size},
         .before = e->flags & WATCH_HAD_PREVIOUS  ? COAT_BEFORE_VALUE
                   : e->flags & WATCH_HAD_NOTHING ? COAT_BEFORE_NOTHING

@@ -356,8 +356,8 @@ enum effect_type {
                             answer a question of a backup
                             (proto/backup/backup.h) */
     EFFECT_COPY,         /* make a page of what a move copies (copy_run.h), or
-                            look for its waste (move_cleanup.h), in the state as
-                            of now */
+                            look for its waste (move_cleanup.h) or for keys to
+                            evict (eviction.h), in the state as of now */
     EFFECT_DUE,          /* look into the index of deadlines */
     EFFECT_DIGEST,       /* digest records of the store as of now: no APPLY
                             behind it may be in it */
@@ -463,6 +463,7 @@ struct effect {
         } scan;
         struct {
             uint64_t token;
+            bool evict;         /* `at` is a struct eviction_ask; else: */
             bool waste;         /* look for that, */
             uint64_t move;      /* ... of this move (0: dead trees); else: */
             uint32_t pass, bytes; /* as struct copy_ask */

@@ -365,6 +365,8 @@ static void turn(struct shard *s, struct effects *fx)
     apply_on(s, fx);
     reaper_turn(s, fx);
     reclaimer_turn(s, fx);
+    if (evictor_turn(s, fx))
+        wait_slot_look(s);
     remember_turn(s, fx);
     spread_turn(s, fx);
     leaving_turn(s, fx);
@@ -566,7 +568,8 @@ static void on_stop(struct shard *s)
 /* Another thread has looked at the store for a leader. */
 static void on_job(struct shard *s, const struct event *e, struct effects *fx)
 {
-    if (e->type == EVENT_COPIED && reclaimer_on_copied(s, e, fx))
+    if (e->type == EVENT_COPIED &&
+        (reclaimer_on_copied(s, e, fx) || evictor_on_copied(s, e, fx)))
         return;
     if (e->type == EVENT_COPIED)
         mover_on_copied(s, e, fx);

@@ -232,6 +232,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     sum->counts.leader_changes += s->counts.leader_changes;
+    sum->counts.evicted += s->counts.evicted;
     sum->counts.rounds += s->counts.rounds;
     sum->counts.transactions += s->counts.transactions;
     for (unsigned i = 0; i < s->map->n_groups; i++) {
@@ -293,6 +294,11 @@ int64_t vitals_clock_skew(const struct shard *s)
 
 /* ---- keyspaces ---- */
 
+uint64_t vitals_evicted(const struct shard *s)
+{
+    return s->counts.evicted;
+}
+
 void vitals_add_keyspaces(const struct shard *s, struct keyspace_vitals *v,
                           unsigned n)
 {
@@ -305,7 +311,7 @@ void vitals_add_keyspaces(const struct shard *s, struct keyspace_vitals *v,
         for (unsigned k = 0; k < held->n; k++) {
             while (at < n && v[at].id < held->v[k].id)
                 at++;
-            if (at < n && v[at].id == held->v[k].id) {
+            if (at < n && v[at].id == held->v[k].id && !held->v[k].counting) {
                 v[at].keys += held->v[k].keys;
                 v[at].bytes += held->v[k].bytes;
             }

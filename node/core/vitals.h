@@ -28,6 +28,7 @@ struct shard_counts {
     struct latency_buckets read_round; /* from asking the voters to a
                                           majority */
     uint64_t leader_changes;     /* that replicas here have seen */
+    uint64_t evicted;            /* keys, by groups while they were led here */
     uint64_t rounds, transactions; /* across groups, that were decided here */
 };
 
@@ -87,6 +88,8 @@ enum { VITALS_CLOCK_MS = 5000 }; /* clocks that differ by less are in order */
 
 /* Add this shard's to `sum`. */
 void vitals_add(const struct shard *s, struct shard_vitals *sum);
+
+uint64_t vitals_evicted(const struct shard *s);
 
 /* Entries that the group's replica here has yet to get or to apply; if it
  * leads, and that is more: those that its slowest voter lacks. */

@@ -13,6 +13,7 @@ add_library(coat_machine STATIC
   move/move_next.c
   ops/machine_access.c ops/machine_call.c ops/machine_condition.c
   ops/machine_copy.c ops/machine_expire.c ops/machine_import.c
+  ops/machine_evict.c state/eviction.c
   ops/machine_keyspace.c ops/machine_map.c ops/machine_move.c
   ops/machine_number.c ops/machine_part.c ops/machine_reclaim.c
   ops/machine_recover.c ops/machine_remember.c ops/machine_round.c

@@ -249,6 +249,25 @@ static void count(struct apply_host *h, struct slice key,
     h->sum.wrote = true;
 }
 
+static struct key_state state_of(const struct held *held,
+                                 const struct layout_collection *holds)
+{
+    return (struct key_state){held->version, held->deadline,
+                              held->type ? holds->bytes : held->size};
+}
+
+/* The key that was found changes, in the indexes of deadlines and eviction. */
+static void reindex(struct apply_host *h, const struct found *f,
+                    struct key_state now)
+{
+    struct group_keyspace *g = machine_evicting(h->doing);
+
+    machine_due_move(h->doing, f->key, f->held.deadline, now.deadline);
+    if (g)
+        machine_reindex(h->doing, g, f->key, state_of(&f->held, &f->holds),
+                        now);
+}
+
 /* A change of this call, which has no key event yet. */
 static void list(struct apply_host *h, struct overlay_row *row,
                  enum change_kind kind, uint8_t type, struct piece value,
@@ -273,7 +292,7 @@ static enum status take_away(struct apply_host *h, struct found *f,
     if (st != STATUS_OK)
         return st;
     count(h, f->key, &f->held, &f->holds, -1);
-    machine_due_move(h->doing, f->key, f->held.deadline, 0);
+    reindex(h, f, (struct key_state){0});
     overlay_remove(h->overlay, f->row);
     list(h, f->row, kind, 0, (struct piece){0}, &old);
     return STATUS_OK;
@@ -323,10 +342,11 @@ static enum status put(struct apply_host *h, const struct found *f,
     if (f->held.present)
         count(h, f->key, &f->held, &f->holds, -1);
     sized.size = (uint32_t)to->body.size;
+    sized.version = v.version;
     count(h, f->key, &sized, &holds, 1);
     if (holds.tree != f->holds.tree)
         machine_bury(h->doing, &f->holds);
-    machine_due_move(h->doing, f->key, f->held.deadline, to->deadline);
+    reindex(h, f, state_of(&sized, &holds));
     if (!to->type) {
         value = tell(h, to->body);
         h->sum.bytes += to->body.size;
@@ -375,6 +395,7 @@ static enum status expire_key(struct call *c, struct slice key,
                               uint64_t deadline)
 {
     struct apply_host *h = c->on;
+    struct key_state now;
     struct found f;
     enum status st = find(c, key, FETCH_SMALL_BYTES - HEADER, &f);
 
@@ -384,7 +405,9 @@ static enum status expire_key(struct call *c, struct slice key,
         overlay_write(h->overlay, f.row, HEADER + f.held.size,
                       HEADER + f.held.size);
     overlay_move_deadline(h->overlay, f.row, deadline);
-    machine_due_move(h->doing, f.key, f.held.deadline, deadline);
+    now = state_of(&f.held, &f.holds);
+    now.deadline = deadline;
+    reindex(h, &f, now);
     h->sum.wrote = true;
     return STATUS_OK;
 }

@@ -408,7 +408,7 @@ uint8_t *machine_put(struct doing *d, struct slice key, struct view_row *row,
     struct layout_value v = {.type = LAYOUT_TYPE_BYTES, .version = version,
                              .expire_at_ms = deadline};
 
-    machine_count(d, key, row, (long)size);
+    machine_count(d, key, row, (long)size, version, deadline);
     return put(d, key, row, old_deadline, &v, size, value);
 }
 
@@ -421,7 +421,7 @@ void machine_put_same(struct doing *d, struct slice key, struct view_row *row,
                              .version = version, .expire_at_ms = deadline};
     uint8_t *at;
 
-    machine_count(d, key, row, (long)current_weight(from));
+    machine_count(d, key, row, (long)current_weight(from), version, deadline);
     at = put(d, key, row, old_deadline, &v, from->size, value);
     if (from->size) /* it may have moved just now */
         memcpy(at, machine_bytes(d->s, from->value).data, from->size);
@@ -439,7 +439,7 @@ static void put_joined(struct doing *d, struct slice key, struct view_row *row,
     uint8_t *at = d->joined->data;
     uint32_t size = (uint32_t)bytes.size + LAYOUT_VALUE_HEADER_BYTES;
 
-    machine_count(d, key, row, (long)bytes.size);
+    machine_count(d, key, row, (long)bytes.size, version, deadline);
     machine_due_move(d, key, old_deadline, deadline);
     assert(at + LAYOUT_VALUE_HEADER_BYTES == bytes.data);
     layout_value_header(at, &v);
@@ -478,7 +478,7 @@ void machine_remove(struct doing *d, struct slice key, struct view_row *row,
 {
     struct machine_step *s = d->s;
 
-    machine_count(d, key, row, -1);
+    machine_count(d, key, row, -1, 0, 0);
     if (old_deadline)
         machine_due_drop(d, LAYOUT_DATA, key, old_deadline);
     write_set_delete(&s->set, machine_data_key(s, d->keyspace, key));

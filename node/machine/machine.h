@@ -42,6 +42,7 @@
  *                        groups
  *   machine_session.c    commands with a session: at most once
  *   machine_sweep.c      SWEEP: what is due goes
+ *   machine_evict.c      EVICT, and the index that it uses
  *   machine_remember.c   REMEMBER: changes are listed with what was before
  *   machine_keyspace.c   KEYSPACE, PURGE, what counted keyspaces hold
  *   machine_map.c        MAP: the cluster map changes; MEMBERS

@@ -34,6 +34,12 @@ static inline size_t current_weight(const struct current *c)
     return c->v.type ? c->holds.bytes : c->size;
 }
 
+/* What the eviction index has of a key. Zero: it is absent. */
+struct key_state {
+    uint64_t version, deadline;
+    uint64_t weight; /* of its value */
+};
+
 /* ---- machine.c ---- */
 
 /* The store key of a user's key, in the step's scratch. */
@@ -291,6 +297,32 @@ enum status machine_sweep_need(struct machine *m, struct machine_step *s,
 void machine_sweep(struct doing *d, const struct operation *o,
                    struct result *r);
 
+/* ---- machine_evict.c ---- */
+
+/* The keyspace if it has an eviction policy, else NULL. */
+static inline struct group_keyspace *machine_evicting(const struct doing *d)
+{
+    struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
+
+    return g && g->evict ? g : NULL;
+}
+/* Of a record of `size` bytes that begins so, or is empty; of a row or NULL. */
+struct key_state machine_record_state(struct slice record, size_t size);
+struct key_state machine_row_state(const struct machine_step *s,
+                                   const struct view_row *row);
+/* Keep the eviction index of `g`: every change of a record has to call this. */
+void machine_reindex(struct doing *d, struct group_keyspace *g,
+                     struct slice key, struct key_state was,
+                     struct key_state now);
+void machine_drop_index(struct doing *d, uint32_t keyspace);
+/* EVICT. WRONG_VERSION */
+enum status machine_evict_known(const struct machine *m,
+                                const struct operation *o);
+enum status machine_evict_need(struct machine *m, struct machine_step *s,
+                               uint32_t keyspace, const struct operation *o);
+void machine_evict(struct doing *d, const struct operation *o,
+                   struct result *r);
+
 /* ---- machine_remember.c ---- */
 
 /* REMEMBER: an entry with a clock before `remember_until` names the whole old
@@ -355,9 +387,11 @@ enum status machine_quota_moved(const struct doing *d, struct slice from,
                                 size_t size);
 /* Keyspaces first..last are there no more, nor is anything in them. */
 void machine_purge(struct doing *d, uint32_t first, uint32_t last);
-/* The key's record is about to have `size` bytes of value; -1: to go. */
+/* The key's record is about to have `size` bytes of value (-1: to go), and this
+ * version and deadline. Also keeps the eviction index. */
 void machine_count(struct doing *d, struct slice key,
-                   const struct view_row *row, long size);
+                   const struct view_row *row, long size, uint64_t version,
+                   uint64_t deadline);
 
 /* ---- machine_map.c ---- */
 

@@ -57,6 +57,8 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
                   machine_purge_need, machine_keyspace},
     [OP_SWEEP] = {OF_GROUP, LOG_DATA, 0, NULL, machine_sweep_need,
                   machine_sweep},
+    [OP_EVICT] = {OF_GROUP, LOG_DATA, 0, machine_evict_known,
+                  machine_evict_need, machine_evict},
     [OP_RECLAIM] = {OF_GROUP, LOG_DATA, 0, machine_reclaim_known, NULL,
                     machine_reclaim},
     [OP_REMEMBER] = {OF_GROUP, LOG_DATA, 0, machine_remember_known,

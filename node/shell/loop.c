@@ -549,8 +549,10 @@ static void on_tick(uv_timer_t *t)
 
     l->ticks++;
     doors_tick(l);
-    if (l->shard)
+    if (l->shard) {
         stores_tick(l);
+        atomic_store(&l->evicted, vitals_evicted(l->shard));
+    }
     checkpoints_tick(l);
     installs_tick(l);
     backups_tick(l);

@@ -63,6 +63,7 @@ struct loop {
     struct backups *backups;      /* views that are kept for them */
     struct conn_set *conns;       /* of clients */
     struct meter meter;
+    _Atomic uint64_t evicted;     /* vitals_evicted(), as of the last tick */
 
     struct turns turns;
     uv_timer_t tick;              /* every 100 ms */

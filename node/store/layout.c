@@ -39,6 +39,7 @@ struct slice layout_single_key(enum layout_kind kind)
     case LAYOUT_MARK:
     case LAYOUT_DATA:
     case LAYOUT_DEADLINE:
+    case LAYOUT_EVICTION:
     case LAYOUT_FENCE:
     case LAYOUT_KEYSPACE:
     case LAYOUT_LOCK:

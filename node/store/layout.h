@@ -20,6 +20,9 @@
  *   'l' keyspace:u32be             the slots that a transaction has locked
  *                                  (node/machine/state/locks.h)
  *   'n'                            the number of the group's last tree
+ *   'o' keyspace:u32be rank:u64be userkey
+ *                                  the order in which keys are evicted
+ *                                  (node/machine/state/eviction.h)
  *   'p' id:u64be [number:u32be]    parts of large values
  *                                  (node/machine/state/parts.h)
  *   'r' client index part          first results
@@ -65,6 +68,7 @@ enum layout_kind {
     LAYOUT_LOCK = 'l',
     LAYOUT_MAP = 'm',
     LAYOUT_NEXT_TREE = 'n',
+    LAYOUT_EVICTION = 'o',
     LAYOUT_PART = 'p',
     LAYOUT_SESSION = 'r',
     LAYOUT_SLOTS = 's',

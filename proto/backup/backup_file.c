@@ -16,6 +16,8 @@ enum {
     CRC_AT = BACKUP_CHUNK_HEAD_BYTES - 4,
     ROW_COUNTED = 1, /* flags of a keyspace */
     ROW_ATOMIC = 2,
+    ROW_COUNTED_LATE = 4,
+    ROW_EVICT_SHIFT = 3, /* the policy is above the flags */
 };
 
 /* ---- chunks ---- */
@@ -107,7 +109,9 @@ static void put_text(const char *text, struct buf *out)
 static void put_keyspace(const struct map_keyspace *k, struct buf *out)
 {
     buf_u32(out, k->id);
-    buf_u32(out, (k->counted ? ROW_COUNTED : 0) | (k->atomic ? ROW_ATOMIC : 0));
+    buf_u32(out, (k->counted ? ROW_COUNTED : 0) | (k->atomic ? ROW_ATOMIC : 0) |
+                     (k->counted_late ? ROW_COUNTED_LATE : 0) |
+                     (uint32_t)k->evict << ROW_EVICT_SHIFT);
     buf_u64(out, k->keys_max);
     buf_u64(out, k->bytes_max);
     buf_u64(out, k->default_ttl_ms);
@@ -185,12 +189,15 @@ static bool take_keyspace(struct reader *r, struct map_keyspace *k)
     flags = reader_u32(r);
     k->counted = flags & ROW_COUNTED;
     k->atomic = flags & ROW_ATOMIC;
+    k->counted_late = flags & ROW_COUNTED_LATE;
+    k->evict = (uint8_t)(flags >> ROW_EVICT_SHIFT);
     k->keys_max = reader_u64(r);
     k->bytes_max = reader_u64(r);
     k->default_ttl_ms = reader_u64(r);
     name = take_text(r, KEYSPACE_NAME_MAX);
     if (r->failed || !name.size ||
-        flags & ~(unsigned)(ROW_COUNTED | ROW_ATOMIC) ||
+        flags >> ROW_EVICT_SHIFT > EVICT_LAST ||
+        ((k->evict || k->counted_late) && !k->counted) ||
         keyspace_check(name) != STATUS_OK)
         return false;
     memcpy(k->name, name.data, name.size);

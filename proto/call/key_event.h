@@ -55,7 +55,8 @@
     X(ZPOPMAX, 44, "zpopmax", ZSET)                                            \
     X(XADD, 45, "xadd", STREAM)                                                \
     X(XTRIM, 46, "xtrim", STREAM)                                              \
-    X(XDEL, 47, "xdel", STREAM)
+    X(XDEL, 47, "xdel", STREAM)                                                \
+    X(EVICTED, 48, "evicted", KEY)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

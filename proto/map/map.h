@@ -40,6 +40,7 @@ enum node_state {
 enum { /* limits.h */
     LEVEL_OF_NAMES = 4,
     LEVEL_OF_ATOMIC_KEYSPACES = 6,
+    LEVEL_OF_EVICTION = 6, /* and of limits for any existing keyspace */
     LEVEL_OF_CLUSTER_PORT = 6,
 };
 
@@ -107,12 +108,22 @@ enum keyspace_state {
     KEYSPACE_DROPPING = 1, /* nobody finds it; its data is being removed */
 };
 
+/* Which keys go when a keyspace is over a limit. Stored: never renumber. */
+enum evict_policy {
+    EVICT_NONE = 0,
+    EVICT_TTL = 1,    /* those that expire soonest */
+    EVICT_OLDEST = 2, /* those that were written longest ago */
+    EVICT_LAST = EVICT_OLDEST,
+};
+
 /* See keyspace.h. */
 struct map_keyspace {
     uint32_t id; /* 0 is "default"; never reused. See also slot.h */
     char name[KEYSPACE_NAME_MAX + 1];
     enum keyspace_state state;
-    bool counted;            /* created with limits: its keys are counted */
+    bool counted;            /* it has had limits: its keys are counted */
+    bool counted_late;       /* ... but not from its creation */
+    uint8_t evict;           /* enum evict_policy; only with a limit */
     bool atomic;             /* MSET, DEL, UNLINK, MGET, EXISTS and TOUCH across
                                 groups are atomic; false: they work key by key.
                                 Never set below LEVEL_OF_ATOMIC_KEYSPACES, or if

@@ -360,6 +360,8 @@ static enum status restore(struct cluster_map *map, const struct map_change *c,
         rv = keyspace_restore(map, &c->keyspace, &o->same);
         return rv ? refuse(o, rv, rv == STATUS_EXISTS
                                       ? "another keyspace has that name"
+                                  : rv == STATUS_WRONG_VERSION
+                                      ? "the keyspace needs feature level 6"
                                       : "there are too many keyspaces")
                   : rv;
     }

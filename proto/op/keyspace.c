@@ -47,10 +47,34 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
         (client && out->action == KEYSPACE_PURGED) ||
         out->set > KEYSPACE_SET_ALL ||
         (out->set & KEYSPACE_SET_MULTI_KEY) == KEYSPACE_SET_MULTI_KEY ||
+        __builtin_popcount(out->set & KEYSPACE_SET_EVICT) > 1 ||
         (out->set & KEYSPACE_SET_TOGETHER && out->action != KEYSPACE_CREATE) ||
         out->default_ttl_ms > OPERATION_EXPIRE_MAX)
         return STATUS_INVALID;
     return STATUS_OK;
+}
+
+static const char *const policy_names[] = {
+    [EVICT_NONE] = "none", [EVICT_TTL] = "ttl", [EVICT_OLDEST] = "oldest"};
+
+static enum evict_policy policy_in(uint32_t set)
+{
+    return set & KEYSPACE_SET_EVICT_TTL      ? EVICT_TTL
+           : set & KEYSPACE_SET_EVICT_OLDEST ? EVICT_OLDEST
+                                             : EVICT_NONE;
+}
+
+const char *keyspace_evict_name(uint32_t set)
+{
+    return policy_names[policy_in(set)];
+}
+
+uint32_t keyspace_evict_bit(struct slice name)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(policy_names); i++)
+        if (slice_equal(name, slice_str(policy_names[i])))
+            return (uint32_t)KEYSPACE_SET_EVICT_NONE << i;
+    return 0;
 }
 
 /* ---- on the map ---- */
@@ -58,8 +82,9 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
 bool keyspace_change_fits_level(const struct cluster_map *map,
                                 const struct keyspace_change *c)
 {
-    return !(c->set & KEYSPACE_SET_MULTI_KEY) ||
-           map->level >= LEVEL_OF_ATOMIC_KEYSPACES;
+    return (!(c->set & KEYSPACE_SET_MULTI_KEY) ||
+            map->level >= LEVEL_OF_ATOMIC_KEYSPACES) &&
+           (!(c->set & KEYSPACE_SET_EVICT) || map->level >= LEVEL_OF_EVICTION);
 }
 
 /* Its place among those that are not being dropped; -1: there is none. */
@@ -81,13 +106,21 @@ static void set_fields(struct map_keyspace *k, const struct keyspace_change *c)
         k->default_ttl_ms = c->default_ttl_ms;
     if (c->set & KEYSPACE_SET_MULTI_KEY)
         k->atomic = c->set & KEYSPACE_SET_ATOMIC;
+    if (c->set & KEYSPACE_SET_EVICT)
+        k->evict = (uint8_t)policy_in(c->set);
+}
+
+static bool has_limit(const struct map_keyspace *k)
+{
+    return k->keys_max || k->bytes_max;
 }
 
 static bool same_settings(const struct map_keyspace *a,
                           const struct map_keyspace *b)
 {
     return a->keys_max == b->keys_max && a->bytes_max == b->bytes_max &&
-           a->default_ttl_ms == b->default_ttl_ms && a->atomic == b->atomic;
+           a->default_ttl_ms == b->default_ttl_ms && a->atomic == b->atomic &&
+           a->evict == b->evict;
 }
 
 /* ---- creating ---- */
@@ -163,6 +196,8 @@ static enum status create(struct cluster_map *m, struct slice name,
     k.atomic = at >= 0 ? m->keyspaces[at].atomic
                        : !together && m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
     set_fields(&k, c);
+    if (k.evict && !has_limit(&k))
+        return STATUS_INVALID;
     if (at >= 0) {
         *id = m->keyspaces[at].id;
         return same_settings(&m->keyspaces[at], &k) &&
@@ -177,7 +212,7 @@ static enum status create(struct cluster_map *m, struct slice name,
     if (together)
         k.id = together_id(m);
     /* A limit of 0 counts, too, but not for programs of earlier levels. */
-    k.counted = k.keys_max || k.bytes_max ||
+    k.counted = has_limit(&k) ||
                 (m->level >= LEVEL_COUNTED_BY_ZERO &&
                  c->set & (KEYSPACE_SET_KEYS | KEYSPACE_SET_BYTES));
     memcpy(k.name, name.data, name.size);
@@ -197,10 +232,13 @@ static enum status alter(struct cluster_map *m, long at,
     if (keyspace_is_together(k->id) && c->set & KEYSPACE_SET_MULTI_KEY)
         return STATUS_INVALID;
     set_fields(k, c);
-    if (!k->counted && (k->keys_max || k->bytes_max)) {
+    if (has_limit(k) ? !k->counted && m->level < LEVEL_OF_EVICTION
+                     : k->evict != EVICT_NONE) {
         *k = before;
         return STATUS_INVALID;
     }
+    if (has_limit(k) && !k->counted)
+        k->counted = k->counted_late = true;
     if (!same_settings(k, &before))
         k->altered = k->changed = ++m->epoch;
     return STATUS_OK;
@@ -314,6 +352,8 @@ enum status keyspace_restore(struct cluster_map *map,
     map_names_forget(map);
     if (at >= 0 && map->keyspaces[at].id != k->id)
         return STATUS_EXISTS;
+    if ((k->evict || k->counted_late) && map->level < LEVEL_OF_EVICTION)
+        return STATUS_WRONG_VERSION;
     row.state = KEYSPACE_ACTIVE;
     row.atomic = k->atomic && !keyspace_is_together(k->id) &&
                  map->level >= LEVEL_OF_ATOMIC_KEYSPACES;

@@ -15,6 +15,11 @@
  * level allows it, and an existing one keeps its setting. WRONG_VERSION: given
  * below LEVEL_OF_ATOMIC_KEYSPACES. INVALID: given for a TOGETHER keyspace.
  *
+ * The EVICTION POLICY is given by one of the bits EVICT_*. With a policy, a
+ * keyspace that is over a limit loses keys instead of refusing writes
+ * (node/core/jobs/evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION.
+ * INVALID: the keyspace would have a policy and no limit.
+ *
  * An answer is given when it holds at every node and in every group; UNKNOWN:
  * it was done, but a group has no leader who could know it
  * (node/core/jobs/spread.c).
@@ -23,7 +28,8 @@
  *           INVALID: a name that is not allowed; TOO_LARGE: too many
  *           keyspaces; WRONG_VERSION: TOGETHER while an older node is there
  *   ALTER   changes the fields given. NO_KEYSPACE. INVALID: limits for a
- *           keyspace that was created without: nobody has counted its keys
+ *           keyspace that was created without, below LEVEL_OF_EVICTION. From
+ *           there on they hold once the groups have counted its keys
  *   DROP    nobody finds it any more, its watches end, its name is free.
  *           NO_KEYSPACE. INVALID: "default". BUSY: many at once
  *   PURGED  internal: a group has removed the data of a dropped keyspace; when
@@ -71,7 +77,12 @@ enum keyspace_set {
     KEYSPACE_SET_ATOMIC = 16,
     KEYSPACE_SET_PER_KEY = 32,
     KEYSPACE_SET_MULTI_KEY = KEYSPACE_SET_ATOMIC | KEYSPACE_SET_PER_KEY,
-    KEYSPACE_SET_ALL = 63,
+    KEYSPACE_SET_EVICT_NONE = 64,
+    KEYSPACE_SET_EVICT_TTL = KEYSPACE_SET_EVICT_NONE << EVICT_TTL,
+    KEYSPACE_SET_EVICT_OLDEST = KEYSPACE_SET_EVICT_NONE << EVICT_OLDEST,
+    KEYSPACE_SET_EVICT = KEYSPACE_SET_EVICT_NONE | KEYSPACE_SET_EVICT_TTL |
+                         KEYSPACE_SET_EVICT_OLDEST,
+    KEYSPACE_SET_ALL = 511,
 };
 
 struct keyspace_change {
@@ -87,6 +98,11 @@ void keyspace_change_encode(const struct keyspace_change *c, struct buf *out);
  * beyond its bounds. */
 MUST_CHECK enum status keyspace_change_decode(struct slice bytes, bool client,
                                               struct keyspace_change *out);
+
+/* The name of the policy in `set`: "none", "ttl" or "oldest". */
+const char *keyspace_evict_name(uint32_t set);
+/* The bit of `set` for the policy of that name; 0: there is none. */
+uint32_t keyspace_evict_bit(struct slice name);
 
 /* Does the map's feature level allow this change? */
 bool keyspace_change_fits_level(const struct cluster_map *map,
@@ -104,7 +120,8 @@ void keyspace_group_gone(struct cluster_map *map);
 
 /* A keyspace of a backup is there again, with the id that it had; `*same`: it
  * was already. EXISTS: another one has its name; TOO_LARGE. The epoch is the
- * caller's to change. It is atomic only if the map's level allows it. */
+ * caller's to change. It is atomic only if the map's level allows it.
+ * WRONG_VERSION: it needs LEVEL_OF_EVICTION. */
 MUST_CHECK enum status keyspace_restore(struct cluster_map *map,
                                         const struct map_keyspace *k,
                                         bool *same);

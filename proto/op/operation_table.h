@@ -192,7 +192,9 @@ enum operation_since {
     X(COMMIT, 43, SINCE_6, KIND_UNORDERED, 0, commit_check)                    \
     X(RESOLVE, 44, SINCE_6, KIND_READ | KIND_UNORDERED, 0, check_resolve)      \
     X(OUTCOME, 45, SINCE_6, 0, 0, NULL)                                        \
-    X(DECIDE, 46, SINCE_6, 0, 0, NULL)
+    X(DECIDE, 46, SINCE_6, 0, 0, NULL)                                         \
+    /* the leader's: keys are evicted: node/machine/state/eviction.h */        \
+    X(EVICT, 47, SINCE_6, 0, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

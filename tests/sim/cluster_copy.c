@@ -1,6 +1,7 @@
 /* cluster_copy.c - what a move of slots copies and leaves behind; what a backup
  * gets. See cluster.h. */
 #include "node/machine/move/move_cleanup.h"
+#include "node/machine/state/eviction.h"
 #include "proto/backup/backup.h"
 #include "tests/sim/cluster.h"
 
@@ -184,9 +185,15 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
     k->c = c;
     k->t = &r->open->live;
     k->token = e->copy.token;
-    k->status = e->copy.waste ? move_cleanup_run(&from, ask.move, ask.at,
-                                                 &k->bytes, &k->next)
-                              : copy_run(&from, &ask, &k->bytes);
+    if (e->copy.evict) {
+        const struct eviction_ask evict = eviction_ask_decode(ask.at);
+        k->status = eviction_scan(&from, &evict, &k->bytes, &k->next);
+    } else if (e->copy.waste) {
+        k->status =
+            move_cleanup_run(&from, ask.move, ask.at, &k->bytes, &k->next);
+    } else {
+        k->status = copy_run(&from, &ask, &k->bytes);
+    }
     if (k->status == STATUS_OK && read_stalls(c, r))
         k->status = STATUS_STALLED;
     if (r->pages_damaged)

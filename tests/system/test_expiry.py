@@ -218,7 +218,7 @@ def keyspaces_are_isolated_limited_and_dropped():
         run("-k", "carts", "get", "k", code=1)
         expect(run("get", "k").strip() == "of default", "the other one stays")
         run("keyspace", "drop", "default", code=2)
-        run("keyspace", "alter", "carts", "--keys-max", "5", code=2)
+        run("keyspace", "alter", "carts", "--evict", "ttl", code=2)
 
 
 def written(c):

@@ -141,8 +141,8 @@ def keyspaces_that_are_not_there_or_are_full_are_refused(r):
     r.refused(4, "EXISTS", "keyspace", "create", "full", "--keys-max", "9",
               names=["full"])
     for words in (["create", "a/b"], ["create", ""], ["drop", "default"],
-                  ["create", "x" * 65], ["alter", "refusals", "--keys-max",
-                                         "5"]):
+                  ["create", "x" * 65], ["alter", "refusals", "--evict",
+                                         "ttl"]):
         r.refused(2, None, "keyspace", *words, names=["keyspace"])
     for words in (["create"], ["remove", "x"], ["alter", "full"],
                   ["create", "x", "--keys-max", "many"],

@@ -77,6 +77,10 @@ static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
         const struct map_keyspace *k = &m->keyspaces[i];
         const struct map_keyspace *has =
             map_keyspace_named(map, slice_str(k->name));
+        if ((k->evict || k->counted_late) && map->level < LEVEL_OF_EVICTION)
+            return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
+                             "backup's keyspace '%s' needs feature level 6: "
+                             "run `coatcheck upgrade`", k->name);
         if (has ? has->id != k->id : map_keyspace_given(map, k->id))
             return cli_error(cli, EXIT_REFUSED, "restore: refused: this "
                              "cluster has or had a keyspace that conflicts "

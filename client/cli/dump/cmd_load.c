@@ -28,6 +28,7 @@
 #include "client/cli/words.h"
 #include "client/engine/engine.h"
 #include "client/operate.h"
+#include "proto/op/keyspace.h"
 
 enum {
     SAVE_EVERY = 20000,
@@ -444,6 +445,9 @@ static int space_write(struct load *l)
                     m.status == COAT_EXISTS
                         ? "its settings differ from those in the file: alter "
                           "or drop the keyspace first"
+                    : m.status == COAT_WRONG_VERSION &&
+                            k.set & KEYSPACE_SET_EVICT
+                        ? "eviction needs feature level 6"
                         : m.detail);
 }
 

@@ -20,6 +20,9 @@ void keyspace_row_write(FILE *f, const char *name,
         json_object_set_new(j, "bytes_max", json_u64(k->bytes_max));
     if (k->default_ttl)
         json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
+    if (k->set & KEYSPACE_SET_EVICT)
+        json_object_set_new(j, "evict",
+                            json_string(keyspace_evict_name(k->set)));
     if (k->set & COAT_KEYSPACE_TOGETHER)
         json_object_set_new(j, "together", json_true());
     else
@@ -74,12 +77,28 @@ static const char *multi_key(const struct fields *f, struct coat_keyspace *k)
     return NULL;
 }
 
+static const char *policy(const struct fields *f, struct coat_keyspace *k)
+{
+    int i = find(f, "evict");
+    unsigned bit = i < 0 ? KEYSPACE_SET_EVICT_NONE
+                         : keyspace_evict_bit(field_value(f, (unsigned)i));
+
+    if (!bit)
+        return "evict must be \"ttl\", \"oldest\" or \"none\"";
+    if (bit == KEYSPACE_SET_EVICT_NONE)
+        return NULL;
+    k->set |= bit;
+    return k->keys_max || k->bytes_max ? NULL
+                                       : "evict needs keys_max or bytes_max";
+}
+
 const char *keyspace_row_read(const struct fields *f,
                               char name[KEYSPACE_NAME_MAX + 1],
                               struct coat_keyspace *k)
 {
     struct slice s = field_value(f, (unsigned)find(f, "keyspace"));
     int together = find(f, "together");
+    const char *error;
 
     *k = (struct coat_keyspace){0};
     if (keyspace_check(s))
@@ -94,13 +113,13 @@ const char *keyspace_row_read(const struct fields *f,
     if (together >= 0 && slice_equal(field_value(f, (unsigned)together),
                                      slice_str("true")))
         k->set |= COAT_KEYSPACE_TOGETHER;
-    return multi_key(f, k);
+    error = policy(f, k);
+    return error ? error : multi_key(f, k);
 }
 
-/* "default" always exists, and its keys are not counted. It gets the file's
- * settings if it has no default ttl, as in a new cluster. Another ttl is an
- * error, as for any keyspace: keys would expire that never did, or the other
- * way round. */
+/* "default" always exists. It gets the file's settings if it has no default ttl
+ * and no limits, as in a new cluster. Others are an error, as for any keyspace:
+ * keys would expire that never did, or the other way round. */
 static enum coat_status alter_default(const struct coat_keyspace *k,
                                       keyspace_row_send *send, void *user,
                                       const char **note)
@@ -115,6 +134,8 @@ static enum coat_status alter_default(const struct coat_keyspace *k,
         *note = same.set & COAT_KEYSPACE_ATOMIC
                     ? "its multi-key setting is now atomic, as in the file"
                     : "its multi-key setting is now per-key, as in the file";
+    if (k->set & KEYSPACE_SET_EVICT)
+        *note = "it now has the file's settings, and evicts keys at its limit";
     return send(user, true, k);
 }
 
@@ -127,7 +148,7 @@ enum coat_status keyspace_row_apply(const char *name, struct coat_keyspace k,
     enum coat_status rv;
 
     *note = NULL;
-    if (is_default)
+    if (is_default && !k.keys_max && !k.bytes_max)
         k.set &= COAT_KEYSPACE_TTL | KEYSPACE_SET_MULTI_KEY;
     /* Dumps from before feature level 6 lack the field. */
     implied = !(k.set & (KEYSPACE_SET_MULTI_KEY | COAT_KEYSPACE_TOGETHER));

@@ -13,7 +13,9 @@
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
-enum { KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER, KEY_MULTI_KEY };
+enum {
+    KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER, KEY_MULTI_KEY, KEY_EVICT,
+};
 
 struct keyspace_args {
     const char *verb, *name;
@@ -25,6 +27,9 @@ static const struct argp_option options[] = {
     {"bytes-max", KEY_BYTES, "SIZE", 0,
      "Maximum total size of keys and values, such as 1500000, 64K, 20M, 3G (0: "
      "no limit)", 0},
+    {"evict", KEY_EVICT, "POLICY", 0,
+     "What happens at a limit: none refuses writes (the default), ttl evicts "
+     "the keys that expire soonest, oldest those written longest ago", 0},
     {"default-ttl", KEY_TTL, "TIME", 0,
      "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
      "(0: none)", 0},
@@ -49,6 +54,16 @@ static void take_multi_key(const char *arg, struct argp_state *state,
     else
         argp_error(state, "--multi-key must be atomic or per-key, not '%s'",
                    arg);
+}
+
+static void take_policy(const char *arg, struct argp_state *state,
+                        struct coat_keyspace *k)
+{
+    unsigned bit = keyspace_evict_bit(slice_str(arg));
+
+    if (!bit)
+        argp_error(state, "--evict must be ttl, oldest or none, not '%s'", arg);
+    k->set = (k->set & ~(unsigned)KEYSPACE_SET_EVICT) | bit;
 }
 
 static error_t take(int key, char *arg, struct argp_state *state)
@@ -82,6 +97,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_MULTI_KEY:
         take_multi_key(arg, state, k);
+        return 0;
+    case KEY_EVICT:
+        take_policy(arg, state, k);
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)
@@ -123,8 +141,8 @@ static const struct argp argp = {
     "A keyspace is a separate namespace of keys; -k NAME selects one for any "
     "command. create adds a keyspace, alter changes its settings, drop "
     "removes it with all its data, and list shows all keyspaces.\v"
-    "Only a keyspace that was created with --keys-max or --bytes-max (even 0) "
-    "can be limited later. Keys are spread over all groups; with --together "
+    "--evict needs --keys-max or --bytes-max, and may remove locks, queues and "
+    "sessions too. Keys are spread over all groups; with --together "
     "they always share one group, which makes transactions faster, but "
     "throughput is limited to that of one group.",
     cli_common, NULL, NULL};
@@ -148,6 +166,24 @@ static const char *multi_key_refusal(const struct keys *k, const char *name,
     return NULL;
 }
 
+/* The same of --evict, and of a change that leaves a policy without limits. */
+static const char *evict_refusal(const struct keys *k,
+                                 const struct keyspace_args *a,
+                                 enum coat_status rv)
+{
+    const struct cluster_map *map = session_client(k->session)->routes.map;
+    bool old = map && map->level < LEVEL_OF_EVICTION;
+
+    if (a->settings.set & KEYSPACE_SET_EVICT &&
+        (rv == COAT_WRONG_VERSION || (rv == COAT_INVALID && old)))
+        return "--evict needs feature level 6: upgrade all nodes, then run "
+               "`coatcheck upgrade`";
+    if (rv == COAT_INVALID && map && !old && strcmp(a->verb, "drop") != 0)
+        return "eviction needs a limit: give --keys-max or --bytes-max, or "
+               "--evict none";
+    return NULL;
+}
+
 /* What the cluster means by its refusal. */
 static const char *meaning(const struct keys *k, const struct keyspace_args *a,
                            enum coat_status rv)
@@ -156,6 +192,8 @@ static const char *meaning(const struct keys *k, const struct keyspace_args *a,
                           ? multi_key_refusal(k, a->name, rv)
                           : NULL;
 
+    if (!why)
+        why = evict_refusal(k, a, rv);
     if (why)
         return why;
     if (rv == COAT_WRONG_VERSION)
@@ -166,8 +204,9 @@ static const char *meaning(const struct keys *k, const struct keyspace_args *a,
         return "this keyspace cannot be dropped";
     if (!strcmp(a->verb, "create"))
         return "the cluster does not support --together: upgrade its nodes";
-    return "its keys were never counted: only a keyspace that was created with "
-           "--keys-max or --bytes-max (even 0) can be limited";
+    return "its keys were never counted: below feature level 6, only a "
+           "keyspace that was created with --keys-max or --bytes-max (even 0) "
+           "can be limited";
 }
 
 static int change(struct keys *k, const struct keyspace_args *a)
@@ -215,6 +254,7 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     char keys[24] = "", bytes[24] = "", ttl[32] = "";
     bool together = k->set & COAT_KEYSPACE_TOGETHER;
     const char *multi = k->set & COAT_KEYSPACE_ATOMIC ? "atomic" : "per-key";
+    const char *evict = keyspace_evict_name(k->set);
 
     if (k->keys_max)
         snprintf(keys, sizeof keys, "%" PRIu64, k->keys_max);
@@ -224,6 +264,7 @@ static void list_one(const char *name, const struct coat_keyspace *k,
         duration_format(k->default_ttl, ttl);
     report_row(&l->report, (const char *const[]){
                                name, keys, bytes, ttl, together ? "" : multi,
+                               k->set & KEYSPACE_SET_EVICT ? evict : "",
                                k->dropping ? "being removed"
                                : together  ? "together"
                                            : ""});
@@ -232,6 +273,7 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     json_object_set_new(j, "keys_max", json_u64(k->keys_max));
     json_object_set_new(j, "bytes_max", json_u64(k->bytes_max));
     json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
+    json_object_set_new(j, "evict", json_string(evict));
     json_object_set_new(j, "dropping", json_boolean(k->dropping));
     json_object_set_new(j, "together", json_boolean(together));
     json_object_set_new(j, "multi_key",
@@ -264,6 +306,7 @@ static int list(struct keys *k)
                                                    {"BYTES MAX", true},
                                                    {"DEFAULT TTL", true},
                                                    {"MULTI-KEY", false},
+                                                   {"EVICT", false},
                                                    {"", false}};
     struct listing l = {.json = json_array()};
     enum coat_status rv;

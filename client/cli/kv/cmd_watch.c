@@ -128,7 +128,7 @@ static const struct argp argp = {
     options, take, "[KEY|PREFIX*]",
     "Print each change of KEY, of the keys that begin with PREFIX, or of all "
     "keys, from now on: EVENT TAB KEY TAB VERSION TAB VALUE, where EVENT is "
-    "put, delete or expire. \\* stands for a literal * in a key. With "
+    "put, delete, expire or evict. \\* stands for a literal * in a key. With "
     "--previous, the last column is the previous value, if there was one, or "
     "\\... if it is larger than 1 MiB. -o json writes one object per line.\v"
     "When the watch ends, even by Ctrl-C, it prints a cursor on standard "
@@ -144,11 +144,12 @@ static void on_signal(int signal UNUSED)
     stopped = 1;
 }
 
-static const char *name_of(enum coat_event_kind kind)
+static const char *name_of(const struct coat_event *e)
 {
-    return kind == COAT_EVENT_PUT      ? "put"
-           : kind == COAT_EVENT_DELETE ? "delete"
-                                       : "expire";
+    return e->kind == COAT_EVENT_PUT        ? "put"
+           : e->kind == COAT_EVENT_EXPIRE   ? "expire"
+           : e->type == COAT_DELETE_EVICTED ? "evict"
+                                            : "delete";
 }
 
 static void event_json(struct cli *cli, const struct coat_event *e)
@@ -157,7 +158,7 @@ static void event_json(struct cli *cli, const struct coat_event *e)
                                         "zset",   "list", "stream"};
     json_t *j = json_object();
 
-    json_object_set_new(j, "event", json_string(name_of(e->kind)));
+    json_object_set_new(j, "event", json_string(name_of(e)));
     json_set_bytes(j, "key", slice_of(e->key.data, e->key.size));
     json_object_set_new(j, "version", json_u64(e->version));
     json_object_set_new(j, "group", json_integer(e->group));
@@ -180,7 +181,7 @@ static void event_print(struct cli *cli, const struct coat_event *e)
     if (cli->output == OUTPUT_JSON) {
         event_json(cli, e);
     } else {
-        fprintf(cli->out, "%s\t", name_of(e->kind));
+        fprintf(cli->out, "%s\t", name_of(e));
         text_print(cli, slice_of(e->key.data, e->key.size));
         fprintf(cli->out, "\t%" PRIu64 "\t", e->version);
         text_print(cli, slice_of(e->value.data, e->value.size));

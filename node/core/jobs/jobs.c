@@ -14,6 +14,7 @@ struct jobs *jobs_new(void)
     j->reaper.next_look = INSTANT_NEVER;
     j->reclaimer.next = INSTANT_NEVER;
     j->tenancy.next = INSTANT_NEVER;
+    j->evictor.next = INSTANT_NEVER;
     j->spread.next = INSTANT_NEVER;
     j->leaving.next = INSTANT_NEVER;
     j->members.next = INSTANT_NEVER;
@@ -27,6 +28,7 @@ struct jobs *jobs_new(void)
 void jobs_free(struct jobs *j)
 {
     quotas_release(&j->tenancy.quotas);
+    evictor_release(&j->evictor);
     spread_release(&j->spread);
     controller_free(j->controller);
     mover_release(&j->mover);
@@ -57,6 +59,7 @@ void jobs_applied(struct shard *s, struct replica *r)
     reaper_applied(s, r);
     reclaimer_applied(s, r);
     leaving_applied(s, r);
+    evictor_look(s);
 }
 
 void jobs_role(struct shard *s, struct replica *r)
@@ -66,6 +69,7 @@ void jobs_role(struct shard *s, struct replica *r)
         tenancy_tell_again(r);
     reaper_role(s, r);
     reclaimer_role(s, r);
+    evictor_review(s, r);
     members_role(s, r);
     verify_role(s, r);
     mover_role(s, r);
@@ -76,6 +80,7 @@ void jobs_map(struct shard *s)
 {
     leader_transfer_map(s);
     tenancy_map(s);
+    evictor_review(s, NULL);
     reaper_map(s);
     members_map(s);
     verify_map(s);
@@ -90,6 +95,7 @@ instant jobs_wake_at(const struct shard *s)
 
     t = instant_min(t, j->reclaimer.next);
     t = instant_min(t, j->tenancy.next);
+    t = instant_min(t, j->evictor.next);
     t = instant_min(t, j->spread.next);
     t = instant_min(t, j->members.next);
     t = instant_min(t, j->verify.next);

@@ -7,6 +7,7 @@
 #define NODE_CORE_JOBS_JOBS_H
 
 #include "node/core/control/controller.h"
+#include "node/core/jobs/evictor.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/members.h"
 #include "node/core/jobs/reaper.h"
@@ -22,6 +23,7 @@ struct jobs {
     struct reaper reaper;
     struct reclaimer reclaimer;
     struct tenancy tenancy;
+    struct evictor evictor;
     struct spread spread;
     struct leaving leaving;
     struct members_jobs members;

@@ -154,7 +154,7 @@ void quota_use_begin(struct buf *out, bool ask)
     buf_u32(out, 0);
 }
 
-void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u)
+static void add_line(struct buf *out, size_t begun, const struct quota_use *u)
 {
     uint32_t n = get_u32(out->data + begun + 4);
 
@@ -164,6 +164,17 @@ void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u)
     buf_u64(out, u->index);
     buf_u64(out, u->keys);
     buf_u64(out, u->bytes);
+}
+
+void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u)
+{
+    const struct quota_use more = {.keyspace = QUOTA_EVICTS, .group = u->group,
+                                   .index = u->front, .keys = u->pledge.keys,
+                                   .bytes = u->pledge.bytes};
+
+    add_line(out, begun, u);
+    if (u->front)
+        add_line(out, begun, &more);
 }
 
 bool quota_use_decode(struct slice body, bool *ask, uint32_t *n,
@@ -179,7 +190,7 @@ bool quota_use_decode(struct slice body, bool *ask, uint32_t *n,
            reader_left(rest) == (uint64_t)*n * USE_ROW_BYTES;
 }
 
-void quota_use_read(struct reader *rest, struct quota_use *out)
+static void read_line(struct reader *rest, struct quota_use *out)
 {
     out->keyspace = reader_u32(rest);
     out->group = reader_u32(rest);
@@ -187,4 +198,20 @@ void quota_use_read(struct reader *rest, struct quota_use *out)
     out->keys = reader_u64(rest);
     out->bytes = reader_u64(rest);
     assert(!rest->failed); /* quota_use_decode() has counted */
+}
+
+void quota_use_read(struct reader *rest, struct quota_use *out)
+{
+    struct quota_use more;
+    struct reader ahead;
+
+    read_line(rest, out);
+    out->front = 0;
+    out->pledge = (struct amount){0};
+    ahead = *rest;
+    if (reader_u32(&ahead) != QUOTA_EVICTS)
+        return;
+    read_line(rest, &more);
+    out->front = more.index;
+    out->pledge = (struct amount){more.keys, more.bytes};
 }

@@ -37,12 +37,34 @@ enum { QUOTA_SILENT_MS = 3000, QUOTA_ROWS_MAX = 1024 };
  * of keyspaces up to epoch `index` of the map (spread.c). */
 #define QUOTA_KNOWS UINT32_MAX
 
+/* One of this keyspace adds to the line before it: `index` is the front, `keys`
+ * and `bytes` are the pledge. Only for keyspaces that evict. */
+#define QUOTA_EVICTS (UINT32_MAX - 1)
+
+struct amount {
+    uint64_t keys, bytes;
+};
+
+static inline bool amount_is_zero(struct amount a)
+{
+    return !a.keys && !a.bytes;
+}
+
+/* a - b, but not below 0. */
+static inline struct amount amount_less(struct amount a, struct amount b)
+{
+    return (struct amount){a.keys - MIN_OF(a.keys, b.keys),
+                           a.bytes - MIN_OF(a.bytes, b.bytes)};
+}
+
 /* What a group holds of a keyspace. */
 struct quota_use {
     uint32_t keyspace, group;
     uint64_t index;       /* as of this entry */
     uint64_t keys, bytes;
     instant heard;
+    uint64_t front;       /* these two: eviction_plan.h */
+    struct amount pledge;
 };
 
 /* What all groups hold of one keyspace, as far as is known. */
@@ -97,7 +119,8 @@ uint64_t quota_share(const struct quota_ask *a, uint64_t *most);
  * keyspace | u32 group | u64 index | u64 keys | u64 bytes}. */
 void quota_use_begin(struct buf *out, bool ask);
 void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u);
-/* Begin to read; false: malformed. Then `n` times quota_use_read(). */
+/* Begin to read; false: malformed. Then quota_use_read() until `rest` ends; it
+ * takes one of the `n` lines, or two. */
 bool quota_use_decode(struct slice body, bool *ask, uint32_t *n,
                       struct reader *rest);
 void quota_use_read(struct reader *rest, struct quota_use *out);

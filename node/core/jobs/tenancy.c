@@ -33,6 +33,15 @@ static struct move_held came(const struct replica *r, uint32_t keyspace)
     return h ? *h : (struct move_held){0};
 }
 
+bool tenancy_is_counting(const struct replica *r, const struct map_keyspace *k)
+{
+    const struct group_keyspace *g =
+        k->counted_late ? keyspaces_counted(&r->machine.keyspaces, k->id)
+                        : NULL;
+
+    return k->counted_late && (!g || g->counting);
+}
+
 /* What a group that is led here holds. */
 static struct quota_use use_of(const struct shard *s, const struct replica *r,
                                uint32_t keyspace)
@@ -40,13 +49,15 @@ static struct quota_use use_of(const struct shard *s, const struct replica *r,
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, keyspace);
     const struct move_held not_yet = came(r, keyspace);
-    uint64_t keys = g ? g->keys : 0, bytes = g ? g->bytes : 0;
+    struct quota_use u = {.keyspace = keyspace, .group = r->group,
+                          .index = r->applied, .heard = s->now};
 
-    return (struct quota_use){.keyspace = keyspace, .group = r->group,
-                              .index = r->applied,
-                              .keys = keys - MIN_OF(keys, not_yet.keys),
-                              .bytes = bytes - MIN_OF(bytes, not_yet.bytes),
-                              .heard = s->now};
+    if (g && !g->counting) {
+        u.keys = g->keys - MIN_OF(g->keys, not_yet.keys);
+        u.bytes = g->bytes - MIN_OF(g->bytes, not_yet.bytes);
+    }
+    evictor_report(s, &u);
+    return u;
 }
 
 /* Do several groups share its limits? If its keys live together one has all. */
@@ -83,7 +94,7 @@ static void tell_uses(struct shard *s, bool ask)
 }
 
 /* Soon, but not more often than every ASK_EVERY_MS. */
-static void tell_soon(struct shard *s, bool ask)
+void tenancy_tell_soon(struct shard *s, bool ask)
 {
     struct tenancy *t = &s->jobs->tenancy;
 
@@ -112,7 +123,7 @@ bool tenancy_on_use(struct shard *s, struct slice body)
 
     if (!quota_use_decode(body, &ask, &n, &rest))
         return false;
-    while (n--) {
+    while (reader_left(&rest)) {
         const struct map_keyspace *k;
         quota_use_read(&rest, &u);
         if (u.keyspace == QUOTA_KNOWS) {
@@ -124,8 +135,9 @@ bool tenancy_on_use(struct shard *s, struct slice body)
         if (k && is_shared(k) && map_group_find(s->map, u.group))
             quotas_heard(&s->jobs->tenancy.quotas, &u);
     }
+    evictor_look(s);
     if (ask) {
-        tell_soon(s, false);
+        tenancy_tell_soon(s, false);
         spread_asked(s);
     }
     return true;
@@ -157,6 +169,13 @@ static unsigned unknown_of(const struct shard *s, const struct quota *q)
     return groups - MIN_OF(q->n, groups);
 }
 
+static uint8_t flags_of(const struct map_keyspace *k)
+{
+    return !k->counted       ? KEYSPACE_UNCOUNTED
+           : k->counted_late ? KEYSPACE_COUNTED_LATE
+                             : 0;
+}
+
 /* After look_around(). */
 static struct keyspace_limits share_of(struct shard *s, struct replica *r,
                                        const struct map_keyspace *k)
@@ -169,6 +188,7 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
                           .unknown = unknown_of(s, q),
                           .waiting = quota_is_new(q, s->now)};
     struct keyspace_limits l = {.keyspace = k->id, .changed = k->changed,
+                                .flags = flags_of(k),
                                 .default_ttl_ms = k->default_ttl_ms};
 
     if (k->keys_max) {
@@ -253,7 +273,7 @@ static enum news news_of(struct shard *s, struct replica *r,
     if (due && all_heard(s, r, k, told->told_at))
         return NEWS_NOW;
     if (wanted)
-        tell_soon(s, true);
+        tenancy_tell_soon(s, true);
     if (less && !raise)
         return NEWS_NOW;
     return due || room ? NEWS_LATER : NEWS_NONE;
@@ -267,6 +287,12 @@ static void look_around(struct shard *s, uint32_t keyspace)
             struct quota_use u = use_of(s, s->replicas[i], keyspace);
             quotas_heard(&s->jobs->tenancy.quotas, &u);
         }
+}
+
+void tenancy_look_around(struct shard *s, const struct map_keyspace *k)
+{
+    if (is_shared(k))
+        look_around(s, k->id);
 }
 
 /* Is it time to look whether its share is still right? Seldom. */
@@ -374,7 +400,7 @@ static enum status tell_whole(struct shard *s, struct replica *r,
     struct keyspace_limits l = {
         .keyspace = k->id,
         .changed = MAX_OF(k->changed, UINT64_C(1)), /* the log takes no 0 */
-        .flags = k->counted ? 0 : KEYSPACE_UNCOUNTED,
+        .flags = flags_of(k),
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,
         .keys_most = k->keys_max, .bytes_most = k->bytes_max,
         .default_ttl_ms = k->default_ttl_ms};
@@ -385,10 +411,32 @@ static enum status tell_whole(struct shard *s, struct replica *r,
     return propose(s, r, &l, fx) ? STATUS_OK : STATUS_BUSY;
 }
 
+/* A keyspace that evicts has no shares (evictor.h). */
+static enum status tell_policy(struct shard *s, struct replica *r,
+                               const struct map_keyspace *k, struct effects *fx)
+{
+    const struct group_keyspace *g = keyspaces_find(&r->jobs->told, k->id);
+    const struct keyspace_limits l = {
+        .keyspace = k->id, .changed = k->changed, .evict = k->evict,
+        .flags = flags_of(k) | evictor_refusals(s, r->group, k->id),
+        .keys_max = k->keys_max, .bytes_max = k->bytes_max,
+        .default_ttl_ms = k->default_ttl_ms};
+
+    if (!g)
+        g = keyspaces_find(&r->machine.keyspaces, k->id);
+    if (g && (g->changed > l.changed ||
+              (g->changed == l.changed && g->flags == l.flags)))
+        return STATUS_OK;
+    return propose(s, r, &l, fx) ? STATUS_OK : STATUS_BUSY;
+}
+
 enum status tenancy_tell(struct shard *s, struct replica *r,
                          const struct map_keyspace *k, struct effects *fx)
 {
-    if (k->counted && !keyspace_is_together(k->id))
+    if (k->evict)
+        return tell_policy(s, r, k, fx);
+    if (k->counted && !keyspace_is_together(k->id) &&
+        !tenancy_is_counting(r, k))
         return tell_limits(s, r, k, fx);
     return k->counted || k->default_ttl_ms || k->altered || has_stray_ttl(r, k)
                ? tell_whole(s, r, k, fx)
@@ -434,6 +482,12 @@ void tenancy_room(const struct shard *s, const struct replica *r,
     const struct quota_use *was = q ? quota_of(q, r->group) : NULL;
     struct quota_use all = use_of(s, r, keyspace);
 
+    if (k && k->evict) {
+        uint8_t refusals = evictor_refusals(s, r->group, keyspace);
+        *keys = refusals & KEYSPACE_NO_KEYS ? 0 : *keys;
+        *bytes = refusals & KEYSPACE_NO_BYTES ? 0 : *bytes;
+        return;
+    }
     if (q) {
         all.keys += q->keys - (was ? was->keys : 0);
         all.bytes += q->bytes - (was ? was->bytes : 0);

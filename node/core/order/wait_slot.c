@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/jobs/evictor.h"
 #include "node/core/move/mover.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"
@@ -89,12 +90,14 @@ static bool was_ours(const struct shard *s, const struct routed *q)
     return false;
 }
 
+/* By a transaction, or until eviction has made room. */
 static bool is_locked(const struct shard *s, const struct routed *q)
 {
     const struct replica *r = shard_find(s, q->group);
 
-    return r && r->role == GROUP_LEADER && !PLANTED(LOCKED_WRITE) &&
-           participant_blocks(r, q);
+    return r && r->role == GROUP_LEADER &&
+           ((!PLANTED(LOCKED_WRITE) && participant_blocks(r, q)) ||
+            evictor_blocks(s, q));
 }
 
 /* Whose is the slot, as things are? False: nobody's, or its connection has

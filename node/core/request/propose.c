@@ -154,6 +154,8 @@ bool propose_own(struct shard *s, struct replica *r,
 
     if (!r->raft || r->role != GROUP_LEADER || s->stopping || s->log_full)
         return false;
+    if (o->op == OP_EVICT) /* a group may have one out for each keyspace */
+        w.from.id |= o->argument << 32;
     if (add_here(s, r, &c, &w, fx) != STATUS_OK)
         return false;
     if (o->op == OP_MOVE) /* clients may wait for it */

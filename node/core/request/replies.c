@@ -3,6 +3,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/control/controller.h"
+#include "node/core/jobs/evictor.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/reclaimer.h"
 #include "node/core/jobs/spread.h"
@@ -36,6 +37,8 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
         reaper_swept(s, (uint32_t)to.id, r->status == STATUS_OK);
     else if (op == OP_RECLAIM)
         reclaimer_decided(s, (uint32_t)to.id, r->status == STATUS_OK);
+    else if (op == OP_EVICT)
+        evictor_decided(s, (uint32_t)to.id, (uint32_t)(to.id >> 32), r);
     else if (op == OP_PURGE || op == OP_KEYSPACE)
         spread_again(s);
     else if (op == OP_GET)

@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include "node/core/shard_state.h"
+#include "node/machine/state/eviction.h"
 #include "proto/base/arena.h"
 #include "proto/base/hash_table.h"
 #include "proto/call/call_keys.h"
@@ -140,6 +141,8 @@ static void note_command(struct checking *x, const struct command *c)
     struct reader r = reader_of(o->value);
     struct sweep_reader lines;
     struct sweep_line line;
+    struct eviction_command evict;
+    struct eviction_line evicted;
 
     x->keyspace = c->keyspace;
     if (o->op == OP_SWEEP) {
@@ -147,6 +150,11 @@ static void note_command(struct checking *x, const struct command *c)
             x->keyspace = line.of.keyspace;
             note_written(x, line.of.user_key);
         }
+    } else if (o->op == OP_EVICT && eviction_decode(o->value, &evict)) {
+        x->keyspace = (uint32_t)o->argument;
+        while (evict.action == EVICTION_REMOVE &&
+               eviction_next(&evict.body, &evicted))
+            note_written(x, evicted.key);
     } else if (o->op == OP_EXEC || o->op == OP_COMMIT) {
         for (r = reader_of(calls_of(o)); !operation_decode(&r, &inside);)
             if (inside.op == OP_CALL)

@@ -229,6 +229,7 @@ SOURCE(roles)
 
 NUMBER(leaderless, v->shards.leaderless.n)
 NUMBER(lag_max, v->shards.lag_max)
+NUMBER(evicted, v->shards.counts.evicted)
 NUMBER(leader_changes, v->shards.counts.leader_changes)
 
 SOURCE(peer_up)
@@ -432,6 +433,8 @@ static const struct metric metrics[] = {
      "Bytes of a keyspace with limits in the groups that this node leads."},
     {"coatcheck_keyspace_limit_bytes", "gauge", keyspace_limit,
      "Limit of the keyspace for the whole cluster."},
+    {"coatcheck_evicted_keys_total", "counter", evicted,
+     "Keys that groups have evicted while this node led them."},
 
     {"process_cpu_seconds_total", "counter", cpu, "User and system CPU time."},
     {"process_resident_memory_bytes", "gauge", resident_memory,

@@ -71,6 +71,17 @@ bool redis_is_atomic(const struct loop *l, unsigned database)
            (!redis_is_spread(l, database) || keyspace_of(l, database)->atomic);
 }
 
+const char *redis_maxmemory(const struct redis_client *c, uint64_t *bytes)
+{
+    static const char *const names[] = {[EVICT_NONE] = "noeviction",
+                                        [EVICT_TTL] = "volatile-ttl",
+                                        [EVICT_OLDEST] = "allkeys-lrm"};
+    const struct map_keyspace *k = keyspace_of(c->door->l, c->database);
+
+    *bytes = k ? k->bytes_max : 0;
+    return names[k ? k->evict : EVICT_NONE];
+}
+
 uint16_t redis_route(const struct loop *l, unsigned database,
                      const struct operation *o)
 {

@@ -572,6 +572,8 @@ uint32_t redis_home(const struct loop *l, unsigned database);
 /* May its keys be in several groups? Are MSET, DEL and MGET atomic in it? */
 bool redis_is_spread(const struct loop *l, unsigned database);
 bool redis_is_atomic(const struct loop *l, unsigned database);
+/* Its maxmemory-policy; `*bytes`: its maxmemory. */
+const char *redis_maxmemory(const struct redis_client *c, uint64_t *bytes);
 /* The slot by which an operation is routed. */
 uint16_t redis_route(const struct loop *l, unsigned database,
                      const struct operation *o);

@@ -23,7 +23,7 @@
     "tracked. Please note that when switching between policies at runtime "    \
     "LRU and LFU data will take some time to adjust."
 #define ARGS_NO_IDLE_TIME                                                     \
-    "ERR idle time is not tracked: nothing is evicted here"
+    "ERR idle time is not tracked: reads leave no trace"
 #define ARGS_SAME_KEYS "ERR source and destination objects are the same"
 
 enum { ARGS_DATABASES = 16 };

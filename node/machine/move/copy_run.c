@@ -420,7 +420,8 @@ static bool take(struct run *r, struct slice key, unsigned done)
     }
 }
 
-/* Stand behind `key`. Parts of large values are passed by, not read. */
+/* Stand behind `key`. The eviction index and parts of large values are passed
+ * by, not read. */
 static void step_on(struct run *r, struct slice key)
 {
     const uint8_t sessions = LAYOUT_SESSION;
@@ -431,7 +432,8 @@ static void step_on(struct run *r, struct slice key)
         r->in->seek(r->in->of, key);
     if (r->in->key(r->in->of, &at) && slice_equal(at, key))
         r->in->next(r->in->of);
-    if (r->in->key(r->in->of, &at) && at.data[0] == LAYOUT_PART)
+    if (r->in->key(r->in->of, &at) &&
+        (at.data[0] == LAYOUT_EVICTION || at.data[0] == LAYOUT_PART))
         r->in->seek(r->in->of, slice_of(&sessions, 1));
 }
 

@@ -107,6 +107,7 @@ static void move_header(struct doing *d, struct slice key,
     v.expire_at_ms = deadline;
     layout_value_header(header, &v);
     machine_due_move(d, key, c->v.expire_at_ms, deadline);
+    machine_count(d, key, c->row, (long)current_weight(c), v.version, deadline);
     write_set_patch(&d->s->set, machine_data_key(d->s, d->keyspace, key),
                     slice_of(header, sizeof header));
     machine_touch(d->s, c->row);

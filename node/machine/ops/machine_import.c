@@ -92,6 +92,16 @@ static uint64_t deadline_of(struct slice record)
     return v.expire_at_ms;
 }
 
+static void reindex(struct doing *d, struct slice key,
+                    const struct view_row *row, struct slice after)
+{
+    struct group_keyspace *g = machine_evicting(d);
+
+    if (g)
+        machine_reindex(d, g, key, machine_row_state(d->s, row),
+                        machine_record_state(after, after.size));
+}
+
 static void import_data(struct doing *d, const struct copy_item *i, bool first)
 {
     struct machine_step *s = d->s;
@@ -104,6 +114,7 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
 
     assert(first || row); /* machine_import_need() named it */
     count(d, key.size, row, i->value);
+    reindex(d, key, row, i->value);
     machine_due_move(d, key, old, deadline_of(i->value));
     if (i->value.size)
         write_set_put(&s->set, i->key, i->value);
@@ -153,7 +164,9 @@ static void import_keyspace(struct doing *d, const struct copy_item *i)
     else if (!keyspaces_find(own, k.v[0].id))
         keyspaces_limit(own, &(struct keyspace_limits){
                                  .keyspace = k.v[0].id,
-                                 .flags = k.v[0].flags & KEYSPACE_UNCOUNTED,
+                                 .flags = k.v[0].flags &
+                                          (KEYSPACE_UNCOUNTED |
+                                           KEYSPACE_COUNTED_LATE),
                                  .default_ttl_ms = k.v[0].default_ttl_ms});
     keyspaces_release(&k);
 }
@@ -348,10 +361,11 @@ static bool count_down(struct doing *d, struct slice key,
 
     d->keyspace = get_be32(key.data + 1);
     if (move_waste_is_counted(&d->m->move)) {
-        machine_count(d, user, row, -1);
+        machine_count(d, user, row, -1, 0, 0);
         return false;
     }
     count(d, user.size, row, slice_of("", 0));
+    reindex(d, user, row, slice_of("", 0));
     return true;
 }
 

@@ -105,9 +105,30 @@ void machine_purge(struct doing *d, uint32_t first, uint32_t last)
                                buf_slice(&behind));
     }
     buf_release(&behind);
+    for (unsigned i = 0; i < d->m->keyspaces.n; i++) {
+        const struct group_keyspace *g = &d->m->keyspaces.v[i];
+        if (g->evict && g->id >= first && g->id <= last)
+            machine_drop_index(d, g->id);
+    }
     forget_rows(d->s, first, last);
     locks_drop(&d->m->locks, first, last, &d->s->set);
     keyspaces_purged_all(&d->m->keyspaces, first, last);
+}
+
+static void limit(struct doing *d, const struct keyspace_limits *l)
+{
+    struct keyspaces *all = &d->m->keyspaces;
+    struct group_keyspace *g = keyspaces_find(all, l->keyspace);
+    const uint8_t policy = g ? g->evict : EVICT_NONE;
+
+    keyspaces_limit(all, l);
+    g = keyspaces_find(all, l->keyspace);
+    if (!g || g->evict == policy)
+        return;
+    if (policy)
+        machine_drop_index(d, g->id);
+    if (!g->keys && !g->counting && d->m->move.phase == MOVE_NONE)
+        g->indexing = false;
 }
 
 void machine_keyspace(struct doing *d, const struct operation *o,
@@ -125,7 +146,7 @@ void machine_keyspace(struct doing *d, const struct operation *o,
         machine_purge(d, keyspace, keyspace);
     else if (o->op == OP_KEYSPACE &&
              keyspace_limits_decode(o->value, &l) == STATUS_OK)
-        keyspaces_limit(&d->m->keyspaces, &l);
+        limit(d, &l);
     else
         assert(!"a command that machine_needs() did not let pass");
 }
@@ -211,7 +232,8 @@ enum status machine_quota_moved(const struct doing *d, struct slice from,
 }
 
 void machine_count(struct doing *d, struct slice key,
-                   const struct view_row *row, long size)
+                   const struct view_row *row, long size, uint64_t version,
+                   uint64_t deadline)
 {
     struct group_keyspace *g = counted(d);
     int64_t keys, bytes;
@@ -222,4 +244,8 @@ void machine_count(struct doing *d, struct slice key,
     growth(d, key, row, size, &keys, &bytes);
     if (keys || bytes)
         keyspaces_count(&d->m->keyspaces, g, keys, bytes);
+    if (g->evict)
+        machine_reindex(d, g, key, machine_row_state(d->s, row),
+                        (struct key_state){version, deadline,
+                                           (uint64_t)MAX_OF(size, 0)});
 }

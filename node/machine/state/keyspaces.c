@@ -12,9 +12,13 @@
 enum {
     FORMAT_1 = 1,      /* what earlier programs read, too */
     FORMAT_2 = 2,
+    FORMAT_3 = 3,      /* as long as FORMAT_2 */
     BYTES_SHORT = 48,  /* of FORMAT_1, as it once was */
     BYTES_1 = 64,
     BYTES_2 = 72,
+    POLICY_MASK = 3,   /* of the byte `eviction` */
+    INDEXING = 4,
+    COUNTING = 8,
 };
 
 void keyspaces_clear(struct keyspaces *k)
@@ -117,7 +121,7 @@ static void note(struct keyspaces *k, uint32_t id)
     k->changed[k->n_changed++] = id;
 }
 
-static void changed(struct keyspaces *k, struct group_keyspace *g)
+void keyspaces_changed(struct keyspaces *k, struct group_keyspace *g)
 {
     if (!g->dirty)
         note(k, g->id);
@@ -139,21 +143,30 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
                            struct slice value)
 {
     struct group_keyspace *g;
+    uint8_t eviction;
 
     if (key.size != LAYOUT_KEYSPACE_KEY_BYTES ||
         key.data[0] != LAYOUT_KEYSPACE || !value.size)
         return STATUS_CORRUPT;
-    if (value.data[0] != FORMAT_1 && value.data[0] != FORMAT_2)
+    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_3)
         return STATUS_WRONG_VERSION;
-    if ((value.data[0] == FORMAT_2
+    if ((value.data[0] >= FORMAT_2
              ? value.size != BYTES_2
              : value.size != BYTES_1 && value.size != BYTES_SHORT) ||
         value.data[1] > 1 || value.data[2] & ~KEYSPACE_LIMIT_FLAGS)
+        return STATUS_CORRUPT;
+    eviction = value.data[0] == FORMAT_3 ? value.data[3] : 0;
+    if ((eviction & ~(INDEXING | COUNTING)) > EVICT_LAST ||
+        (value.data[2] & KEYSPACE_UNCOUNTED &&
+         (eviction || value.data[2] & KEYSPACE_COUNTED_LATE)))
         return STATUS_CORRUPT;
     if (value.data[1])
         return load_purged(k, get_be32(key.data + 1), value);
     g = find_or_add(k, get_be32(key.data + 1));
     g->flags = value.data[2];
+    g->evict = eviction & POLICY_MASK;
+    g->indexing = eviction & INDEXING;
+    g->counting = eviction & COUNTING;
     g->changed = get_u64(value.data + 8);
     g->keys_max = get_u64(value.data + 16);
     g->bytes_max = get_u64(value.data + 24);
@@ -183,9 +196,15 @@ static uint8_t *put_record(struct write_set *set, uint32_t id, bool second)
 static void write_living(const struct group_keyspace *g,
                          struct write_set *set)
 {
-    bool second = g->default_ttl_ms || g->flags & KEYSPACE_UNCOUNTED;
+    bool third = g->evict || g->counting || g->flags & KEYSPACE_COUNTED_LATE;
+    bool second = third || g->default_ttl_ms || g->flags & KEYSPACE_UNCOUNTED;
     uint8_t *at = put_record(set, g->id, second);
 
+    if (third) {
+        at[0] = FORMAT_3;
+        at[3] = g->evict | (g->indexing ? INDEXING : 0) |
+                (g->counting ? COUNTING : 0);
+    }
     at[2] = g->flags;
     put_u64(at + 8, g->changed);
     put_u64(at + 16, g->keys_max);
@@ -230,6 +249,7 @@ void keyspaces_write(struct keyspaces *k, struct write_set *set)
 
 void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
 {
+    bool was_counted = keyspaces_counted(k, l->keyspace);
     struct group_keyspace *g;
 
     if (keyspaces_is_purged(k, l->keyspace))
@@ -237,6 +257,11 @@ void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
     g = find_or_add(k, l->keyspace);
     if (g->changed > l->changed)
         return;
+    if (!was_counted || l->flags & KEYSPACE_UNCOUNTED)
+        g->counting = l->flags & KEYSPACE_COUNTED_LATE;
+    if (g->evict != l->evict)
+        g->indexing = l->evict != EVICT_NONE;
+    g->evict = l->evict;
     g->changed = l->changed;
     g->keys_max = l->keys_max;
     g->bytes_max = l->bytes_max;
@@ -245,7 +270,7 @@ void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
     g->default_ttl_ms = l->default_ttl_ms;
     g->flags = l->flags;
     g->wanted_keys = g->wanted_bytes = 0;
-    changed(k, g);
+    keyspaces_changed(k, g);
 }
 
 void keyspaces_purged_all(struct keyspaces *k, uint32_t first, uint32_t last)
@@ -276,7 +301,7 @@ static uint64_t plus(uint64_t v, int64_t by)
 static void shift(struct group_keyspace *g, uint64_t *share, int64_t by,
                   uint8_t none)
 {
-    if (!*share && !(g->flags & none))
+    if (g->evict || (!*share && !(g->flags & none)))
         return;
     *share = plus(*share, by);
     g->flags = (uint8_t)(*share ? g->flags & ~none : g->flags | none);
@@ -285,6 +310,10 @@ static void shift(struct group_keyspace *g, uint64_t *share, int64_t by,
 void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
                      int64_t keys, int64_t bytes)
 {
+    if (g->counting) {
+        keyspaces_count(k, g, keys, bytes);
+        return;
+    }
     keys = MAX_OF(keys, -(int64_t)g->keys);
     bytes = MAX_OF(bytes, -(int64_t)g->bytes);
     shift(g, &g->keys_max, keys, KEYSPACE_NO_KEYS);
@@ -311,12 +340,17 @@ static bool is_too_much(uint64_t use, int64_t more, uint64_t most, bool has)
 enum status keyspaces_room(struct group_keyspace *g, int64_t keys,
                            int64_t bytes)
 {
-    bool over_keys = is_over(g->keys, keys, g->keys_max,
-                             g->flags & KEYSPACE_NO_KEYS);
-    bool over_bytes = is_over(g->bytes, bytes, g->bytes_max,
-                              g->flags & KEYSPACE_NO_BYTES);
+    bool no_keys = g->flags & KEYSPACE_NO_KEYS;
+    bool no_bytes = g->flags & KEYSPACE_NO_BYTES;
+    bool over_keys = is_over(g->keys, keys, g->keys_max, no_keys);
+    bool over_bytes = is_over(g->bytes, bytes, g->bytes_max, no_bytes);
 
-    if (!over_keys && !over_bytes)
+    if (g->evict)
+        return is_over(0, keys, no_keys ? 0 : g->keys_max, no_keys) ||
+                       is_over(0, bytes, no_bytes ? 0 : g->bytes_max, no_bytes)
+                   ? STATUS_QUOTA
+                   : STATUS_OK;
+    if (g->counting || (!over_keys && !over_bytes))
         return STATUS_OK;
     if ((over_keys && is_too_much(g->keys, keys, g->keys_most,
                                   g->flags & KEYSPACE_MORE_KEYS)) ||
@@ -335,9 +369,9 @@ void keyspaces_count(struct keyspaces *k, struct group_keyspace *g,
 {
     /* Never below 0: a count that is a little off must not stop all replicas,
      * who would meet the same entry at each start. */
-    g->keys = plus(g->keys, keys);
-    g->bytes = plus(g->bytes, bytes);
-    changed(k, g);
+    g->keys = g->counting ? g->keys + (uint64_t)keys : plus(g->keys, keys);
+    g->bytes = g->counting ? g->bytes + (uint64_t)bytes : plus(g->bytes, bytes);
+    keyspaces_changed(k, g);
 }
 
 /* ---- commands ---- */
@@ -352,8 +386,10 @@ void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out)
     buf_u64(out, l->keys_most);
     buf_u64(out, l->bytes_most);
     /* Earlier programs, who may follow, stop at what they do not know. */
-    if (l->default_ttl_ms || l->flags & KEYSPACE_UNCOUNTED)
+    if (l->default_ttl_ms || l->flags & KEYSPACE_UNCOUNTED || l->evict)
         buf_u64(out, l->default_ttl_ms);
+    if (l->evict)
+        buf_u8(out, l->evict);
 }
 
 enum status keyspace_limits_decode(struct slice value,
@@ -373,7 +409,11 @@ enum status keyspace_limits_decode(struct slice value,
     }
     if (reader_left(&r))
         out->default_ttl_ms = reader_u64(&r);
+    out->evict = reader_left(&r) ? reader_u8(&r) : EVICT_NONE;
     return r.failed || reader_left(&r) || !out->changed ||
+                   out->evict > EVICT_LAST ||
+                   (out->flags & KEYSPACE_UNCOUNTED &&
+                    (out->evict || out->flags & KEYSPACE_COUNTED_LATE)) ||
                    out->flags & ~KEYSPACE_LIMIT_FLAGS ||
                    out->default_ttl_ms > OPERATION_EXPIRE_MAX
                ? STATUS_BAD_MESSAGE

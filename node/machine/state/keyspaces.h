@@ -8,9 +8,11 @@
  * then on (ids are never reused). So it does not matter how old the map is that
  * a leader has: see spread.c. One record 'k' per keyspace (store/layout.h):
  *
- *   u8 format | u8 purged | u8 flags | u8 0 | u32 first | u64 changed |
+ *   u8 format | u8 purged | u8 flags | u8 eviction | u32 first | u64 changed |
  *   u64 keys max | u64 bytes max | u64 keys | u64 bytes | u64 keys most |
- *   u64 bytes most | of format 2: u64 default ttl
+ *   u64 bytes most | from format 2: u64 default ttl
+ *
+ * `eviction` is 0 below format 3: the policy, +4 if indexing, +8 if counting.
  *
  * Purged ones that follow each other share a record, that of the last; `first`
  * is where they begin (0: it is alone). So there are never more records than
@@ -18,7 +20,9 @@
  * keyspace whose keys live together all ids of its number go at once: map.h.)
  *
  * The limits are this group's share for now (quota.h); the flags say whether
- * there is more to be had, `most` how much. Pure. */
+ * there is more to be had, `most` how much. With an eviction policy they are
+ * the whole limits, and refuse only a command that alone exceeds one, or with
+ * NO_KEYS and NO_BYTES any that adds to it. Pure. */
 #ifndef NODE_MACHINE_STATE_KEYSPACES_H
 #define NODE_MACHINE_STATE_KEYSPACES_H
 
@@ -37,7 +41,8 @@ enum keyspace_limit_flag {
     KEYSPACE_NO_BYTES = 8,
     KEYSPACE_UNCOUNTED = 16, /* nobody counts its keys: only the default time
                                 to live was told */
-    KEYSPACE_LIMIT_FLAGS = 31,
+    KEYSPACE_COUNTED_LATE = 32, /* it may have keys that were not counted */
+    KEYSPACE_LIMIT_FLAGS = 63,
 };
 
 struct group_keyspace {
@@ -50,6 +55,13 @@ struct group_keyspace {
                                        all the same; 0: nobody said */
     uint64_t keys, bytes;
     uint64_t default_ttl_ms; /* of a SET that says nothing of it; 0: none */
+    uint8_t evict;      /* enum evict_policy */
+    bool counting;      /* `keys` and `bytes` are only changes, modulo 2^64, and
+                           no limit holds (eviction.h) */
+    bool indexing;      /* older keys may lack their line in the index */
+    /* Not stored. No line below this rank was written, or spared by an EVICT,
+     * since the leader last read the index. */
+    uint64_t lowest_rank;
     /* Not stored. What the keyspace would hold here after what was BUSY since
      * the last limits; 0: nothing was. */
     uint64_t wanted_keys, wanted_bytes;
@@ -93,6 +105,8 @@ bool keyspaces_are_purged(const struct keyspaces *k, uint32_t first,
 /* A record of the store. CORRUPT, WRONG_VERSION */
 MUST_CHECK enum status keyspaces_load(struct keyspaces *k, struct slice key,
                                       struct slice value);
+/* The caller has changed a stored field. */
+void keyspaces_changed(struct keyspaces *k, struct group_keyspace *g);
 /* Append the records of those that changed. */
 void keyspaces_write(struct keyspaces *k, struct write_set *set);
 
@@ -102,6 +116,7 @@ struct keyspace_limits {
     uint8_t flags;
     uint64_t keys_most, bytes_most;
     uint64_t default_ttl_ms;
+    uint8_t evict; /* enum evict_policy */
 };
 /* The settings of a keyspace as of epoch `changed`; of older epochs than those
  * known they are passed over. */
@@ -123,8 +138,8 @@ void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
 
 /* LIMITS command's value (an OP_KEYSPACE of a data group): u32 keyspace | u64
  * changed | u64 keys max | u64 bytes max | u8 flags | u64 keys most | u64 bytes
- * most | u64 default ttl (the last one, three or four may be missing: 0).
- * PURGE's: u32 keyspace. */
+ * most | u64 default ttl | u8 evict (the last one, two, four or five may be
+ * missing: 0). PURGE's: u32 keyspace. */
 void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out);
 MUST_CHECK enum status keyspace_limits_decode(struct slice value,
                                               struct keyspace_limits *out);

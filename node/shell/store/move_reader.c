@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "node/machine/move/move_cleanup.h"
+#include "node/machine/state/eviction.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
@@ -113,7 +114,7 @@ static bool enough(void *of)
 
 struct copy_source copy_walk_begin(struct copy_walk *w)
 {
-    const struct store_iter_options o = {.tier = STORE_ANY,
+    const struct store_iter_options o = {.upper = w->upper, .tier = STORE_ANY,
                                          .want = LAYOUT_VALUE_HEADER_BYTES,
                                          .keep_cache = true};
 
@@ -170,6 +171,23 @@ static enum status copy_work(void *job)
     return copy_walk_end(&walk, ran);
 }
 
+static enum status eviction_work(void *job)
+{
+    struct copy_job *j = job;
+    const struct eviction_ask ask = eviction_ask_decode(j->ask.at);
+    struct copy_walk walk = {.view = j->job.view, .heads = true};
+    struct copy_source from;
+    struct buf end = {0};
+    enum status st;
+
+    eviction_ask_end(&ask, &end);
+    walk.upper = buf_slice(&end);
+    from = copy_walk_begin(&walk);
+    st = copy_walk_end(&walk, eviction_scan(&from, &ask, &j->bytes, &j->next));
+    buf_release(&end);
+    return st;
+}
+
 static void copy_done(void *job)
 {
     struct copy_job *j = job;
@@ -195,6 +213,11 @@ void move_reader_begin(struct loop *l, const struct effect *e)
                                .work = copy_work, .done = copy_done,
                                .background = e->copy.pass <= 1,
                                .status = STATUS_IO_ERROR};
+    if (e->copy.evict) { /* writes may wait for it, too */
+        j->job.work = eviction_work;
+        j->job.background =
+            eviction_ask_decode(e->copy.at).action == EVICTION_COUNT;
+    }
     j->token = e->copy.token;
     j->waste = e->copy.waste;
     j->ask = (struct copy_ask){.move = e->copy.move, .pass = e->copy.pass,

@@ -1,5 +1,5 @@
 /* move_reader.h - reads, on workers, the records that a slot move copies or
- * leaves behind. */
+ * leaves behind, and those that eviction needs. */
 #ifndef NODE_SHELL_STORE_MOVE_READER_H
 #define NODE_SHELL_STORE_MOVE_READER_H
 
@@ -18,6 +18,7 @@ struct store_view;
 struct copy_walk {
     struct store_view *view; /* borrowed */
     bool heads;              /* the beginning of a value is enough */
+    struct slice upper;      /* it ends before this key; empty: at the last */
     /* private */
     struct store_iter *it;
     struct store_value *whole;

@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "node/core/vitals.h"
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -68,6 +69,8 @@ static void info_memory(struct redis_client *c, struct buf *b)
     unsigned long total, resident = 0;
     FILE *f = fopen("/proc/self/statm", "re");
     struct rusage usage = {0};
+    uint64_t limit;
+    const char *policy = redis_maxmemory(c, &limit);
 
     if (f && fscanf(f, "%lu %lu", &total, &resident) != 2)
         resident = 0;
@@ -79,8 +82,8 @@ static void info_memory(struct redis_client *c, struct buf *b)
     memory_lines(b, "used_memory_rss", resident);
     memory_lines(b, "used_memory_peak",
                  MAX_OF(resident, (unsigned long)usage.ru_maxrss * 1024));
-    line(b, "maxmemory:0");
-    line(b, "maxmemory_policy:noeviction");
+    line(b, "maxmemory:%" PRIu64, limit);
+    line(b, "maxmemory_policy:%s", policy);
     line(b, "number_of_cached_scripts:%u",
          sources_count(scripts_sources(c->door->l->node->scripts)));
 }
@@ -96,10 +99,21 @@ static void info_persistence(struct redis_client *c, struct buf *b)
     line(b, "aof_enabled:1");
 }
 
+static uint64_t evicted_keys(const struct loop *l)
+{
+    uint64_t sum = l->shard ? vitals_evicted(l->shard) : 0;
+
+    for (unsigned i = 0; i < l->node->n_loops; i++)
+        if (i != l->index)
+            sum += atomic_load(&l->node->loops[i].evicted);
+    return sum;
+}
+
 static void info_stats(struct redis_client *c, struct buf *b)
 {
     line(b, "total_connections_received:%" PRIu64, c->door->accepted);
     line(b, "total_commands_processed:%" PRIu64, c->door->commands);
+    line(b, "evicted_keys:%" PRIu64, evicted_keys(c->door->l));
 }
 
 static void info_replication(struct redis_client *c, struct buf *b)

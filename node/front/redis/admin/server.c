@@ -342,7 +342,7 @@ static void client_info(struct redis_client *c, const struct redis_args *a,
     buf_release(&line);
 }
 
-/* NO-EVICT, NO-TOUCH: nothing is ever evicted here. */
+/* NO-EVICT, NO-TOUCH: clients are not evicted, and reads touch nothing. */
 static void client_on_off(struct redis_client *c, const struct redis_args *a,
                           struct buf *out)
 {
@@ -398,12 +398,15 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     const struct address *at = redis_listen_address(c->door->l, c->port);
     char port[8], clients[16], bulk[16], databases[8],
         notify[NOTIFY_FLAGS_SIZE];
+    char maxmemory[24];
+    uint64_t limit;
+    const char *policy = redis_maxmemory(c, &limit);
     const char *const pairs[][2] = {
         {"save", ""},
         {"appendonly", "yes"},
         {"appendfsync", "always"},
-        {"maxmemory", "0"},
-        {"maxmemory-policy", "noeviction"},
+        {"maxmemory", maxmemory},
+        {"maxmemory-policy", policy},
         {"databases", databases},
         {"timeout", "0"},
         {"cluster-enabled", redis_claims_cluster(c) ? "yes" : "no"},
@@ -416,6 +419,7 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     char number[RESP_INTEGER_SIZE + 1];
 
     snprintf(port, sizeof port, "%u", at->port);
+    snprintf(maxmemory, sizeof maxmemory, "%" PRIu64, limit);
     snprintf(clients, sizeof clients, "%u",
              c->door->clients_max);
     snprintf(bulk, sizeof bulk, "%d", VALUE_BYTES_MAX);

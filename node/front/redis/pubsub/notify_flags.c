@@ -44,8 +44,9 @@ const char *notify_flags_tell(uint32_t bits, enum key_event key_event)
 
     if ((unsigned)key_event >= KEY_EVENT_NEXT)
         return NULL;
-    return bits & (key_event == KEY_EVENT_EXPIRED ? LETTER_EXPIRED
-                                                  : key_events[key_event].bit)
+    return bits & (key_event == KEY_EVENT_EXPIRED   ? LETTER_EXPIRED
+                   : key_event == KEY_EVENT_EVICTED ? LETTER_EVICTED
+                                                    : key_events[key_event].bit)
                ? key_events[key_event].text
                : NULL;
 }

@@ -15,7 +15,7 @@ enum letter_bit {
     LETTER_HASH = 1 << 4,     /* h */
     LETTER_ZSET = 1 << 5,     /* z */
     LETTER_EXPIRED = 1 << 6,  /* x */
-    LETTER_EVICTED = 1 << 7,  /* e: nothing ever is */
+    LETTER_EVICTED = 1 << 7,  /* e */
     LETTER_STREAM = 1 << 8,   /* t */
     LETTER_MODULE = 1 << 9,   /* d: there are none */
     LETTER_ALL = (1 << 10) - 1, /* A */

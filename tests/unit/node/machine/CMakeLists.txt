@@ -31,7 +31,7 @@ coat_unit_tests(
 coat_unit_tests(
   apply_host overlay page_prefetch
   calls/piece calls/read_call
-  ops/machine_call ops/machine_round
+  ops/machine_call ops/machine_evict ops/machine_round
   txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
 

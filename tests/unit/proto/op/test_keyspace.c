@@ -113,6 +113,7 @@ static void bad_names_and_too_many_are_refused(void **state)
 static void limits_change_only_where_keys_are_counted(void **state)
 {
     (void)state;
+    m->level = LEVEL_OF_EVICTION - 1;
     assert_int_equal(change("free", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
     assert_int_equal(change("free", KEYSPACE_ALTER, KEYSPACE_SET_KEYS, 5, 0,
                             0), STATUS_INVALID);
@@ -130,6 +131,25 @@ static void limits_change_only_where_keys_are_counted(void **state)
     assert_int_equal(map_keyspace_named(m, slice_str("full"))->keys_max, 7);
     assert_int_equal(change("none", KEYSPACE_ALTER, 0, 0, 0, 0),
                      STATUS_NO_KEYSPACE);
+}
+
+static void eviction_needs_its_level_and_a_limit(void **state UNUSED)
+{
+    const uint32_t set = KEYSPACE_SET_KEYS | KEYSPACE_SET_EVICT_OLDEST;
+
+    m->level = LEVEL_OF_EVICTION - 1;
+    assert_int_equal(change("c", KEYSPACE_CREATE, set, 5, 0, 0),
+                     STATUS_WRONG_VERSION);
+    m->level = LEVEL_OF_EVICTION;
+    assert_int_equal(change("c", KEYSPACE_CREATE, set, 0, 0, 0),
+                     STATUS_INVALID);
+    assert_int_equal(change("default", KEYSPACE_ALTER, set, 5, 0, 0),
+                     STATUS_OK);
+    assert_int_equal(change("default", KEYSPACE_ALTER, KEYSPACE_SET_KEYS, 0, 0,
+                            0), STATUS_INVALID);
+    assert_true(m->keyspaces[0].counted && m->keyspaces[0].counted_late);
+    assert_int_equal(m->keyspaces[0].evict, EVICT_OLDEST);
+    assert_int_equal(m->keyspaces[0].keys_max, 5);
 }
 
 /* Its name is free at once; its id is never given again; the map remembers it
@@ -361,6 +381,7 @@ int main(void)
         CASE(creating_twice_changes_nothing),
         CASE(bad_names_and_too_many_are_refused),
         CASE(limits_change_only_where_keys_are_counted),
+        CASE(eviction_needs_its_level_and_a_limit),
         CASE(a_dropped_keyspace_is_forgotten_when_all_have_purged),
         CASE(keys_live_together_or_not_for_ever),
         CASE(those_that_live_together_are_in_different_groups),

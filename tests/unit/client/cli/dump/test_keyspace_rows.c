@@ -21,6 +21,8 @@ static void settings_read_back(void **state)
         {.set = COUNTED | COAT_KEYSPACE_PER_KEY, .keys_max = 5,
          .bytes_max = UINT64_C(1) << 60},
         {.set = COAT_KEYSPACE_TOGETHER, .default_ttl = 90000},
+        {.set = COUNTED | COAT_KEYSPACE_ATOMIC | COAT_KEYSPACE_EVICT_TTL,
+         .keys_max = 5},
     };
 
     (void)state;
@@ -82,6 +84,8 @@ static void other_rows_are_none(void **state)
     must_be("{\"keyspace\":\"a\",\"keys_max\":\"many\"}\n", true,
             "must be integers");
     must_be("{\"keyspace\":\"a\",\"multi_key\":true}\n", true, "must be");
+    must_be("{\"keyspace\":\"a\",\"evict\":\"lru\"}\n", true, "must be");
+    must_be("{\"keyspace\":\"a\",\"evict\":\"ttl\"}\n", true, "needs");
     must_be("{\"keyspace\":\"a\",\"together\":true,\"multi_key\":\"atomic\"}\n",
             true, "does not apply");
 }

@@ -119,6 +119,29 @@ void reclaimer_role(struct shard *x UNUSED, struct replica *its UNUSED)
 {
 }
 
+/* So does eviction: test_evictor.c. */
+void evictor_release(struct evictor *j UNUSED)
+{
+}
+
+void evictor_look(struct shard *x UNUSED)
+{
+}
+
+void evictor_review(struct shard *x UNUSED, const struct replica *its UNUSED)
+{
+}
+
+uint8_t evictor_refusals(const struct shard *x UNUSED, uint32_t group UNUSED,
+                         uint32_t keyspace UNUSED)
+{
+    return 0;
+}
+
+void evictor_report(const struct shard *x UNUSED, struct quota_use *u UNUSED)
+{
+}
+
 /* Comparing needs replicas: test_verify.c. */
 void verify_map(struct shard *x UNUSED)
 {

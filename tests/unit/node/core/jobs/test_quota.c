@@ -247,6 +247,15 @@ static void what_is_told_reads_back(void **state)
     assert_int_equal(n, 1);
     quota_use_read(&r, &got);
     assert_memory_equal(&u, &got, sizeof u);
+    u.front = 9;
+    u.pledge = (struct amount){10, 11};
+    quota_use_add(&b, 0, &u);
+    assert_true(quota_use_decode(buf_slice(&b), &ask, &n, &r));
+    quota_use_read(&r, &got);
+    assert_int_equal(got.front, 0);
+    quota_use_read(&r, &got);
+    assert_memory_equal(&u, &got, sizeof u);
+    assert_int_equal(reader_left(&r), 0);
     for (size_t size = 0; size < b.size; size++) {
         struct slice cut = exact_copy(buf_slice(&b), size);
         assert_false(quota_use_decode(cut, &ask, &n, &r));

@@ -49,7 +49,7 @@ static void objects_are_described(void **state)
          "+OK\r\n+OK\r\n:45\r\n$3\r\nint\r\n$6\r\nembstr\r\n$3\r\nraw\r\n"
          "$-1\r\n:1\r\n$-1\r\n");
     talk(fd, "object idletime s\r\nobject foo s\r\nobject encoding\r\n",
-         "-ERR idle time is not tracked: nothing is evicted here\r\n"
+         "-ERR idle time is not tracked: reads leave no trace\r\n"
          "-ERR unknown subcommand 'foo'. Try OBJECT HELP.\r\n"
          "-ERR wrong number of arguments for 'object|encoding' command\r\n");
     talk_send(fd, "object help\r\n");

@@ -1,0 +1,106 @@
+/* eviction_plan.c - see eviction_plan.h. */
+#include "node/core/jobs/eviction_plan.h"
+
+static uint64_t beyond(uint64_t use, uint64_t limit)
+{
+    return limit && use > limit ? use - limit : 0;
+}
+
+static double fraction(uint64_t part, uint64_t whole)
+{
+    return whole ? (double)part / (double)whole : 0;
+}
+
+static bool is_heard(const struct eviction_facts *f, const struct quota_use *u)
+{
+    return instant_since(f->now, u->heard).ms < EVICTION_SILENT_MS;
+}
+
+/* The slack grows with the excess: if keys were spread evenly in time, it would
+ * hold just enough of them. */
+static uint64_t with_slack(const struct eviction_facts *f,
+                           const struct eviction_plan *p, uint64_t front)
+{
+    double part = MAX_OF(fraction(p->over.keys, p->total.keys),
+                         fraction(p->over.bytes, p->total.bytes));
+    uint64_t span = MAX_OF(front, f->clock_ms) - MIN_OF(front, f->clock_ms);
+    uint64_t slack =
+        EVICTION_SLACK_MS + (uint64_t)((double)span * MIN_OF(part, 0.25));
+
+    return front + MIN_OF(slack, FRONT_NONE - front);
+}
+
+static uint64_t share_of(uint64_t excess, uint64_t own, uint64_t all,
+                         bool first)
+{
+    uint64_t share = (uint64_t)((double)excess * fraction(own, all));
+
+    return MIN_OF(share + first, excess);
+}
+
+static void share(const struct eviction_facts *f, struct eviction_plan *p,
+                  uint64_t earliest, struct amount pledged)
+{
+    const uint64_t last = MIN_OF(with_slack(f, p, earliest), FRONT_BLOCKED - 1);
+    const struct amount excess = amount_less(p->over, pledged);
+    struct amount all = {0};
+
+    if (f->own->front > last)
+        return;
+    for (const struct quota_use *u = f->uses; u < f->uses + f->n; u++) {
+        if (!is_heard(f, u) || u->front > last)
+            continue;
+        if (u != f->own && u->heard.ms <= f->pledged_at.ms)
+            return;
+        all.keys += u->keys;
+        all.bytes += u->bytes;
+    }
+    p->share.keys = share_of(excess.keys, f->own->keys, all.keys, p->first);
+    p->share.bytes = share_of(excess.bytes, f->own->bytes, all.bytes, p->first);
+}
+
+struct eviction_plan eviction_plan(const struct eviction_facts *f)
+{
+    struct eviction_plan p = {.exhausted = true, .first = true};
+    const struct quota_use *own = f->own;
+    uint64_t others = FRONT_NONE;
+    struct amount pledged = {0};
+
+    for (const struct quota_use *u = f->uses; u < f->uses + f->n; u++) {
+        p.total.keys += u->keys;
+        p.total.bytes += u->bytes;
+        p.exhausted &= u->front == FRONT_NONE;
+        if (!is_heard(f, u))
+            continue;
+        if (u->front == FRONT_PREPARING)
+            return (struct eviction_plan){.preparing = true};
+        pledged.keys += u->pledge.keys;
+        pledged.bytes += u->pledge.bytes;
+        if (u == own)
+            continue;
+        others = MIN_OF(others, u->front);
+        p.first &= own->front < u->front ||
+                   (own->front == u->front && own->group < u->group);
+    }
+    p.over.keys = beyond(p.total.keys, f->limit.keys);
+    p.over.bytes = beyond(p.total.bytes, f->limit.bytes);
+    p.until = with_slack(f, &p, others);
+    p.spare = own->keys / EVICTION_SPARE;
+    share(f, &p, MIN_OF(others, own->front), pledged);
+    return p;
+}
+
+bool eviction_is_full(struct eviction_ceiling *c, uint64_t limit,
+                      uint64_t total)
+{
+    const uint64_t margin = MIN_OF(limit / EVICTION_MARGIN, UINT64_MAX - limit);
+    const uint64_t was = MIN_OF(c->last, c->at);
+
+    if (!c->at)
+        c->at = total;
+    else if (total < was)
+        c->at -= (was - total + 1) / 2;
+    c->at = MAX_OF(c->at, limit + margin);
+    c->last = total;
+    return limit && total > c->at;
+}

@@ -1,0 +1,69 @@
+/* eviction_plan.h - decides which groups evict, how much, and when writes wait.
+ *
+ * A limit is about the whole keyspace. With its usage (quota.h), each leader
+ * reports its FRONT, the time of the first line in its eviction index
+ * (eviction.h), and its PLEDGE, the amount that it is about to evict.
+ *
+ *   excess = all usage - all pledges - limit
+ *
+ * The groups whose fronts are within a slack of the earliest front share the
+ * excess, in proportion to their usage. Each stops when it gets further than
+ * the slack ahead of another group, so the groups merge their orders and a
+ * group without writes gives up its old keys too. A group takes a new share
+ * only when it has heard from the other sharing groups since its last one.
+ *
+ * A group that has been silent for EVICTION_SILENT_MS still counts with its
+ * usage, but the others evict in its place. Pure. */
+#ifndef NODE_CORE_JOBS_EVICTION_PLAN_H
+#define NODE_CORE_JOBS_EVICTION_PLAN_H
+
+#include "node/core/jobs/quota.h"
+
+enum {
+    EVICTION_SILENT_MS = 1000,
+    EVICTION_SLACK_MS = 100, /* at least; reports take about 20 ms */
+    EVICTION_MARGIN = 10,    /* writes wait above limit + limit / this */
+    EVICTION_SPARE = 64,     /* usage / this may be evicted out of order */
+};
+
+/* Fronts that are no times. */
+#define FRONT_PREPARING UINT64_C(0) /* its keys are being counted or indexed */
+#define FRONT_UNKNOWN UINT64_C(1)   /* its leader has yet to look */
+#define FRONT_BLOCKED (UINT64_MAX - 1) /* it cannot evict at the moment */
+#define FRONT_NONE UINT64_MAX          /* it has nothing to evict */
+
+struct eviction_facts {
+    const struct quota_use *uses; /* of all groups that are known */
+    unsigned n;
+    const struct quota_use *own;  /* one of them */
+    struct amount limit;          /* 0: none */
+    instant now, pledged_at;      /* when `own` last took a share */
+    uint64_t clock_ms;
+};
+
+struct eviction_plan {
+    struct amount total;
+    struct amount over;  /* beyond the limit, without regard to pledges */
+    bool preparing;      /* some group is; then the rest is zero */
+    bool exhausted;      /* no group has anything to evict */
+    struct amount share; /* that the group may pledge now */
+    bool first;          /* its front is the earliest: it may round up */
+    uint64_t until;      /* it evicts lines up to this time, */
+    uint64_t spare;      /* ... and in each share so many later ones */
+};
+
+struct eviction_plan eviction_plan(const struct eviction_facts *f);
+
+/* Of one measure, keys or bytes: the usage above which writes wait. It begins
+ * at the current usage if that is higher than the limit and its margin, as when
+ * the limit was lowered, and then falls by half of what is evicted. So writes
+ * slow down, but do not stop. Zero-initialized is the beginning. */
+struct eviction_ceiling {
+    uint64_t at, last;
+};
+
+/* Follow the usage. True: writes have to wait. */
+bool eviction_is_full(struct eviction_ceiling *c, uint64_t limit,
+                      uint64_t total);
+
+#endif

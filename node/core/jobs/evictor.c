@@ -1,0 +1,583 @@
+/* evictor.c - see evictor.h. */
+#include "node/core/jobs/evictor.h"
+
+#include <stdlib.h>
+
+#include "node/core/jobs/eviction_plan.h"
+#include "node/core/jobs/jobs.h"
+#include "node/core/jobs/recover.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "node/machine/state/eviction.h"
+#include "proto/base/log.h"
+#include "proto/call/call_check.h"
+#include "proto/slot.h"
+
+enum {
+    POLL_MS = 5,      /* while there is work; also the rest after a vain scan */
+    FRONT_MS = 50,    /* over the limit, an older front is looked up again */
+    FAILED_MS = 1000, /* after a scan that the store could not serve */
+    PER_MS = 128,     /* a turn is followed by 1 ms of rest per so many */
+};
+
+/* What a leader knows. It starts over when its term or the settings change. */
+struct progress {
+    uint64_t epoch;       /* of the settings; 0: it has to start over */
+    struct buf from;      /* the store key at which the next scan begins */
+    uint64_t pending;     /* lowest_rank of what the last scan may have missed,
+                             as it was not in the store yet, */
+    uint64_t scanned;     /* ... whose view had this entry */
+    uint64_t move;        /* the last move of slots then, and its phase */
+    enum move_phase phase;
+    bool skipped;         /* the last scan met keys that have to stay */
+    bool passed;          /* keys of moving slots lie before `from` */
+    uint64_t front;
+    instant front_at, not_before, pledged_at;
+    struct amount pledge;
+    struct amount taken;  /* of it, by the EVICT that is out */
+    struct eviction_plan plan; /* `spare` is counted down */
+    unsigned groups;      /* whose usage is known */
+    struct eviction_ceiling keys, bytes;
+    struct quota_use told; /* to the other groups */
+};
+
+/* One keyspace in one group. */
+struct eviction {
+    uint32_t keyspace, group;
+    uint64_t token;       /* of the scan that is out; 0: none */
+    struct buf ask;       /* the last one; its effect points here */
+    enum eviction_action action;
+    bool proposed;
+    bool full;
+    uint8_t refusals;
+    struct progress p;
+};
+
+static void release(struct eviction *e)
+{
+    buf_release(&e->ask);
+    buf_release(&e->p.from);
+}
+
+void evictor_release(struct evictor *j)
+{
+    for (unsigned i = 0; i < j->n; i++)
+        release(&j->v[i]);
+    free(j->v);
+}
+
+static struct eviction *find(const struct shard *s, uint32_t group,
+                             uint32_t keyspace)
+{
+    const struct evictor *j = &s->jobs->evictor;
+
+    for (unsigned i = SORTED_PLACE(j->v, j->n, keyspace, keyspace);
+         i < j->n && j->v[i].keyspace == keyspace; i++)
+        if (j->v[i].group == group)
+            return &j->v[i];
+    return NULL;
+}
+
+static void rest(struct shard *s, struct eviction *e, uint64_t ms)
+{
+    e->p.not_before = instant_add(s->now, MS(ms));
+}
+
+/* ---- the list ---- */
+
+static bool is_wanted(const struct replica *r, const struct map_keyspace *k)
+{
+    return r && r->group && r->raft && r->role == GROUP_LEADER && k &&
+           k->state == KEYSPACE_ACTIVE &&
+           (k->evict || tenancy_is_counting(r, k));
+}
+
+static void add(struct evictor *j, uint32_t group, uint32_t keyspace)
+{
+    unsigned at = SORTED_PLACE(j->v, j->n, keyspace, keyspace);
+
+    j->v = xrealloc(j->v, (j->n + 1) * sizeof *j->v);
+    memmove(j->v + at + 1, j->v + at, (j->n++ - at) * sizeof *j->v);
+    j->v[at] = (struct eviction){.keyspace = keyspace, .group = group};
+}
+
+/* What has a scan or an EVICT out stays until that is answered. */
+static void review(struct shard *s)
+{
+    struct evictor *j = &s->jobs->evictor;
+    unsigned n = 0;
+
+    for (struct eviction *e = j->v; j->n && e < j->v + j->n; e++) {
+        const struct replica *r = shard_find(s, e->group);
+        e->proposed &= r && r->proposals.waiting;
+        if (e->token || e->proposed ||
+            is_wanted(r, map_keyspace_find(s->map, e->keyspace)))
+            j->v[n++] = *e;
+        else
+            release(e);
+    }
+    j->n = n;
+    for (unsigned i = 0; j->review && i < s->map->n_keyspaces; i++) {
+        const struct map_keyspace *k = &s->map->keyspaces[i];
+        for (unsigned g = 0; (k->evict || k->counted_late) && g < s->n_replicas;
+             g++)
+            if (is_wanted(s->replicas[g], k) &&
+                !find(s, s->replicas[g]->group, k->id))
+                add(j, s->replicas[g]->group, k->id);
+    }
+    j->review = false;
+}
+
+void evictor_review(struct shard *s, const struct replica *r)
+{
+    struct evictor *j = &s->jobs->evictor;
+
+    for (unsigned i = 0; r && i < j->n; i++)
+        if (j->v[i].group == r->group)
+            j->v[i].p.epoch = 0;
+    for (unsigned i = 0; i < s->map->n_keyspaces; i++)
+        j->review |= s->map->keyspaces[i].evict ||
+                     s->map->keyspaces[i].counted_late;
+    if (j->n || j->review)
+        shard_wake_by(&j->next, s->now);
+}
+
+void evictor_look(struct shard *s)
+{
+    struct evictor *j = &s->jobs->evictor;
+
+    if (j->n)
+        shard_wake_by(&j->next, j->rested.ms > s->now.ms ? j->rested : s->now);
+}
+
+/* ---- scans ---- */
+
+/* The group's record of the keyspace, if it has the settings of the map. */
+static struct group_keyspace *record_of(const struct replica *r,
+                                        const struct map_keyspace *k)
+{
+    struct group_keyspace *g = keyspaces_counted(&r->machine.keyspaces, k->id);
+
+    return g && g->changed == k->changed ? g : NULL;
+}
+
+/* Go back to lines that were written below the place where scans begin. */
+static void rewind_to_lowest(struct eviction *e, const struct replica *r,
+                             struct group_keyspace *g)
+{
+    struct progress *p = &e->p;
+    const uint64_t lowest = MIN_OF(g->lowest_rank, p->pending);
+    struct buf place = {0};
+
+    eviction_key_append(&place, e->keyspace, lowest, slice_of("", 0));
+    if (slice_compare(buf_slice(&place), buf_slice(&p->from)) < 0) {
+        buf_clear(&p->from);
+        buf_append(&p->from, place.data, place.size);
+    }
+    buf_release(&place);
+    p->pending = r->apply.state == APPLY_IDLE ? UINT64_MAX
+                 : r->applied == p->scanned   ? lowest
+                                              : g->lowest_rank;
+    p->scanned = r->applied;
+    g->lowest_rank = UINT64_MAX;
+}
+
+static void scan(struct shard *s, struct eviction *e,
+                 enum eviction_action action, struct effects *fx)
+{
+    const struct eviction_ask a = {
+        .action = action, .keyspace = e->keyspace, .epoch = e->p.epoch,
+        .keys = e->p.skipped ? UINT64_MAX : e->p.pledge.keys,
+        .bytes = e->p.pledge.bytes, .from = buf_slice(&e->p.from)};
+    struct effect *effect = effects_add(fx, EFFECT_COPY, e->group);
+
+    buf_clear(&e->ask);
+    eviction_ask_encode(&a, &e->ask);
+    e->action = action;
+    e->token = ++s->next_token;
+    s->jobs->evictor.counting |= action == EVICTION_COUNT;
+    effect->copy.token = e->token;
+    effect->copy.evict = true;
+    effect->copy.at = buf_slice(&e->ask);
+}
+
+/* A share that was begun is not held up by `until` for its `spare` lines. */
+static bool may_take(struct progress *p, const struct eviction_line *line)
+{
+    const struct amount left = amount_less(p->pledge, p->taken);
+
+    if (!left.keys &&
+        (!left.bytes || (line->weight > left.bytes && !p->plan.first)))
+        return false;
+    if (line->time <= p->plan.until)
+        return true;
+    if (!p->plan.spare || !p->taken.keys)
+        return false;
+    p->plan.spare--;
+    return true;
+}
+
+static void continue_at(struct eviction *e, const struct eviction_line *line,
+                        bool behind)
+{
+    buf_clear(&e->p.from);
+    eviction_key_append(&e->p.from, e->keyspace, line->rank, line->key);
+    if (behind)
+        buf_u8(&e->p.from, 0);
+}
+
+static uint64_t front_of(const struct eviction_line *line)
+{
+    return MIN_OF(MAX_OF(line->time, FRONT_UNKNOWN + 1), FRONT_BLOCKED - 1);
+}
+
+/* Append to `out` the lines that are to be evicted; `more`: others follow them.
+ * The next scan passes over keys of moving slots, but not over locked ones. */
+static void choose(struct shard *s, struct eviction *e, const struct machine *m,
+                   struct reader lines, bool more, struct buf *out)
+{
+    const struct lock *lock = locks_held(&m->locks, e->keyspace);
+    struct progress *p = &e->p;
+    struct eviction_line line;
+    bool locked = false, stopped = false;
+
+    p->skipped = false;
+    p->front = FRONT_BLOCKED;
+    while (!stopped && eviction_next(&lines, &line)) {
+        uint16_t slot = slot_in(e->keyspace, line.key);
+        bool away = m->move.phase != MOVE_NONE && !slots_own(m->slots, slot);
+        bool held = !away && lock && slot_set_has(&lock->slots, slot);
+        stopped = !away && !held && !may_take(p, &line);
+        if (!locked)
+            continue_at(e, &line, !held && !stopped);
+        locked |= held;
+        p->passed |= away;
+        p->skipped |= away || held;
+        if (away || held)
+            continue;
+        p->front = front_of(&line);
+        if (stopped)
+            break;
+        eviction_add(out, &line);
+        p->taken.keys++;
+        p->taken.bytes += line.weight;
+    }
+    if (!stopped && !more)
+        p->front = locked || p->passed ? FRONT_BLOCKED : FRONT_NONE;
+    more &= !stopped && (p->taken.keys || !locked);
+    p->front_at = more && !p->taken.keys ? (instant){0} : s->now;
+    if (!more)
+        p->pledge = p->taken;
+    if (!more && !p->taken.keys)
+        rest(s, e, POLL_MS);
+}
+
+static void failed(struct shard *s, struct eviction *e, uint64_t ms)
+{
+    buf_clear(&e->p.from);
+    e->p.pledge = e->p.taken = (struct amount){0};
+    e->p.front = FRONT_BLOCKED;
+    rest(s, e, ms);
+}
+
+static void propose(struct shard *s, struct replica *r, struct eviction *e,
+                    struct slice value, struct effects *fx)
+{
+    const struct operation o = {.op = OP_EVICT, .argument = e->keyspace,
+                                .value = value};
+
+    e->proposed = propose_own(s, r, &o, fx);
+    if (!e->proposed)
+        failed(s, e, FRONT_MS);
+}
+
+static void scanned(struct shard *s, struct replica *r, struct eviction *e,
+                    const struct event *event, struct effects *fx)
+{
+    const enum status st = event->copied.status;
+    struct eviction_command c;
+    struct buf value = {0};
+
+    if (st == STATUS_NOT_MET || st == STATUS_STALLED) {
+        rest(s, e, POLL_MS);
+    } else if (st != STATUS_OK || !eviction_decode(event->copied.bytes, &c)) {
+        log_warn("eviction_failed", "group=%u keyspace=%u status=%s", r->group,
+                 e->keyspace, status_name(st));
+        failed(s, e, FAILED_MS);
+    } else if (c.action == EVICTION_REMOVE) {
+        eviction_begin(&value, c.action, c.epoch);
+        choose(s, e, &r->machine, c.body, event->copied.next.size, &value);
+        if (e->p.taken.keys)
+            propose(s, r, e, buf_slice(&value), fx);
+    } else {
+        buf_clear(&e->p.from);
+        buf_append(&e->p.from, event->copied.next.data,
+                   event->copied.next.size);
+        propose(s, r, e, event->copied.bytes, fx);
+    }
+    buf_release(&value);
+}
+
+bool evictor_on_copied(struct shard *s, const struct event *event,
+                       struct effects *fx)
+{
+    struct evictor *j = &s->jobs->evictor;
+
+    for (unsigned i = 0; i < j->n; i++) {
+        struct eviction *e = &j->v[i];
+        struct replica *r;
+        if (!e->token || e->token != event->copied.token)
+            continue;
+        e->token = 0;
+        j->counting &= e->action != EVICTION_COUNT;
+        r = shard_find(s, e->group);
+        if (r && e->p.epoch)
+            scanned(s, r, e, event, fx);
+        shard_wake_by(&j->next, s->now);
+        return true;
+    }
+    return false;
+}
+
+void evictor_decided(struct shard *s, uint32_t group, uint32_t keyspace,
+                     const struct reply *reply)
+{
+    struct eviction *e = find(s, group, keyspace);
+    struct replica *r = shard_find(s, group);
+
+    if (reply->status == STATUS_OK)
+        s->counts.evicted += reply->argument;
+    if (!e)
+        return;
+    e->proposed = false;
+    e->p.pledge = amount_less(e->p.pledge, e->p.taken);
+    e->p.taken = (struct amount){0};
+    if (reply->status != STATUS_OK)
+        failed(s, e, POLL_MS);
+    if (r && e->action == EVICTION_COUNT)
+        tenancy_tell_again(r); /* shares follow from the usage */
+    shard_wake_by(&s->jobs->evictor.next, s->now);
+}
+
+/* ---- turns ---- */
+
+static bool is_busy(const struct eviction *e)
+{
+    return e->token || e->proposed;
+}
+
+static bool may_scan(const struct shard *s, const struct replica *r,
+                     const struct eviction *e)
+{
+    return !is_busy(e) && instant_reached(s->now, e->p.not_before) &&
+           mover_leads(r) && r->mode == REPLICA_SERVING && !s->stopping &&
+           !s->map->restoring && !recover_waits(s, r);
+}
+
+/* Bring what the leader knows up to date with its group's state. */
+static void refresh(struct eviction *e, const struct replica *r,
+                    const struct map_keyspace *k)
+{
+    const struct group_keyspace *g = record_of(r, k);
+    const struct move *move = &r->machine.move;
+    struct progress *p = &e->p;
+    uint64_t lowest;
+
+    if (p->epoch != k->changed && is_busy(e)) {
+        p->epoch = 0;
+    } else if (p->epoch != k->changed) {
+        buf_release(&p->from);
+        *p = (struct progress){.epoch = k->changed, .pending = UINT64_MAX};
+    }
+    if (!p->epoch || !g || g->counting || g->indexing) {
+        p->front = FRONT_PREPARING;
+        return;
+    }
+    if (!is_busy(e) && (p->move != move->last || p->phase != move->phase)) {
+        p->move = move->last;
+        p->phase = move->phase;
+        p->passed = false;
+        p->groups = 0;
+        p->front = FRONT_PREPARING;
+    }
+    if (p->front == FRONT_PREPARING) {
+        buf_clear(&p->from);
+        p->front = FRONT_UNKNOWN;
+    }
+    lowest = MIN_OF(g->lowest_rank, p->pending);
+    if (lowest < UINT64_MAX)
+        p->front = MIN_OF(p->front, MAX_OF(k->evict == EVICT_TTL || !lowest
+                                               ? lowest
+                                               : r->applied_clock_ms,
+                                           FRONT_UNKNOWN));
+}
+
+static struct eviction_plan plan(struct shard *s, const struct replica *r,
+                                 struct eviction *e,
+                                 const struct map_keyspace *k)
+{
+    const struct group_keyspace *g = record_of(r, k);
+    const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, k->id);
+    struct quota_use alone = {.keyspace = k->id, .group = r->group,
+                              .keys = g ? g->keys : 0,
+                              .bytes = g ? g->bytes : 0, .heard = s->now};
+    struct eviction_facts f = {.uses = &alone, .n = 1, .own = &alone,
+                               .limit = {k->keys_max, k->bytes_max},
+                               .now = s->now, .pledged_at = e->p.pledged_at,
+                               .clock_ms = s->timekeeper.wall_ms};
+    struct eviction_plan p;
+
+    evictor_report(s, &alone);
+    if (q) {
+        f.uses = q->v;
+        f.n = q->n;
+        f.own = quota_of(q, r->group);
+    }
+    p = eviction_plan(&f);
+    p.exhausted &= k->evict == EVICT_TTL &&
+                   (!q || q->n + 1 >= s->map->n_groups ||
+                    !quota_is_new(q, s->now));
+    if (p.preparing || e->p.groups != f.n)
+        e->p.keys = e->p.bytes = (struct eviction_ceiling){0};
+    e->p.groups = p.preparing ? 0 : f.n;
+    return p;
+}
+
+/* Tell the other groups what has changed; `ask` them to answer. */
+static void tell(struct shard *s, struct eviction *e, bool ask)
+{
+    const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, e->keyspace);
+    const struct quota_use *u = q ? quota_of(q, e->group) : NULL;
+    const struct quota_use *was = &e->p.told;
+
+    if (!u || (!ask && u->keys == was->keys && u->bytes == was->bytes &&
+               u->front == was->front))
+        return;
+    e->p.told = *u;
+    tenancy_tell_soon(s, ask);
+}
+
+/* True: there is more to do. */
+static bool evict(struct shard *s, struct replica *r, struct eviction *e,
+                  const struct map_keyspace *k, struct effects *fx)
+{
+    const struct eviction_plan now = plan(s, r, e, k);
+    const bool over = !amount_is_zero(now.over) && !now.exhausted;
+    struct progress *p = &e->p;
+    bool keys = eviction_is_full(&p->keys, k->keys_max, now.total.keys);
+    bool bytes = eviction_is_full(&p->bytes, k->bytes_max, now.total.bytes);
+
+    e->full = (keys || bytes) && over;
+    if (now.exhausted)
+        e->refusals = (now.over.keys ? KEYSPACE_NO_KEYS : 0) |
+                      (now.over.bytes ? KEYSPACE_NO_BYTES : 0);
+    tell(s, e, over);
+    p->plan.until = now.until;
+    if (!e->proposed) { /* clients may have deleted keys */
+        p->pledge.keys = MIN_OF(p->pledge.keys, now.over.keys);
+        p->pledge.bytes = MIN_OF(p->pledge.bytes, now.over.bytes);
+    }
+    if (!over || p->front == FRONT_PREPARING || !may_scan(s, r, e))
+        return over;
+    if (amount_is_zero(p->pledge) && !amount_is_zero(now.share)) {
+        p->plan = now;
+        p->pledge = now.share;
+        p->pledged_at = s->now;
+    }
+    if (!amount_is_zero(p->pledge) ||
+        (p->front != FRONT_NONE &&
+         instant_since(s->now, p->front_at).ms >= FRONT_MS)) {
+        rewind_to_lowest(e, r, record_of(r, k));
+        scan(s, e, EVICTION_REMOVE, fx);
+    }
+    return true;
+}
+
+/* Tell the group the settings, count its keys, index them. True: not done. */
+static bool prepare(struct shard *s, struct replica *r, struct eviction *e,
+                    const struct map_keyspace *k, struct effects *fx)
+{
+    const struct group_keyspace *g = record_of(r, k);
+
+    if (e->p.front != FRONT_PREPARING)
+        return false;
+    if (!e->p.epoch || !may_scan(s, r, e))
+        return true;
+    if (!g && tenancy_tell(s, r, k, fx) != STATUS_OK)
+        rest(s, e, FRONT_MS);
+    else if (g && !g->counting)
+        scan(s, e, EVICTION_INDEX, fx);
+    else if (g && !s->jobs->evictor.counting)
+        scan(s, e, EVICTION_COUNT, fx);
+    return true;
+}
+
+bool evictor_turn(struct shard *s, struct effects *fx)
+{
+    struct evictor *j = &s->jobs->evictor;
+    bool more = false, opened = j->full;
+
+    if (!instant_reached(s->now, j->next))
+        return false;
+    j->next = INSTANT_NEVER;
+    j->rested = instant_add(s->now, MS(1 + j->n / PER_MS));
+    review(s);
+    for (unsigned i = 0; i < j->n; i++) {
+        const struct replica *r = shard_find(s, j->v[i].group);
+        const struct map_keyspace *k =
+            map_keyspace_find(s->map, j->v[i].keyspace);
+        if (is_wanted(r, k))
+            refresh(&j->v[i], r, k);
+        else
+            j->v[i].p.epoch = 0;
+    }
+    j->full = 0;
+    for (unsigned i = 0; i < j->n; i++) {
+        struct eviction *e = &j->v[i];
+        struct replica *r = shard_find(s, e->group);
+        const struct map_keyspace *k = map_keyspace_find(s->map, e->keyspace);
+        e->full = false;
+        e->refusals = 0;
+        if (k && k->evict && (!i || e[-1].keyspace != e->keyspace))
+            tenancy_look_around(s, k);
+        if (is_wanted(r, k))
+            more |= prepare(s, r, e, k, fx);
+        if (is_wanted(r, k) && k->evict)
+            more |= evict(s, r, e, k, fx);
+        j->full += e->full;
+    }
+    if (more)
+        shard_wake_by(&j->next, instant_add(j->rested, MS(POLL_MS)));
+    return opened;
+}
+
+/* ---- for others ---- */
+
+bool evictor_blocks(const struct shard *s, const struct routed *q)
+{
+    const struct eviction *e =
+        s->jobs->evictor.full ? find(s, q->group, q->keyspace) : NULL;
+
+    return e && e->full &&
+           (q->operation->op == OP_EVAL || operation_adds(q->operation));
+}
+
+uint8_t evictor_refusals(const struct shard *s, uint32_t group,
+                         uint32_t keyspace)
+{
+    const struct eviction *e = find(s, group, keyspace);
+    const struct map_keyspace *k = map_keyspace_find(s->map, keyspace);
+
+    return e && k && e->p.epoch == k->changed ? e->refusals : 0;
+}
+
+void evictor_report(const struct shard *s, struct quota_use *u)
+{
+    const struct eviction *e = find(s, u->group, u->keyspace);
+
+    if (e && e->p.epoch) {
+        u->front = e->p.front;
+        u->pledge = e->p.pledge;
+    }
+}

@@ -1,0 +1,107 @@
+/* eviction.h - the eviction index, and the EVICT command that uses it.
+ *
+ * In a keyspace with an eviction policy, every key that may be evicted has
+ * exactly one line in the index (the records 'o', node/store/layout.h), which
+ * is written and deleted with the key. Lines are sorted by RANK: the key's
+ * version with the policy OLDEST, and its deadline with TTL. A line's value is
+ *
+ *   u64 version | u64 weight | u64 time
+ *
+ * `weight` is what the key counts toward a limit of bytes. Versions of two
+ * groups cannot be compared, so leaders compare `time`: the deadline, or the
+ * group clock at which the key was written or imported.
+ *
+ * A leader's worker reads what to do from a view (eviction_scan()), and the
+ * leader proposes it as an EVICT. Its argument is the keyspace, its value
+ *
+ *   u8 action | u64 epoch | body
+ *
+ * It is NOT_MET unless `epoch` is that of the keyspace's settings in the group,
+ * so a choice does not outlive the policy and limit for which it was made.
+ *
+ * REMOVE evicts the key of each line if it still has the line's rank and
+ * version, and its slot is owned and not locked. The result's argument is the
+ * number of evicted keys.
+ *
+ * INDEX writes the lines of keys that are older than the policy. INDEX_LAST is
+ * the last such page.
+ *
+ * COUNT completes the usage of a keyspace that got its first limit when it
+ * existed already. Since then the group has counted changes only. The body is
+ * u64 keys | u64 bytes: what one view held beyond its own record 'k', modulo
+ * 2^64. That difference is the same in any later state.
+ *
+ * A line in a body: u16 size | key | u64 rank | its value. Pure. */
+#ifndef NODE_MACHINE_STATE_EVICTION_H
+#define NODE_MACHINE_STATE_EVICTION_H
+
+#include "node/machine/move/copy_run.h"
+
+enum {
+    EVICTION_LINES_MAX = 1024, /* of one command */
+    EVICTION_BYTES_MAX = 128 * 1024,
+    EVICTION_VALUE_BYTES = 24,
+};
+
+enum eviction_action {
+    EVICTION_REMOVE = 1,
+    EVICTION_INDEX = 2,
+    EVICTION_INDEX_LAST = 3,
+    EVICTION_COUNT = 4,
+};
+
+struct eviction_line {
+    struct slice key; /* the user's */
+    uint64_t rank, version, weight, time;
+};
+
+/* Append the store key of a line. With an empty `key`, it is the place before
+ * all lines of that rank. */
+void eviction_key_append(struct buf *out, uint32_t keyspace, uint64_t rank,
+                         struct slice key);
+/* Write EVICTION_VALUE_BYTES to `at`. */
+void eviction_value_write(uint8_t *at, const struct eviction_line *l);
+
+/* ---- the command ---- */
+
+struct eviction_command {
+    enum eviction_action action;
+    uint64_t epoch;
+    struct reader body;
+};
+
+/* Append all but the body. */
+void eviction_begin(struct buf *out, enum eviction_action action,
+                    uint64_t epoch);
+void eviction_add(struct buf *out, const struct eviction_line *l);
+/* False: it is malformed, or its action is unknown. */
+MUST_CHECK bool eviction_decode(struct slice value,
+                                struct eviction_command *out);
+/* The next line of a body, borrowed; false at the end, or on an error. */
+bool eviction_next(struct reader *body, struct eviction_line *out);
+
+/* ---- reading a view ---- */
+
+struct eviction_ask {
+    enum eviction_action action; /* not INDEX_LAST */
+    uint32_t keyspace;
+    uint64_t epoch;
+    uint64_t keys, bytes; /* REMOVE: list so much, and one more line */
+    struct slice from;    /* a store key; empty: the first */
+};
+
+void eviction_ask_encode(const struct eviction_ask *a, struct buf *out);
+/* Of bytes that eviction_ask_encode() wrote. `from` is borrowed. */
+struct eviction_ask eviction_ask_decode(struct slice bytes);
+/* Append the store key below which the scan stays. */
+void eviction_ask_end(const struct eviction_ask *a, struct buf *out);
+
+/* Append the value of an EVICT to `out`. Replace `next` with the store key at
+ * which to continue; empty: that was all. COUNT reads the whole keyspace.
+ * NOT_MET: the view has other settings. CORRUPT, WRONG_VERSION. Ignore `out`
+ * and `next` after any of these. */
+MUST_CHECK enum status eviction_scan(const struct copy_source *in,
+                                     const struct eviction_ask *a,
+                                     struct buf *out, struct buf *next);
+
+#endif

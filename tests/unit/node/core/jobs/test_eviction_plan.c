@@ -1,0 +1,134 @@
+/* test_eviction_plan.c - which groups evict, how much, and when writes wait. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/jobs/eviction_plan.h"
+
+enum { NOW = 50000, CLOCK = 1000000, OLD = CLOCK - 10000 };
+
+static struct quota_use uses[3];
+
+static int start(void **state UNUSED)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(uses); i++)
+        uses[i] = (struct quota_use){.group = i + 1, .keys = 100 * (i + 1ul),
+                                     .bytes = 1000, .front = OLD,
+                                     .heard = {NOW}};
+    return 0;
+}
+
+static struct eviction_plan plan_at(unsigned own, struct amount limit,
+                                    uint64_t pledged_at)
+{
+    return eviction_plan(&(struct eviction_facts){
+        .uses = uses, .n = ARRAY_LEN(uses), .own = &uses[own], .limit = limit,
+        .now = {NOW}, .pledged_at = {pledged_at}, .clock_ms = CLOCK});
+}
+
+static uint64_t keys_of(unsigned own, uint64_t limit)
+{
+    return plan_at(own, (struct amount){.keys = limit}, 0).share.keys;
+}
+
+static void nothing_goes_up_to_the_limit(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(keys_of(i, 600), 0);
+        assert_int_equal(keys_of(i, 0), 0);
+        assert_int_equal(keys_of(i, 599), !i); /* one key, in one group */
+    }
+}
+
+static void groups_of_one_age_share_by_usage(void **state UNUSED)
+{
+    assert_in_range(keys_of(0, 540), 10, 11);
+    assert_in_range(keys_of(1, 540), 19, 20);
+    assert_int_equal(keys_of(2, 540), 30);
+    assert_in_range(plan_at(2, (struct amount){.bytes = 2700}, 0).share.bytes,
+                    99, 100);
+}
+
+/* Broken: the group that takes the writes would lose its new keys, while an
+ * idle one keeps old keys for ever. */
+static void the_group_with_the_oldest_keys_goes_first(void **state UNUSED)
+{
+    uses[0].front = uses[2].front = CLOCK - 1000;
+    assert_int_equal(keys_of(0, 590) + keys_of(2, 590), 0);
+    assert_int_equal(keys_of(1, 590), 10);
+    assert_in_range(plan_at(1, (struct amount){.keys = 590}, 0).until,
+                    CLOCK - 1000, CLOCK - 800);
+}
+
+/* Broken: every group would evict the whole excess. */
+static void no_excess_is_taken_twice(void **state UNUSED)
+{
+    uses[0].pledge.keys = 60;
+    assert_int_equal(keys_of(2, 540), 0);
+    uses[0].pledge.keys = 0;
+    uses[0].heard.ms = NOW - 20;
+    assert_int_equal(
+        plan_at(2, (struct amount){.keys = 540}, NOW - 10).share.keys, 0);
+}
+
+static void others_evict_for_a_silent_or_blocked_group(void **state UNUSED)
+{
+    uses[0].front = FRONT_PREPARING;
+    assert_true(plan_at(2, (struct amount){.keys = 540}, 0).preparing);
+    uses[0].heard.ms = NOW - EVICTION_SILENT_MS;
+    uses[1].front = FRONT_BLOCKED;
+    assert_int_equal(keys_of(1, 540), 0);
+    assert_int_equal(keys_of(2, 540), 60);
+}
+
+static void only_empty_indexes_are_exhausted(void **state UNUSED)
+{
+    uses[0].front = uses[1].front = FRONT_NONE;
+    uses[2].front = FRONT_BLOCKED;
+    assert_false(plan_at(0, (struct amount){.keys = 540}, 0).exhausted);
+    uses[2].front = FRONT_NONE;
+    assert_true(plan_at(0, (struct amount){.keys = 540}, 0).exhausted);
+    assert_int_equal(keys_of(0, 540), 0);
+}
+
+static void writes_wait_above_the_margin(void **state UNUSED)
+{
+    struct eviction_ceiling c = {0}, none = {0}, huge = {0};
+
+    assert_false(eviction_is_full(&c, 1000, 0));
+    assert_false(eviction_is_full(&c, 1000, 1100));
+    assert_true(eviction_is_full(&c, 1000, 1101));
+    assert_false(eviction_is_full(&c, 1000, 900));
+    assert_true(eviction_is_full(&c, 1000, 1101));
+    assert_false(eviction_is_full(&none, 0, 1) ||
+                 eviction_is_full(&none, 0, 9));
+    assert_false(eviction_is_full(&huge, UINT64_MAX - 1, 1) ||
+                 eviction_is_full(&huge, UINT64_MAX - 1, UINT64_MAX));
+}
+
+/* Broken: writes stop until all the excess has gone, or it never goes. */
+static void a_lowered_limit_lets_half_as_much_in(void **state UNUSED)
+{
+    struct eviction_ceiling c = {0};
+
+    assert_false(eviction_is_full(&c, 1000, 9000));
+    assert_true(eviction_is_full(&c, 1000, 9001));
+    assert_false(eviction_is_full(&c, 1000, 8000));
+    assert_false(eviction_is_full(&c, 1000, 8500));
+    assert_true(eviction_is_full(&c, 1000, 8501));
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup(f, start)
+    const struct CMUnitTest tests[] = {
+        TEST(nothing_goes_up_to_the_limit),
+        TEST(groups_of_one_age_share_by_usage),
+        TEST(the_group_with_the_oldest_keys_goes_first),
+        TEST(no_excess_is_taken_twice),
+        TEST(others_evict_for_a_silent_or_blocked_group),
+        TEST(only_empty_indexes_are_exhausted),
+        TEST(writes_wait_above_the_margin),
+        TEST(a_lowered_limit_lets_half_as_much_in),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,150 @@
+/* test_evictor.c - keyspaces that evict, in a cluster of three groups. */
+#include "tests/unit/node/core/asking.h"
+
+#include <stdio.h>
+
+#include "proto/op/keyspace.h"
+
+enum {
+    OLDEST = KEYSPACE_SET_EVICT_OLDEST,
+    SOONEST = KEYSPACE_SET_EVICT_TTL,
+    HOUR_MS = 3600000,
+};
+
+static struct trial t;
+
+static int start(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+
+    o.groups = 3;
+    o.level = FEATURE_LEVEL;
+    trial_start(&t, &o);
+    trial_run(&t, 3000);
+    asking_begin(&t);
+    return 0;
+}
+
+static int end(void **state UNUSED)
+{
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+    return 0;
+}
+
+static void change(enum keyspace_action action, uint32_t set, uint64_t keys)
+{
+    const struct keyspace_change c = {
+        .action = action, .keys_max = keys,
+        .set = set | (keys ? KEYSPACE_SET_KEYS : 0)};
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("c")};
+    struct buf value = {0};
+
+    keyspace_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(ask_op(&t.c.nodes[0], "", o, NULL)->status, STATUS_OK);
+    buf_release(&value);
+    trial_run(&t, 1500);
+}
+
+static enum status ask(enum op op, const char *prefix, unsigned i, uint64_t ttl)
+{
+    char key[32];
+
+    snprintf(key, sizeof key, "%s%u", prefix, i);
+    return ask_op(&t.c.nodes[0], "c",
+                  (struct operation){.op = op, .key = slice_str(key),
+                                     .flags = ttl ? OPERATION_TTL : 0,
+                                     .expire = ttl},
+                  NULL)
+        ->status;
+}
+
+static void fill(const char *prefix, unsigned n, uint64_t pause_ms)
+{
+    for (unsigned i = 0; i < n; i++) {
+        assert_int_equal(ask(OP_SET, prefix, i, 0), STATUS_OK);
+        trial_run(&t, pause_ms);
+    }
+    trial_run(&t, 1500);
+}
+
+static unsigned left(const char *prefix, unsigned first, unsigned end)
+{
+    unsigned n = 0;
+
+    for (unsigned i = first; i < end; i++)
+        n += ask(OP_GET, prefix, i, 0) == STATUS_OK;
+    return n;
+}
+
+/* Broken: the group that takes all writes evicts its own, new keys. */
+static void idle_groups_give_up_their_old_keys(void **state UNUSED)
+{
+    change(KEYSPACE_CREATE, OLDEST, 30);
+    fill("old", 30, 300);
+    assert_int_equal(left("old", 0, 30), 30);
+    fill("{hot}", 20, 50);
+    assert_int_equal(left("{hot}", 0, 20), 20);
+    assert_int_equal(left("old", 0, 18), 0);
+    assert_in_range(left("old", 0, 30), 8, 10);
+}
+
+static void keys_without_a_deadline_stay_and_then_writes_fail(void **s UNUSED)
+{
+    change(KEYSPACE_CREATE, SOONEST, 10);
+    for (unsigned i = 0; i < 10; i++)
+        assert_int_equal(ask(OP_SET, "t", i, (20 - i) * (uint64_t)HOUR_MS),
+                         STATUS_OK);
+    fill("a", 4, 600);
+    assert_int_equal(left("t", 0, 6), 6);
+    assert_int_equal(left("t", 6, 10), 0);
+    fill("b", 7, 600);
+    assert_int_equal(ask(OP_SET, "c", 0, 0), STATUS_QUOTA);
+    assert_int_equal(ask(OP_SET, "a", 0, 0), STATUS_OK);
+    assert_int_equal(left("a", 0, 4) + left("b", 0, 7), 11);
+    assert_int_equal(ask(OP_EXPIRE, "a", 1, HOUR_MS), STATUS_OK);
+    trial_run(&t, 1000);
+    assert_int_equal(left("a", 1, 2), 0);
+    assert_int_equal(ask(OP_SET, "c", 0, 0), STATUS_OK);
+}
+
+static void keys_that_were_there_are_counted_and_evicted(void **state UNUSED)
+{
+    change(KEYSPACE_CREATE, KEYSPACE_SET_TOGETHER, 0);
+    fill("k", 40, 0);
+    change(KEYSPACE_ALTER, 0, 40);
+    assert_int_equal(ask(OP_SET, "k", 40, 0), STATUS_QUOTA);
+    change(KEYSPACE_ALTER, OLDEST, 25);
+    assert_int_equal(left("k", 0, 15), 0);
+    assert_int_equal(left("k", 15, 40), 25);
+    change(KEYSPACE_ALTER, KEYSPACE_SET_EVICT_NONE, 5);
+    assert_int_equal(left("k", 15, 40), 25);
+    assert_int_equal(ask(OP_SET, "k", 40, 0), STATUS_QUOTA);
+}
+
+static void a_first_limit_is_shared_by_the_groups(void **state UNUSED)
+{
+    unsigned taken = 0;
+
+    change(KEYSPACE_CREATE, 0, 0);
+    fill("k", 20, 0);
+    change(KEYSPACE_ALTER, 0, 25);
+    for (unsigned i = 20; i < 40; i++)
+        taken += ask(OP_SET, "k", i, 0) == STATUS_OK;
+    assert_in_range(taken, 5, 7);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, start, end)
+    const struct CMUnitTest tests[] = {
+        TEST(idle_groups_give_up_their_old_keys),
+        TEST(keys_without_a_deadline_stay_and_then_writes_fail),
+        TEST(keys_that_were_there_are_counted_and_evicted),
+        TEST(a_first_limit_is_shared_by_the_groups),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,221 @@
+/* test_machine_evict.c - the eviction index, its scans, and EVICT. */
+#include "tests/unit/node/machine/calling.h"
+#include "tests/unit/node/machine/two_groups.h"
+
+#include "node/machine/state/eviction.h"
+
+static struct buf found, next; /* by the last scan */
+static uint64_t epoch;
+
+static void tell(struct rig *r, unsigned policy, uint8_t flags)
+{
+    const struct keyspace_limits l = {.changed = ++epoch, .bytes_max = 100000,
+                                      .flags = flags, .evict = (uint8_t)policy};
+    struct buf b = {0};
+
+    keyspace_limits_encode(&l, &b);
+    rig_do(r, 1000,
+           (struct operation){.op = OP_KEYSPACE, .value = buf_slice(&b)});
+    buf_release(&b);
+}
+
+static enum status scan(struct rig *r, enum eviction_action action,
+                        uint64_t keys)
+{
+    struct table_walk w = {.t = &r->store};
+    const struct copy_source in = table_source(&w);
+    const struct eviction_ask a = {.action = action, .epoch = epoch,
+                                   .keys = keys};
+
+    buf_clear(&found);
+    return eviction_scan(&in, &a, &found, &next);
+}
+
+static const struct result *evict(struct rig *r)
+{
+    return rig_do(r, 1000, (struct operation){.op = OP_EVICT,
+                                              .value = buf_slice(&found)});
+}
+
+/* The keys in the index, in order, as "key:weight ". */
+static const char *order(struct rig *r)
+{
+    static char text[200];
+    struct eviction_command c;
+    struct eviction_line line;
+    size_t at = 0;
+
+    assert_int_equal(scan(r, EVICTION_REMOVE, UINT64_MAX), STATUS_OK);
+    assert_true(eviction_decode(buf_slice(&found), &c));
+    text[0] = 0;
+    while (eviction_next(&c.body, &line))
+        at += (size_t)snprintf(text + at, sizeof text - at, "%.*s:%u ",
+                               (int)line.key.size, (const char *)line.key.data,
+                               (unsigned)line.weight);
+    return text;
+}
+
+static void restart(struct rig *r)
+{
+    struct write_set kept = {0};
+
+    mem_table_kept(&r->store, &kept);
+    assert_int_equal(machine_load_kept(&r->m, &kept), STATUS_OK);
+    write_set_release(&kept);
+}
+
+static void every_write_keeps_the_index(void **state)
+{
+    struct rig *r = *state;
+
+    tell(r, EVICT_OLDEST, 0);
+    rig_do(r, 1000, rig_op(OP_SET, "a", "1", 0));
+    rig_says(r, "set b 22");
+    rig_says(r, "rpush c x");
+    rig_do(r, 1000, rig_op(OP_APPEND, "a", "23", 0));
+    rig_says(r, "expire b 100");
+    assert_string_equal(order(r), "b:3 c:6 a:4 ");
+    restart(r);
+    rig_says(r, "rename b d");
+    rig_do(r, 1000, rig_op(OP_DELETE, "c", "", 0));
+    assert_string_equal(order(r), "a:4 d:3 ");
+    tell(r, EVICT_NONE, 0);
+    rig_says(r, "set e 1");
+    assert_int_equal(rig_rows(r, LAYOUT_EVICTION), 0);
+}
+
+static void only_keys_with_a_deadline_are_in_that_of_ttl(void **state)
+{
+    struct rig *r = *state;
+
+    tell(r, EVICT_TTL, 0);
+    rig_says(r, "set a 1 ex 30");
+    rig_says(r, "set b 1 ex 20");
+    rig_says(r, "set c 1");
+    assert_string_equal(order(r), "b:2 a:2 ");
+    rig_says(r, "persist b"); /* after it was chosen */
+    assert_int_equal(evict(r)->argument, 1);
+    assert_string_equal(rig_key_events(r), "D:a:evicted:0 ");
+    assert_true(rig_holds(r, "b", "1") && rig_holds(r, "c", "1"));
+    assert_int_equal(rig_rows(r, LAYOUT_EVICTION) + rig_lines(r), 0);
+}
+
+static void an_old_choice_removes_nothing(void **state)
+{
+    struct rig *r = *state;
+
+    for (unsigned policy = EVICT_TTL; policy <= EVICT_LAST; policy++) {
+        rig_says(r, "del a");
+        tell(r, policy, 0);
+        rig_says(r, "set a 1 ex 30");
+        assert_string_equal(order(r), "a:2 ");
+        rig_says(r, "set a 2 keepttl");
+        assert_int_equal(evict(r)->argument, 0);
+        assert_string_equal(order(r), "a:2 ");
+        tell(r, policy, 0); /* the limit may be another one now */
+        assert_int_equal(evict(r)->status, STATUS_NOT_MET);
+        assert_true(rig_holds(r, "a", "2"));
+    }
+}
+
+static void locked_and_moving_keys_stay(void **state)
+{
+    struct rig *r = *state;
+    const uint16_t slot = slot_of(slice_str("b"));
+    struct slot_set locked = {0};
+    struct write_set set = {0};
+
+    tell(r, EVICT_OLDEST, 0);
+    rig_says(r, "set a 1");
+    rig_says(r, "set b 1");
+    rig_many(r, "rpush tree", 300, 20);
+    order(r);
+    slot_set_add(&locked, slot_of(slice_str("a")));
+    locks_take(&r->m.locks, 0, (struct round_id){.number = 1}, &locked,
+               r->index, &set);
+    write_set_release(&set);
+    r->m.move.phase = MOVE_FROZEN;
+    move_add_slot(r->m.move.slots, slot);
+    r->m.slots[slot / 8] &= (uint8_t)~(1u << slot % 8);
+    assert_int_equal(evict(r)->argument, 1);
+    assert_string_equal(order(r), "a:2 b:2 ");
+    assert_int_equal(rig_rows(r, LAYOUT_DEAD), 1);
+    assert_int_equal(keyspaces_find(&r->m.keyspaces, 0)->bytes, 4);
+}
+
+/* Broken: what changes between the view and the entry is counted wrongly. */
+static void older_keys_are_counted_and_indexed(void **state)
+{
+    struct rig *r = *state;
+    const struct group_keyspace *g;
+
+    rig_says(r, "set a 1");
+    rig_says(r, "set b 1");
+    rig_says(r, "set c 1");
+    rig_says(r, "rpush d x");
+    tell(r, EVICT_OLDEST, KEYSPACE_COUNTED_LATE);
+    rig_says(r, "del a");
+    assert_int_equal(scan(r, EVICTION_COUNT, 0), STATUS_OK);
+    rig_says(r, "del b");
+    restart(r);
+    assert_int_equal(evict(r)->status, STATUS_OK);
+    assert_int_equal(evict(r)->status, STATUS_NOT_MET);
+    g = keyspaces_find(&r->m.keyspaces, 0);
+    assert_true(g->keys == 2 && g->bytes == 8 && g->indexing);
+    assert_int_equal(scan(r, EVICTION_INDEX, 0), STATUS_OK);
+    rig_says(r, "set c 12");
+    assert_int_equal(evict(r)->status, STATUS_OK);
+    restart(r);
+    assert_false(keyspaces_find(&r->m.keyspaces, 0)->indexing);
+    assert_string_equal(order(r), "d:6 c:3 ");
+}
+
+static void only_what_can_never_fit_is_refused(void **state)
+{
+    struct rig *r = *state;
+
+    tell(r, EVICT_OLDEST, 0);
+    assert_string_equal(rig_many(r, "rpush a", 2, 60000), "!QUOTA");
+    for (unsigned i = 0; i < 3; i++)
+        assert_string_not_equal(rig_many(r, "rpush a", 1, 60000), "!QUOTA");
+    tell(r, EVICT_OLDEST, KEYSPACE_NO_BYTES);
+    assert_string_equal(rig_says(r, "set b 1"), "!QUOTA");
+}
+
+static void a_scan_is_short_and_trusts_nothing(void **state)
+{
+    struct rig *r = *state;
+    struct write_set set = {0};
+    struct eviction_command c;
+
+    tell(r, EVICT_OLDEST, 0);
+    rig_says(r, "mset a 1 b 1 c 1");
+    assert_int_equal(scan(r, EVICTION_REMOVE, 1), STATUS_OK);
+    assert_int_equal(next.data[next.size - 1], 'c');
+    found.size--;
+    assert_false(eviction_decode(buf_slice(&found), &c));
+    write_set_put(&set, buf_slice(&next), slice_str("short"));
+    mem_table_apply(&r->store, &set);
+    write_set_release(&set);
+    assert_int_equal(scan(r, EVICTION_REMOVE, 3), STATUS_CORRUPT);
+    epoch++;
+    assert_int_equal(scan(r, EVICTION_REMOVE, 1), STATUS_NOT_MET);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        RIG_TEST(every_write_keeps_the_index),
+        RIG_TEST(only_keys_with_a_deadline_are_in_that_of_ttl),
+        RIG_TEST(an_old_choice_removes_nothing),
+        RIG_TEST(locked_and_moving_keys_stay),
+        RIG_TEST(older_keys_are_counted_and_indexed),
+        RIG_TEST(only_what_can_never_fit_is_refused),
+        RIG_TEST(a_scan_is_short_and_trusts_nothing),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+    buf_release(&found);
+    buf_release(&next);
+    return failed;
+}
