@@ -8,6 +8,7 @@ add_library(coat_sim STATIC
   faults_network.c faults_node.c faults_slots.c history.c homes.c invariants.c
   lists.c mem_store.c model.c network.c planted.c promises.c restored.c
   row_backup.c row_bank.c row_collection.c row_condition.c row_count.c
+  row_cache.c
   row_evaluation.c row_expiry.c row_large.c row_leftover.c row_lock.c
   row_pair.c row_queue.c row_scan.c row_tenant.c row_token.c row_watch.c rows.c
   sleeper.c steward.c stored_calls.c trial.c truth.c users.c workload.c
@@ -119,6 +120,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(users --seed 11 --users 300)
   sim_sample(failing_stores --seed 13 --reads-stall --writes-fail)
   sim_sample(across --seed 15 --across)
+  sim_sample(eviction --seed 17 --evict)
 
   # For tests/run --full, which builds sim_table.
   include(ProcessorCount)

@@ -175,7 +175,7 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     x->o.groups = MAX_OF(x->o.groups, 2u);
     what = draw_types(x, seed);
     for (unsigned i = 0; i < ROW_KINDS; i++)
-        if (i != ROW_leftovers && rng_below(&rng, 2))
+        if (i != ROW_leftovers && i != ROW_caches && rng_below(&rng, 2))
             x->askers[i] = 0;
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
         x->askers[rows[i]] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
@@ -235,7 +235,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     draw_lull(&x, seed);
     if (what == WANDER_TYPES)
         what = draw_types(&x, seed);
-    else if (what == WANDER_ACROSS)
+    else if (what == WANDER_ACROSS || what == WANDER_EVICT)
         what = draw_across(&x, seed);
     draw_moves(&x, seed, what != WANDER_SOME);
     draw_slots(&x, seed, what);
@@ -252,7 +252,13 @@ struct course course_of(uint64_t seed)
 
 struct course course_wandering(uint64_t seed, enum wanders what)
 {
-    return draw(seed, what);
+    struct course x = draw(seed, what);
+
+    if (what == WANDER_EVICT) { /* a restored cache goes on evicting */
+        x.askers[ROW_caches] = ASKERS_OF_ROW_MAX;
+        x.askers[ROW_backups] = 0;
+    }
+    return x;
 }
 
 struct course course_large(uint64_t seed)

@@ -8,6 +8,7 @@
  *   scans       in order, complete, each page of one moment     row_scan.c
  *   watches     each change once, in order                      row_watch.c
  *   tenants     keyspaces: counted, limited, dropped whole      row_tenant.c
+ *   caches      only what may be is evicted; the index is true  row_cache.c
  *   moments     counters, by clients of a moment's life         row_count.c
  *   together    the bank, in a keyspace that is all in one group row_bank.c
  *   large       values of which an entry can look at few        row_large.c
@@ -51,7 +52,8 @@
     X(blocking)                                                                \
     X(pairs)                                                                   \
     X(token)                                                                   \
-    X(jobs)
+    X(jobs)                                                                    \
+    X(caches)
 
 enum row_number {
 #define X(name) ROW_##name,
