@@ -69,7 +69,8 @@
     X(RESTORE, 58, "restore", KEY)                                             \
     X(PFADD, 59, "pfadd", STRING)                                              \
     X(GEORADIUSSTORE, 60, "georadiusstore", ZSET)                              \
-    X(GEOSEARCHSTORE, 61, "geosearchstore", ZSET)
+    X(GEOSEARCHSTORE, 61, "geosearchstore", ZSET)                              \
+    X(EVICTED, 62, "evicted", KEY)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

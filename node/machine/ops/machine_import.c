@@ -95,6 +95,16 @@ static struct lines lines_of(struct slice record)
     return (struct lines){v.expire_at_ms, layout_fields_due(v.flags, v.bytes)};
 }
 
+static void reindex(struct doing *d, struct slice key,
+                    const struct view_row *row, struct slice after)
+{
+    struct group_keyspace *g = machine_evicting(d);
+
+    if (g)
+        machine_reindex(d, g, key, machine_row_state(d->s, row),
+                        machine_record_state(after, after.size));
+}
+
 static void import_data(struct doing *d, const struct copy_item *i, bool first)
 {
     struct machine_step *s = d->s;
@@ -109,6 +119,7 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
 
     assert(first || row); /* machine_import_need() named it */
     count(d, key.size, row, i->value);
+    reindex(d, key, row, i->value);
     machine_due_move(d, key, old.key, new.key);
     machine_fields_move(d, key, old.fields, new.fields);
     if (i->value.size)
@@ -159,7 +170,9 @@ static void import_keyspace(struct doing *d, const struct copy_item *i)
     else if (!keyspaces_find(own, k.v[0].id))
         keyspaces_limit(own, &(struct keyspace_limits){
                                  .keyspace = k.v[0].id,
-                                 .flags = k.v[0].flags & KEYSPACE_UNCOUNTED,
+                                 .flags = k.v[0].flags &
+                                          (KEYSPACE_UNCOUNTED |
+                                           KEYSPACE_COUNTED_LATE),
                                  .default_ttl_ms = k.v[0].default_ttl_ms});
     keyspaces_release(&k);
 }
@@ -354,10 +367,11 @@ static bool count_down(struct doing *d, struct slice key,
 
     d->keyspace = get_be32(key.data + 1);
     if (move_waste_is_counted(&d->m->move)) {
-        machine_count(d, user, row, -1);
+        machine_count(d, user, row, -1, 0, 0);
         return false;
     }
     count(d, user.size, row, slice_of("", 0));
+    reindex(d, user, row, slice_of("", 0));
     return true;
 }
 

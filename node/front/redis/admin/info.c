@@ -8,6 +8,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "node/core/vitals.h"
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -85,6 +86,8 @@ static void info_memory(struct redis_client *c, struct buf *b)
 {
     unsigned long resident = activity_resident_bytes();
     struct rusage usage = {0};
+    uint64_t limit;
+    const char *policy = redis_maxmemory(c, &limit);
 
     getrusage(RUSAGE_SELF, &usage);
     memory_lines(b, "used_memory", resident);
@@ -92,8 +95,8 @@ static void info_memory(struct redis_client *c, struct buf *b)
     memory_lines(b, "used_memory_peak",
                  MAX_OF(resident, (unsigned long)usage.ru_maxrss * 1024));
     memory_lines(b, "total_system_memory", uv_get_total_memory());
-    line(b, "maxmemory:0");
-    line(b, "maxmemory_policy:noeviction");
+    line(b, "maxmemory:%" PRIu64, limit);
+    line(b, "maxmemory_policy:%s", policy);
     line(b, "number_of_cached_scripts:%u",
          sources_count(scripts_sources(c->door->l->node->scripts)));
 }
@@ -145,9 +148,20 @@ static void total_stats(const struct redis_totals *t, struct buf *b)
     line(b, "pubsubshard_channels:%" PRIu64, t->channels[SPACE_SHARDS]);
 }
 
+static uint64_t evicted_keys(const struct loop *l)
+{
+    uint64_t sum = l->shard ? vitals_evicted(l->shard) : 0;
+
+    for (unsigned i = 0; i < l->node->n_loops; i++)
+        if (i != l->index)
+            sum += atomic_load(&l->node->loops[i].evicted);
+    return sum;
+}
+
 static void info_stats(struct redis_client *c, struct buf *b)
 {
     redis_tracking_info(c->door, true, b);
+    line(b, "evicted_keys:%" PRIu64, evicted_keys(c->door->l));
 }
 
 static void info_replication(struct redis_client *c, struct buf *b)

@@ -47,7 +47,8 @@ const char *notify_flags_tell(uint32_t bits, enum key_event key_event)
     return bits & (key_event == KEY_EVENT_EXPIRED ||
                            key_event == KEY_EVENT_HEXPIRED
                        ? LETTER_EXPIRED
-                       : key_events[key_event].bit)
+                   : key_event == KEY_EVENT_EVICTED ? LETTER_EVICTED
+                                                    : key_events[key_event].bit)
                ? key_events[key_event].text
                : NULL;
 }
