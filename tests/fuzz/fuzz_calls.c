@@ -25,6 +25,9 @@ static const char *const vocabulary[] = {
     "MAXLEN", "MINID", "LIMIT", "WITHVALUES", "WITHSCORES", "NX", "XX", "GT",
     "LT", "CH", "INCR", "BYSCORE", "BYLEX", "REV", "MIN", "MAX", "SUM",
     "WEIGHTS", "AGGREGATE", "STREAMS", "BLOCK", "NOMKSTREAM", "BY", "GET",
+    ">", "GROUP", "NOACK", "CREATE", "MKSTREAM", "SETID", "DESTROY", "IDLE",
+    "CREATECONSUMER", "DELCONSUMER", "FORCE", "JUSTID", "STREAM", "FULL",
+    "GROUPS", "CONSUMERS", "EXPORT", "IMPORT", "pending", "ENTRIESADDED",
     "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
     "ENCODING", "IDX", "LEN", "BIT"};
 

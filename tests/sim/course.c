@@ -154,6 +154,7 @@ static enum wanders draw_types(struct course *x, uint64_t seed)
     x->askers[ROW_collections] = ASKERS_OF_ROW_MAX;
     x->askers[ROW_queue] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
     x->askers[ROW_leftovers] = 1;
+    x->askers[ROW_stream] = seed % 3 == 1 ? ASKERS_OF_ROW_MAX : 0;
     x->askers[ROW_evaluations] = seed % 3 ? 0 : ASKERS_OF_ROW_MAX;
     x->askers[ROW_blocking] = x->askers[ROW_queue] ? 0 : ASKERS_OF_ROW_MAX;
     return with[rng_below(&rng, ARRAY_LEN(with))];
@@ -175,7 +176,7 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     x->o.groups = MAX_OF(x->o.groups, 2u);
     what = draw_types(x, seed);
     for (unsigned i = 0; i < ROW_KINDS; i++)
-        if (i != ROW_leftovers && rng_below(&rng, 2))
+        if (i != ROW_leftovers && i != ROW_stream && rng_below(&rng, 2))
             x->askers[i] = 0;
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
         x->askers[rows[i]] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;

@@ -20,6 +20,7 @@
  *   pairs       counters of several groups have one history     row_pair.c
  *   token       a key that is renamed is always found once      row_token.c
  *   jobs        scripts move each element to a key that it names row_queue.c
+ *   stream      a consumer group loses and doubles no entry     row_stream.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -51,7 +52,8 @@
     X(blocking)                                                                \
     X(pairs)                                                                   \
     X(token)                                                                   \
-    X(jobs)
+    X(jobs)                                                                    \
+    X(stream)
 
 enum row_number {
 #define X(name) ROW_##name,

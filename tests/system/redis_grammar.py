@@ -80,7 +80,28 @@ SET string text; HSET hash fields; SADD set names; DEL any; TYPE any
 """
 PATTERNS, NEWER = ([p.strip() for p in re.split(r"[;\n]", text) if p.strip()]
                    for text in (PATTERNS, NEWER))
-NAMES = {p.split()[0] for p in PATTERNS + NEWER}
+# Consumer groups, also as Valkey 9 has them. They are compared by themselves,
+# so that groups live long enough to have pending entries.
+CONSUMING = [p.strip() for p in re.split(r"[;\n]", """
+XADD queue [MAXLEN 8] next name text; XADD queue next name text
+XADD queue next name text; XDEL queue entry; XTRIM queue MAXLEN count
+XGROUP CREATE queue group (0|$|entry) [MKSTREAM] [ENTRIESREAD index]
+XGROUP CREATE queue group 0 MKSTREAM; XGROUP DESTROY queue group
+XGROUP SETID queue group (0|$|-|entry) [ENTRIESREAD index] [(foo|MKSTREAM)]
+XGROUP (CREATECONSUMER|DELCONSUMER) queue group consumer; XACK queue group ids
+XREADGROUP GROUP group consumer [COUNT count] [NOACK] STREAMS queue >
+XREADGROUP COUNT count GROUP group consumer STREAMS queue (>|0|entry|$|+)
+XREADGROUP GROUP group consumer [BLOCK 1] STREAMS queue queue > (>|0)
+XPENDING queue group [[IDLE idle] (-|id) (+|id) count [consumer]]
+XCLAIM queue group consumer idle ids [FORCE] [JUSTID] [RETRYCOUNT index]
+XCLAIM queue group consumer 0 ids [(IDLE|TIME) index] [LASTID entry]
+XAUTOCLAIM queue group consumer idle (-|id) [COUNT count] [JUSTID]
+XINFO STREAM queue [FULL [COUNT index]]; XINFO GROUPS queue; XLEN queue
+XINFO CONSUMERS queue group; XINFO GROUPS queue; XRANGE queue - +
+XSETID queue entry [ENTRIESADDED index] [MAXDELETEDID entry]
+XREAD [COUNT count] STREAMS queue queue + (+|entry); COPY queue queue REPLACE
+""") if p.strip()]
+NAMES = {p.split()[0] for p in PATTERNS + NEWER + CONSUMING}
 
 TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
          "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
@@ -106,7 +127,7 @@ class Grammar:
         words = [w for word in pattern.split() for w in self._words(word)]
         # The words of a subcommand are counted when it runs, not before; an
         # SPOP without its count picks by chance.
-        if self.r.random() < .02 and \
+        if self.r.random() < .02 and words[0] not in ("XGROUP", "XINFO") and \
                 words[0] not in ("OBJECT", "MEMORY", "SPOP"):
             words = self.r.choice([words[:-1], [*words, "foo"]])
         return words
@@ -187,6 +208,25 @@ class Grammar:
     def next(self):
         self.ms += self.r.randrange(2)
         return f"{self.ms}-*"
+
+    def queue(self):
+        return self.r.choices(["x1", "x2", "s1"], [30, 10, 1])[0]
+
+    def group(self):
+        return self.r.choices(["g", "g2", ""], [8, 2, 1])[0]
+
+    def consumer(self):
+        return self.r.choice(["ann", "an", "bob", ""])
+
+    def idle(self):
+        return self.r.choice([0, 0, 0, 0, -1, 10 ** 15, "x"])
+
+    def entry(self):
+        r = self.r
+        return f"{max(0, self.ms + 1 - r.randrange(9))}-{r.choice('0001')}"
+
+    def ids(self):
+        return [self.entry() for _ in range(self.r.randrange(1, 9))]
 
     def id(self):
         r = self.r

@@ -29,16 +29,22 @@ def fill(r, name, n):
         ["SADD", f"set {name}", b"\xff", *numbers],
         ["ZADD", f"zset {name}", *[w for i in numbers for w in (i / 7, i)]],
         ["RPUSH", f"list {name}", *numbers],
-        *[["XADD", f"stream {name}", i, "f", i] for i in numbers[:200]]])
+        *[["XADD", f"stream {name}", i, "f", i] for i in numbers[:200]],
+        ["XGROUP", "CREATE", f"stream {name}", "g", 0],
+        ["XREADGROUP", "GROUP", "g", "ann", "COUNT", n // 20 + 2, "STREAMS",
+         f"stream {name}", ">"], ["XDEL", f"stream {name}", 2]])
 
 
 class Writer(threading.Thread):
-    """Pushes and scores numbers, by a node that stays."""
+    """Pushes, scores and streams numbers, by a node that stays."""
 
     def __init__(self, c, number):
         super().__init__(daemon=True)
         self.door, self.n = door(c, number), 0
         self.ends, self.wrong = False, None
+        self.consumer = door(c, number)
+        all_done(self.door, [["XGROUP", "CREATE", "{w}log", "g", 0,
+                              "MKSTREAM"]])
 
     def run(self):
         while not self.ends and not self.wrong:
@@ -47,8 +53,17 @@ class Writer(threading.Thread):
                                       ["ZADD", "{w}board", n * 7919 % 1000, n]])
             if got != [n, 1]:
                 self.wrong = f"{n}: {got}"
+            self.consume(n)
             self.n = n
             threading.Event().wait(0.002)  # leaves the processor to the nodes
+
+    def consume(self, n):
+        self.consumer.send("XREADGROUP", "GROUP", "g", "ann", "BLOCK", 0,
+                           "STREAMS", "{w}log", ">")
+        self.door.ask("XADD", "{w}log", n, "f", "v")
+        got = self.consumer.read()
+        if got != [[b"{w}log", [[b"%d-0" % n, [b"f", b"v"]]]]]:
+            self.wrong = f"entry {n}: {got}"
 
     def wait_more(self, more):
         until = self.n + more
@@ -88,6 +103,7 @@ def collections_move_there_and_back_while_nodes_are_killed():
         expect(r.ask("ZRANGE", "{w}board", 0, -1) ==
                sorted((b"%d" % i for i in numbers),
                       key=lambda m: (int(m) * 7919 % 1000, m)), "the board")
+        expect(r.ask("XPENDING", "{w}log", "g")[0] == writer.n, "all pending")
         expect(ask(c, "dump", "--to", "{", "-") == before, "all the others")
 
 
@@ -108,6 +124,7 @@ def collections_come_back_from_backups_and_dumps():
         ask(c, "backup", f"{path}/next", "--base", f"{path}/full",
             "--consistent")
         before = ask(c, "dump", "--all-keyspaces", "-")
+        expect('["pending","g","2-0","ann",' in before, "groups are dumped")
         expect("hash a\t\t(hash)\n" in ask(c, "scan"), "a scan tells types")
         expect(json.loads(ask(c, "-o", "json", "scan", "list a"))["type"] ==
                "list", "in JSON, too")
@@ -145,7 +162,7 @@ def contents(dump):
         if row.get("type") == "set":
             texts = [text.encode() for text in texts] + \
                 list(map(base64.b64decode, row.get("elements_base64", [])))
-        elements += texts
+        elements += texts + row.get("state", [])
         if row.get("type") in ("hash", "set", "zset"):
             elements.sort()
     return keys

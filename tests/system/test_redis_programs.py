@@ -38,6 +38,7 @@ QUEUES = {
     "sidekiq": lambda: ["ruby", f"{HERE}/clients/sidekiq_app.rb"],
     "rq": lambda: [PYTHON, f"{HERE}/clients/rq_app.py"],
     "laravel": lambda: ["php", f"{HERE}/clients/laravel_queue.php"],
+    "symfony": lambda: ["php", f"{HERE}/clients/symfony_messenger.php"],
 }
 
 
@@ -125,7 +126,7 @@ def register(name):
                             jobs.wait_more()
     works.__name__ = f"{name}_works"
     survives.__name__ = f"{name}_does_each_job_once_while_leaders_die"
-    test(works)
+    test(works, full=name == "symfony")
     test(survives, full=True)
 
 

@@ -10,10 +10,12 @@ from harness import test
 
 UNITS = ("type/string", "type/incr", "type/hash", "type/set", "type/zset",
          "type/list", "type/list-2", "type/list-3", "keyspace", "scan",
+         "type/stream", "type/stream-cgroups",
          "expire", "protocol", "multi", "sort", "pubsub", "pubsubshard",
          "scripting")
 # They send tens of thousands of writes, one by one.
 SLOW = ("type/string", "type/hash", "type/set", "type/zset", "type/list-2",
+        "type/stream",
         "type/list-3", "scan", "sort")
 # They run in database 9 too, which is in one group. Some of their tests select
 # other databases, and run only there.

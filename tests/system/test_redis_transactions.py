@@ -331,6 +331,7 @@ SMOVE $seen $mine x; LMOVE $secret $mine LEFT LEFT; LMPOP 2 $own $secret LEFT
 BLMOVE $own $secret LEFT LEFT 1; BLPOP $mine $secret 1; SUNION $seen $secret
 SUNIONSTORE $mine $seen $secret; SUNIONSTORE $secret $seen; WATCH $own $secret
 ZUNIONSTORE $mine 2 $seen $secret; XREAD STREAMS $mine $secret 0 0
+XREADGROUP GROUP g c STREAMS $mine $seen > >; XINFO GROUPS $secret
 SORT $own BY secret:* ALPHA; SORT $own ALPHA GET secret:* STORE $mine
 SORT $own ALPHA STORE $secret"""
 CALL = "redis.call('llen', KEYS[1]) redis.call('exists', KEYS[2]) " \

@@ -7,6 +7,7 @@ import re
 
 from cluster import expect
 from harness import shared_cluster, test
+from redis_grammar import CONSUMING
 from redis_grammar import ALL_KEYS, NAMES, NEWER, PATTERNS, Grammar
 from real_servers import REDIS_7, VALKEY_9, RealRedis
 from resp import Resp
@@ -31,11 +32,35 @@ def pairs(items):
     return sorted(zip(items[::2], items[1::2]))
 
 
+# Of XINFO: what depends on the moment or on Redis' memory layout.
+VARYING = (b"idle", b"inactive", b"seen-time", b"active-time",
+           b"radix-tree-keys", b"radix-tree-nodes")
+
+
+def timeless(reply):
+    """A reply of XINFO or XPENDING. A pending entry ends with a time and a
+    count."""
+    kind, value = reply
+    if isinstance(value, dict):
+        value = [item for pair in value.items() for item in pair]
+    if not isinstance(value, list):
+        return reply
+    items = [timeless(item) for item in value]
+    for i in range(1, len(items)):
+        if items[i - 1][1] in VARYING:
+            items[i] = items[i][0], items[i][1] == -1
+    if [k for k, _ in items[-2:]] == [b":", b":"]:
+        del items[-2]
+    return kind, items
+
+
 def comparable(words, reply):
     """Without what Redis does not promise."""
     name, (kind, value) = words[0], reply
     if kind == b"-":  # Valkey's errors leave out the other's name
-        return kind, value.replace("Redis ", "")
+        return kind, value.replace("Redis ", "").replace("'xread' l", "XREAD l")
+    if name in ("XINFO", "XPENDING"):
+        return timeless(reply)
     if name in BY_CHANCE:
         return kind, len(value) if isinstance(value, list) else value is None
     if name == "TTL" and kind == b":" and value > 0:
@@ -130,6 +155,12 @@ def newer_calls_are_answered_as_valkey_9_does():
     compare(SPREAD, [4, 5], 150, VALKEY_9, NEWER)
 
 
+@test
+def consumer_groups_are_answered_as_valkey_9_does():
+    """Breaks if a delivery, a claim, a group's lag or an error differs."""
+    compare(SPREAD, [6, 7], 200, VALKEY_9, CONSUMING)
+
+
 @test(long=True)
 def many_calls_are_answered_as_a_real_redis_does():
     """The same for longer, with other seeds each time."""
@@ -137,3 +168,5 @@ def many_calls_are_answered_as_a_real_redis_does():
         compare(database, [random.randrange(1 << 30) for _ in range(10)], 1500)
     compare(SPREAD, [random.randrange(1 << 30) for _ in range(10)], 1500,
             VALKEY_9, NEWER)
+    compare(SPREAD, [random.randrange(1 << 30) for _ in range(4)], 1500,
+            VALKEY_9, CONSUMING)

@@ -68,6 +68,8 @@ HARMLESS.add("psubscribe")  # each message is checked: test_push.c
 HARMLESS.update("wait waitaof save bgsave lastsave role".split())
 # Words with which these name a key; for all others "1" is key and count.
 WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
+         "xreadgroup": "group g c streams k >", "xgroup": "destroy k g",
+         "xinfo": "groups k",
          "script": "load x", "pubsub": "channels"}
 
 

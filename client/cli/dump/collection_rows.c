@@ -56,6 +56,7 @@ struct reading {
     char place[PLACE_BYTES]; /* where it goes on, but in a list */
     bool more;
     bool empty;              /* a stream without entries, or no key at all */
+    bool state;              /* a stream's entries are written */
 };
 
 static const struct coat_answer no_items = {.kind = COAT_ANSWER_ARRAY};
@@ -128,7 +129,12 @@ static void row_write(struct reading *r, const struct coat_answer *items,
         json_object_set_new(j, "more", json_true());
     if (r->d->deadline)
         json_object_set_new(j, "deadline_ms", json_u64(r->d->deadline));
-    r->from += json_array_size(elements);
+    if (r->state) {
+        json_object_set_new(j, "elements", json_array());
+        name = strchr(name, '_') ? "state_base64" : "state";
+    } else {
+        r->from += json_array_size(elements);
+    }
     json_object_set_new(j, name, elements);
     json_print_line(j, out);
 }
@@ -163,6 +169,51 @@ static void rows_write(struct reading *r, const struct coat_answer *items,
         bytes += size;
     }
     row_write(r, &row, r->more, out);
+}
+
+/* The page of a stream's state after the record `last`, or if NULL the first.
+ * `*out` is NULL at the end, also if the key is no stream any more, or if the
+ * cluster is too old to have consumer groups. */
+static enum coat_status ask_state(const struct collection_dump *d,
+                                  const struct coat_answer *last,
+                                  struct coat_answer **out)
+{
+    struct coat_bytes w[16] = {word("XINFO"), word("EXPORT"),
+                               {d->key.data, d->key.size}};
+    enum coat_status rv;
+    size_t n = 3;
+
+    for (size_t i = 0; last && i < last->n && n < ARRAY_LEN(w); i++)
+        w[n++] = last->items[i].bytes;
+    *out = NULL;
+    rv = d->run(d->arg, w, n, out);
+    if (!rv && !(*out)->n) {
+        coat_answer_free(*out);
+        *out = NULL;
+    }
+    return rv == COAT_WRONG_VERSION ? COAT_OK : rv;
+}
+
+/* The last entries of a stream, and its state. */
+static enum coat_status stream_end_write(struct reading *r,
+                                         const struct coat_answer *items,
+                                         FILE *out)
+{
+    struct coat_answer *page = NULL, *next;
+    enum coat_status rv;
+
+    while (!(rv = ask_state(r->d, page ? &page->items[page->n - 1] : NULL,
+                            &next))) {
+        r->more = next;
+        r->state = page;
+        rows_write(r, page ? page : items, out);
+        coat_answer_free(page);
+        page = next;
+        if (!page)
+            break;
+    }
+    coat_answer_free(page);
+    return rv;
 }
 
 static enum coat_status ask(struct reading *r, struct coat_answer **answer)
@@ -228,10 +279,12 @@ static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
         return COAT_WRONG_TYPE;
     }
     items = look_at(r, answer);
-    if (items && (out || !r->more))
+    if (items && r->type == STREAM && !r->more)
+        rv = stream_end_write(r, items, out);
+    else if (items && (out || !r->more))
         rows_write(r, items, out ? out : whole);
     coat_answer_free(answer);
-    return items ? COAT_OK : COAT_BAD_MESSAGE;
+    return items ? rv : COAT_BAD_MESSAGE;
 }
 
 static enum coat_status read_all(struct reading *r, FILE *out)
@@ -339,10 +392,8 @@ enum coat_status collection_rows_write(const struct collection_dump *d,
         r.type = *(const uint8_t *)seen->value.data - 1u;
         now.deadline = seen->deadline;
         if (was_empty && r.type == STREAM &&
-            (seen->version == version || i == TYPE_TRIES)) {
-            row_write(&r, &no_items, false, out);
-            return COAT_OK;
-        }
+            (seen->version == version || i == TYPE_TRIES))
+            return stream_end_write(&r, &no_items, out);
         version = seen->version;
         rv = read_as(&r, out);
     }
@@ -438,12 +489,34 @@ static const char *elements_read(struct collection_load *l,
                   "scores and ids as numbers inside strings";
 }
 
+static const char *state_read(struct collection_load *l, const struct fields *f)
+{
+    bool packed = fields_find(f, "state") < 0;
+    struct slice text = field_named(f, packed ? "state_base64" : "state");
+    json_t *all = json_loadb(text.size ? (const char *)text.data : "",
+                             text.size, JSON_ALLOW_NUL, NULL);
+    bool fits = json_is_array(all) && l->type == STREAM && !l->texts.size;
+
+    for (size_t i = 0; fits && i < json_array_size(all); i++) {
+        const json_t *record = json_array_get(all, i);
+        fits = json_array_size(record);
+        for (size_t k = 0; fits && k < json_array_size(record); k++)
+            fits = text_read(json_array_get(record, k), packed, &l->texts);
+    }
+    l->states++;
+    json_decref(all);
+    return fits ? NULL
+                : "the state must be an array of arrays of strings, in a "
+                  "stream's row that has no elements";
+}
+
 const char *collection_row_read(struct collection_load *l,
                                 const struct fields *f, struct slice key)
 {
     struct slice from = field_named(f, "from"), more = field_named(f, "more");
     unsigned type = type_of(field_named(f, "type"));
     char expected[PLACE_BYTES];
+    const char *why;
 
     if (type == TYPES)
         return "\"type\" must be hash, set, zset, list or stream";
@@ -452,7 +525,7 @@ const char *collection_row_read(struct collection_load *l,
         return "\"more\" must be true or false";
     l->first = !l->more;
     if (l->first) {
-        l->elements = 0;
+        l->elements = l->states = 0;
         l->type = type;
         buf_clear(&l->key);
         buf_append(&l->key, key.data, key.size);
@@ -463,7 +536,10 @@ const char *collection_row_read(struct collection_load *l,
         return "the rows of a collection must be complete and consecutive, as "
                "dump wrote them";
     l->more = slice_equal(more, slice_str("true"));
-    return elements_read(l, f);
+    l->state =
+        fields_find(f, "state") >= 0 || fields_find(f, "state_base64") >= 0;
+    why = elements_read(l, f);
+    return why || !l->state ? why : state_read(l, f);
 }
 
 /* ---- load: commands ---- */
@@ -541,6 +617,27 @@ static enum coat_status add_elements(const struct writing *w)
     return rv;
 }
 
+/* It never creates the key, so it needs no deadline. */
+static enum coat_status import_state(const struct writing *w)
+{
+    const struct coat_bytes head[3] = {word("XGROUP"), word("IMPORT"),
+                                       {w->l->key.data, w->l->key.size}};
+    struct reader in = reader_of(buf_slice(&w->l->texts));
+    struct buf words = {0};
+    enum coat_status rv;
+
+    buf_append(&words, head, sizeof head);
+    while (reader_left(&in)) {
+        struct slice text = reader_bytes(&in, reader_u32(&in));
+        const struct coat_bytes one = {text.data, text.size};
+        buf_append(&words, &one, sizeof one);
+    }
+    rv = w->run(w->arg, (const void *)words.data, words.size / sizeof *head,
+                NULL);
+    buf_release(&words);
+    return rv;
+}
+
 enum coat_status collection_row_run(const struct collection_load *l,
                                     const struct record *r,
                                     collection_run *run,
@@ -553,10 +650,11 @@ enum coat_status collection_row_run(const struct collection_load *l,
     enum coat_status rv = l->first ? run(arg, w, 2, NULL) : COAT_OK;
 
     w[0] = word("XADD"); /* a stream may be empty */
-    if (!rv && l->type == STREAM && !l->elements && !l->more)
+    if (!rv && l->type == STREAM && !l->elements &&
+        (l->states ? l->state && l->states == 1 : !l->more))
         rv = add(&to, w, 7);
-    if (!rv)
-        rv = add_elements(&to);
+    if (!rv && l->texts.size)
+        rv = l->state ? import_state(&to) : add_elements(&to);
     if (rv)
         return rv;
     if (r->deadline) /* what added something has seen to it */

@@ -9,6 +9,9 @@
  * "more":true, all but the first "from", how many elements came before. Each
  * has keyspace and deadline_ms as a string's row has (jsonl.h).
  *
+ * A stream's metadata and consumer groups follow its entries, in rows without
+ * elements: "state" or state_base64 holds records of XINFO EXPORT.
+ *
  * Both ways go by commands (coatcheck_run.h), which the caller runs. */
 #ifndef CLIENT_CLI_DUMP_COLLECTION_ROWS_H
 #define CLIENT_CLI_DUMP_COLLECTION_ROWS_H
@@ -63,6 +66,8 @@ enum coat_status collection_rows_write(const struct collection_dump *d,
 struct collection_load {
     bool first, more;    /* of the last row */
     uint64_t elements;   /* so many has its collection had */
+    uint64_t states;     /* ... and so many rows with a stream's state */
+    bool state;          /* the last row is one: `texts` are its records */
     unsigned type;
     struct buf key;
     struct buf texts;    /* its words: u32 size | bytes, each; UINT32_MAX ends

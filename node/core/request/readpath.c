@@ -151,6 +151,8 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
     if (x->op == OP_LOOK && call_kind_of(&out->operation)->family == FAMILY_KEY)
         out->now_ms = shard_clock(s);
+    if (x->op == OP_LOOK && read_call_tells_idle(call_kind_of(&out->operation)))
+        out->now_ms = shard_clock(s);
     return participant_look(r, x, out);
 }
 

@@ -108,6 +108,20 @@ static enum status run(struct looker *k, const struct looking *x,
     return st == STATUS_NOT_MET ? STATUS_OK : st;
 }
 
+/* Idle times grow while the group's clock stands still. Whether the key has
+ * expired is still that clock's decision. */
+static enum status run_now(struct looker *k, const struct looking *x)
+{
+    const struct read_call *l = x->l;
+    enum status st = run(k, x, l->clock_ms);
+
+    if (st != STATUS_OK || l->now_ms <= l->clock_ms)
+        return st;
+    return run(k, x, x->deadline > l->clock_ms
+                         ? MIN_OF(l->now_ms, x->deadline - 1)
+                         : l->now_ms);
+}
+
 enum status read_call_run(struct looker *k, const struct read_call *l,
                           enum read_call_where where, scratch_host_read *read,
                           void *arg)
@@ -139,7 +153,8 @@ enum status read_call_run(struct looker *k, const struct read_call *l,
         scratch_host_reset(k->draft, &setup);
     else
         k->draft = scratch_host_new(&setup);
-    st = run(k, &x, l->clock_ms);
+    st = read_call_tells_idle(w.kind) ? run_now(k, &x)
+                                      : run(k, &x, l->clock_ms);
     /* The group's clock stands still while nobody writes. */
     if (st == STATUS_OK && x.deadline && l->now_ms > l->clock_ms &&
         (w.kind->number == CALL_TTL || w.kind->number == CALL_PTTL))

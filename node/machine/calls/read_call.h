@@ -20,6 +20,12 @@ struct read_call {
     struct call_piece *piece; /* only this of the answer (piece.h); or NULL */
 };
 
+/* Does it report idle times? Then it needs `now_ms`. */
+static inline bool read_call_tells_idle(const struct call_kind *k)
+{
+    return k->number == CALL_XPENDING || k->number == CALL_XINFO;
+}
+
 enum read_call_where {
     READ_CALL_ON_LOOP,   /* 256 pages and 1 MiB at most */
     READ_CALL_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */

@@ -12,10 +12,9 @@
  * an id is known only at the ends of the stream, or by counting deliveries
  * while no gap lies ahead. */
 
-static bool has_gap_from(const struct stream_state *s, stream_id first,
-                         stream_id id)
+static bool has_gap_from(const struct stream_state *s, stream_id id)
 {
-    return s->length && s->deleted && s->deleted >= first && s->deleted >= id;
+    return s->length && s->deleted && s->deleted >= id;
 }
 
 /* How many entries were ever added up to `id`, or STREAM_UNKNOWN. */
@@ -24,7 +23,8 @@ static int64_t added_up_to(const struct stream_state *s, stream_id first,
 {
     if (!s->added || id == s->last || (!s->length && id < s->last))
         return (int64_t)s->added;
-    if (id > s->last || id > first || (s->deleted && s->deleted >= first))
+    if (id > s->last || id > first || (id && id < s->deleted) ||
+        (s->deleted && s->deleted >= first))
         return STREAM_UNKNOWN;
     return (int64_t)(s->added - s->length + (id == first));
 }
@@ -32,7 +32,8 @@ static int64_t added_up_to(const struct stream_state *s, stream_id first,
 int64_t stream_read_after(const struct stream_state *s, stream_id first,
                           const struct stream_group *g, stream_id id)
 {
-    if (g->read != STREAM_UNKNOWN && !has_gap_from(s, first, id))
+    if (g->read != STREAM_UNKNOWN && g->last >= first &&
+        !has_gap_from(s, g->last))
         return (int64_t)((uint64_t)g->read + 1);
     return s->added ? added_up_to(s, first, id) : g->read;
 }
@@ -62,7 +63,7 @@ static void progress_fields(struct stream_state *s,
         answer_null(field(c, "entries-read"));
     else
         answer_integer(field(c, "entries-read"), read);
-    if (!s->added || read == STREAM_UNKNOWN || has_gap_from(s, first, g->last))
+    if (!s->added || read == STREAM_UNKNOWN || has_gap_from(s, g->last))
         read = added_up_to(s, first, g->last);
     if (read == STREAM_UNKNOWN)
         answer_null(field(c, "lag"));

@@ -422,9 +422,7 @@ static bool parse_seen(struct stream_state *s, uint32_t i, stream_id *out)
     if (call_is(c, i, ">"))
         call_error(c, "ERR The > ID can be specified only when calling "
                       "XREADGROUP using the GROUP <group> <consumer> option.");
-    else if (call_is(c, i, "+") && collection_exists(s->k) && !s->last)
-        call_error(c, "ERR the stream last element ID is 0-0");
-    else if (call_is(c, i, "+"))
+    else if (call_is(c, i, "+")) /* nothing if the last entry was deleted */
         *out = s->last - 1;
     else if (!call_is(c, i, "$"))
         stream_parse_id(c, c->words[i], 0, out);

@@ -19,6 +19,8 @@ coat_unit_tests(
   collection/collection collection/packed collection/page collection/paged
   collection/pager collection/tree
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
+  types/stream types/stream_consume types/stream_export types/stream_group
+  types/stream_info
   types/type_hash types/type_key types/type_list types/type_members
   types/type_set types/type_stream types/type_string types/type_zset
   types/zset_combine types/zset_range

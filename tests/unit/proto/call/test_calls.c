@@ -59,6 +59,9 @@ static void keys_and_their_use_are_found(void **state UNUSED)
     has_keys("ZUNION 3 a b", "");
     has_keys("SORT a LIMIT 0 1 GET store STORE b STORE c", "a< c> ");
     has_keys("XREAD COUNT 1 STREAMS a b 0 0", "a< b< ");
+    has_keys("XREADGROUP NOACK GROUP streams streams STREAMS a b > >",
+             "a<> b<> ");
+    has_keys("XGROUP CREATE a g 0", "a> ");
     has_keys("OBJECT HELP", "");
 }
 

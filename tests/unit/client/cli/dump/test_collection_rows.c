@@ -152,7 +152,38 @@ static void each_type_has_its_row(void **state)
     caller_says(c, "xadd k 5-1 f v g w");
     is_row(c, "stream", "\"elements\":[[\"5-1\",\"f\",\"v\",\"g\",\"w\"]]");
     caller_says(c, "xadd k maxlen 0 5-1 f v");
-    is_row(c, "stream", "\"elements\":[]");
+    is_row(c, "stream",
+           "\"elements\":[],\"state\":[[\"stream\",\"5-1\",\"0-0\",\"1\"]]");
+    caller_says(c, "xgroup create k \xff 0 mkstream");
+    is_row(c, "stream",
+           "\"elements\":[],\"state_base64\":"
+           "[[\"c3RyZWFt\",\"MC0w\",\"MC0w\",\"MA==\"],"
+           "[\"Z3JvdXA=\",\"/w==\",\"MC0w\",\"LTE=\"]]");
+}
+
+/* Broken: after a load, consumers would get old entries again or lose pending
+ * ones; with several pages of state, and with or without entries. */
+static void consumer_groups_come_back(void **state)
+{
+    struct caller *c = *state;
+
+    for (unsigned i = 1; i <= 1500; i++)
+        caller_says(c, "xadd k %u f v", i);
+    caller_says(c, "xgroup create k idle 7");
+    caller_says(c, "xgroup create k busy 0");
+    caller_says(c, "xreadgroup group busy ann count 1200 streams k >");
+    caller_says(c, "xreadgroup group busy bob count 9 streams k >");
+    caller_says(c, "xdel k 3 1500");
+    for (unsigned round = 0; round < 2; round++) {
+        char *text = dump(c, "stream", COAT_OK);
+        char *was = strdup(caller_says(c, "xinfo stream k full count 0"));
+        c->clock_ms += 5;
+        assert_null(load(c, text));
+        assert_says(c, "xinfo stream k full count 0", was);
+        caller_says(c, "xtrim k maxlen 0");
+        free(was);
+        free(text);
+    }
 }
 
 static void large_ones_come_back_whole(void **state)
@@ -224,7 +255,8 @@ static void an_empty_stream_that_changes_has_its_row(void **state)
 {
     changes = 1;
     dump_ends(*state, "stream", LINES("xadd k maxlen 0 1 f v"),
-              "{\"key\":\"k\",\"type\":\"stream\",\"elements\":[]}\n", true);
+              "{\"key\":\"k\",\"type\":\"stream\",\"elements\":[],"
+              "\"state\":[[\"stream\",\"1-0\",\"0-0\",\"1\"]]}\n", true);
     changes = 0;
 }
 
@@ -282,6 +314,8 @@ static void wrong_rows_are_refused(void **state)
         "{\"type\":\"set\",\"more\":1,\"elements\":[]}\n",
         "{\"type\":\"hash\",\"elements\":[[\"f\"]]}\n",
         "{\"type\":\"stream\",\"elements\":[[\"1\",\"f\"]]}\n",
+        "{\"type\":\"set\",\"elements\":[],\"state\":[]}\n",
+        "{\"type\":\"stream\",\"elements\":[],\"state\":[\"group\"]}\n",
         /* These would be options of the command that adds them. */
         "{\"type\":\"zset\",\"elements\":[[\"CH\",\"XX\"],[\"a\",\"1\"]]}\n",
         ("{\"type\":\"stream\",\"elements\":"
@@ -396,6 +430,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CALLER_TEST(each_type_has_its_row),
         CALLER_TEST(large_ones_come_back_whole),
+        CALLER_TEST(consumer_groups_come_back),
         CALLER_TEST(a_long_list_that_changes_is_refused),
         CALLER_TEST(a_stream_that_has_gone_has_no_row),
         CALLER_TEST(an_empty_stream_that_changes_has_its_row),

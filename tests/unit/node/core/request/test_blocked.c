@@ -415,6 +415,63 @@ static void a_place_beyond_the_history_is_a_gap(void **state UNUSED)
     end();
 }
 
+/* Gives the version after it. */
+static uint64_t stream_call(const char *line)
+{
+    struct buf bytes = {0};
+    struct operation o;
+    struct reader in;
+    uint64_t version;
+
+    asker_add_call(&bytes, "%s", line);
+    in = reader_of(buf_slice(&bytes));
+    assert_int_equal(operation_decode(&in, &o), STATUS_OK);
+    version = ask_op(trial_elect(&t, group()), "", o, NULL)->version;
+    buf_release(&bytes);
+    return version;
+}
+
+/* As a blocked XREADGROUP that finds nothing. */
+static void polls(struct sim_node *door, unsigned i, char consumer_group)
+{
+    char line[] = "xreadgroup group ? ann streams jobs >";
+
+    *strchr(line, '?') = consumer_group;
+    send_await(door, (struct await){.kind = AWAIT_GROUP, .id = i, .key = key,
+                                    .consumer_group = (uint8_t)consumer_group,
+                                    .since = i, .after = stream_call(line)},
+               AWAIT_MS);
+    trial_run(&t, 20);
+}
+
+/* Broken: one entry wakes all workers; readers that find nothing wake each
+ * other for ever; a reader sleeps beside an entry, or on a deleted stream. */
+static void consumers_of_a_group_take_turns(void **state UNUSED)
+{
+    struct sim_node *leader = begin();
+
+    stream_call("xgroup create jobs g 0 mkstream");
+    stream_call("xgroup create jobs h 0");
+    stream_call("xgroup createconsumer jobs g ann");
+    for (unsigned i = 0; i < 4; i++)
+        polls(leader, 3 - i, i ? 'g' : 'h');
+    polls(leader, 3, 'h'); /* it could not know what the first write was */
+    they_are("----");
+    stream_call("xadd jobs 1 f v");
+    they_are("w--w");
+    stream_call("xreadgroup group g ann streams jobs >");
+    stream_call("xreadgroup group h ann streams jobs >");
+    is_over(leader, 0);
+    they_are("ww-w");
+    polls(leader, 1, 'g');
+    polls(leader, 3, 'h');
+    stream_call("xack jobs g 1");
+    they_are("w---");
+    stream_call("del jobs");
+    they_are("wwww");
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -424,6 +481,7 @@ int main(void)
         cmocka_unit_test(nothing_is_kept_for_the_clients_of_a_dead_node),
         cmocka_unit_test(a_wait_ends_where_its_slot_goes_away),
         cmocka_unit_test(a_change_wakes_who_has_not_seen_it),
+        cmocka_unit_test(consumers_of_a_group_take_turns),
         cmocka_unit_test(deeds_go_on_at_the_next_leader),
         cmocka_unit_test(nobody_sleeps_beside_an_element_after_a_storm),
         cmocka_unit_test(now_is_behind_all_that_was_acknowledged),

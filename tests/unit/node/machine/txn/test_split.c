@@ -75,6 +75,17 @@ static void streams(void **state UNUSED)
            "rename a c", "xadd c 6-* f v");
 }
 
+/* Broken: a read of several streams delivers what its replicas do not record,
+ * or a renamed stream loses its groups. */
+static void consumer_groups(void **state UNUSED)
+{
+    ALL_OF("xadd a 1 f v; xadd a 2 f v; xgroup create a g 0", "copy a b",
+           "xreadgroup count 1 group g ann streams a b a > > >",
+           "xpending a g; xpending b g", "xreadgroup group g x streams b c > >",
+           "xreadgroup noack group g bob streams a b 0 >", "rename b c",
+           "xpending c g; xinfo groups c; xinfo groups a");
+}
+
 static void collections_of_many_pages(void **state UNUSED)
 {
     static const char *const fills[] = {"rpush a", "hset a 0000001 v", "sadd a",
@@ -137,6 +148,7 @@ int main(void)
         ROUNDS_TEST(lists),
         ROUNDS_TEST(sets),
         ROUNDS_TEST(streams),
+        ROUNDS_TEST(consumer_groups),
         ROUNDS_TEST(collections_of_many_pages),
         ROUNDS_TEST(later_calls_find_what_the_replicas_will),
         ROUNDS_TEST(notifications_are_those_of_the_command),

@@ -173,6 +173,39 @@ static void all_readers_of_a_stream_get_what_is_new(void **state UNUSED)
     talk_close(fd);
 }
 
+#define READ_GROUP "xreadgroup group g ann count 1 block 0 streams "
+
+/* Broken: an entry goes to a worker that is no more, or to two; a worker sleeps
+ * on when its group or its stream is gone. */
+static void a_group_serves_its_blocked_consumers_in_turn(void **state UNUSED)
+{
+    int fd = talk_open(), gone, w[4];
+
+    talk(fd, "xgroup create s g 0 mkstream\r\nxgroup create a g 0 mkstream\r\n"
+             "xgroup create b g 0 mkstream\r\n", OK OK OK);
+    gone = open_blocked(fd, READ_GROUP "s >\r\n", 1);
+    w[0] = open_blocked(fd, READ_GROUP "s >\r\n", 2);
+    w[1] = open_blocked(fd, READ_GROUP "a b s > > >\r\n", 3);
+    w[2] = open_blocked(fd, READ_GROUP "s >\r\n", 4);
+    w[3] = open_blocked(fd, READ_GROUP "a b > >\r\n", 5);
+    shutdown(gone, SHUT_WR);
+    talk_expect_end(gone);
+    talk(fd, "xadd s 1-1 f v\r\n", "$3\r\n1-1\r\n");
+    talk_expect(w[0], ENTRY("1-1"));
+    talk(fd, "xadd s 1-2 f v\r\n", "$3\r\n1-2\r\n");
+    talk_expect(w[1], ENTRY("1-2"));
+    talk(fd, "xgroup destroy s g\r\nset b text\r\n", ":1\r\n" OK);
+    talk_expect(w[2], "-NOGROUP No such key 's' or consumer group 'g' in "
+                      "XREADGROUP with GROUP option\r\n");
+    talk_expect(w[3], "-WRONGTYPE Operation against a key holding the wrong "
+                      "kind of value\r\n");
+    talk(fd, "del s a b\r\n", ":3\r\n");
+    for (unsigned i = 0; i < ARRAY_LEN(w); i++)
+        close(w[i]);
+    close(gone);
+    talk_close(fd);
+}
+
 /* Broken: a client of RESP3 hears nothing while it waits for a job. */
 static void messages_pass_a_blocked_command(void **state UNUSED)
 {
@@ -212,6 +245,7 @@ int main(void)
         cmocka_unit_test(a_commit_wakes_those_who_wait),
         cmocka_unit_test(what_one_moves_wakes_the_next),
         cmocka_unit_test(all_readers_of_a_stream_get_what_is_new),
+        cmocka_unit_test(a_group_serves_its_blocked_consumers_in_turn),
         cmocka_unit_test(messages_pass_a_blocked_command),
         cmocka_unit_test(a_node_that_stops_ends_the_connection),
     };

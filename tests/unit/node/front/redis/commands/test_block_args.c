@@ -57,6 +57,9 @@ static void each_kind_has_a_form_for_one_key(void **state UNUSED)
     assert_true(blocks("xread block 20 count 3 streams a b 1-1 $"));
     assert_true(!plan.takes && plan.n == 2 && plan.timeout_ms == 20);
     alone_it_is(0, "xread COUNT 3 STREAMS a 1-1");
+    assert_true(blocks("xreadgroup noack group g c block 0 count 3 streams a b "
+                       "> >"));
+    alone_it_is(1, "xreadgroup GROUP g c NOACK COUNT 3 STREAMS b >");
 }
 
 /* Broken: a short timeout is none at all. */
@@ -75,7 +78,8 @@ static void nonsense_does_not_block(void **state UNUSED)
         "blmpop 0 1 a left count 0", "blmpop 0 1 a left many 2",
         "xread streams a 0", "xread count 1 streams a 0",
         "xread block -1 streams a 0", "xread block 1 streams a b 0",
-        "xread block 1 streams", "xread block 1 count 1"};
+        "xread block 1 streams", "xread block 1 count 1",
+        "xreadgroup block 1 noack noack group g", "xread noack block 1 a 0"};
 
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++)
         assert_false(blocks(lines[i]));

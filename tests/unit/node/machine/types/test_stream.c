@@ -1,0 +1,124 @@
+/* test_stream.c - streams with many pending entries, on a host that lacks
+ * pages. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/machine/types/stream.h"
+#include "tests/unit/node/machine/calls/shelf.h"
+
+enum { MANY = 20000, FEW_PAGES = 40, FEW_ROUNDS = 40 };
+
+#define assert_says(s, line, expected)                                         \
+    assert_string_equal(shelf_says(s, "%s", line), expected)
+
+/* The last ten entries remain. All are pending, every 100th for bob. */
+static void build(struct call *c, void *arg UNUSED)
+{
+    const struct stream_group g = {slice_str("g"), stream_id_of(MANY, 0), MANY};
+    const struct stream_consumer ann = {slice_str("ann"), 1, 1},
+                                 bob = {slice_str("bob"), 2, STREAM_UNKNOWN};
+    struct stream_state s;
+
+    assert_true(stream_anew(c, slice_str("s"), &s));
+    for (unsigned i = MANY - 9; i <= MANY; i++)
+        stream_append(&s, &(struct stream_entry){stream_id_of(i, 0),
+                                                 slice_of("\0\0\0\0\0\0\0", 8)});
+    stream_put_group(&s, &g);
+    stream_put_consumer(&s, g.name, &ann);
+    stream_put_consumer(&s, g.name, &bob);
+    for (unsigned i = 1; i <= MANY; i++)
+        stream_put_pending(
+            &s, g.name,
+            &(struct stream_pending){stream_id_of(i, 0),
+                                     i % 100 ? ann.name : bob.name, 1, 1});
+    stream_end(&s, KEY_EVENT_NONE);
+}
+
+static void fill(struct shelf *s)
+{
+    s->quick = true;
+    s->pages_max = CALL_PAGES_MAX;
+    assert_int_equal(shelf_do(s, build, NULL), STATUS_OK);
+    s->quick = false;
+    s->lacking = 100;
+}
+
+/* Broken: a command slows down with the number of pending entries. */
+static void single_entries_touch_few_pages(void **state)
+{
+    static const char *const lines[][2] = {
+        {"XLEN s", "10"},
+        {"XPENDING s g",
+         "[20000 '1-0' '20000-0' [['ann' '19800'] ['bob' '200']]]"},
+        {"XADD s 20001 f v", "'20001-0'"},
+        {"XREADGROUP GROUP g bob STREAMS s >",
+         "keyed['s' [['20001-0' ['f' 'v']]]]"},
+        {"XREADGROUP GROUP g bob COUNT 1 STREAMS s 100",
+         "keyed['s' [['200-0' noarray]]]"},
+        {"XCLAIM s g bob 0 19999 JUSTID", "['19999-0']"},
+        {"XAUTOCLAIM s g bob 0 5000 COUNT 1", "['5001-0' [] ['5000-0']]"},
+        {"XACK s g 7777 5000", "1"},
+        {"XGROUP DESTROY s g", "1"},
+        {"XREVRANGE s + - COUNT 1", "[['20001-0' ['f' 'v']]]"}};
+    struct shelf *s = *state;
+
+    fill(s);
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        assert_says(s, lines[i][0], lines[i][1]);
+        assert_in_range(s->touched, 0, FEW_PAGES);
+    }
+    shelf_check(s);
+    assert_int_equal(shelf_shape(s, "s").head.count, 11);
+}
+
+/* Broken: each missing page costs a round of reads from the disk. */
+static void long_walks_take_few_rounds(void **state)
+{
+    static const char *const lines[][2] = {
+        {"XPENDING s g IDLE 99999999999999 - + 1", "[]"},
+        {"XGROUP DELCONSUMER s g ann", "19800"},
+        {"XPENDING s g", "[200 '100-0' '20000-0' [['bob' '200']]]"}};
+    struct shelf *s = *state;
+
+    fill(s);
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        assert_says(s, lines[i][0], lines[i][1]);
+        assert_in_range(s->rounds, 1, FEW_ROUNDS);
+    }
+    shelf_check(s);
+}
+
+/* Broken: the rows of groups are taken for entries, even next to the highest
+ * id; or a stream without groups is not what feature level 5 wrote. */
+static void entries_and_groups_stay_apart(void **state)
+{
+    struct shelf *s = *state;
+    size_t size;
+
+    shelf_says(s, "XADD s 18446744073709551615-18446744073709551615 f v");
+    size = shelf_key(s, slice_str("s"))->now.size;
+    assert_int_equal(shelf_key(s, slice_str("s"))->now.data[5], 40); /* note */
+    assert_says(s, "XGROUP CREATE s \"\" 0", "+OK");
+    assert_says(s, "XRANGE s (18446744073709551615-18446744073709551614 +",
+                "[['18446744073709551615-18446744073709551615' ['f' 'v']]]");
+    assert_says(s, "XGROUP DESTROY s \"\"", "1");
+    assert_int_equal(shelf_key(s, slice_str("s"))->now.size, size);
+    assert_says(s, "XGROUP CREATE s g 0", "+OK");
+    assert_says(s, "XTRIM s MAXLEN 0", "1");
+    assert_says(s, "XREAD STREAMS s s 0 +", "noarray");
+    assert_says(s, "XPENDING s g", "[0 null null noarray]");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SHELF_TEST(single_entries_touch_few_pages),
+        SHELF_TEST(long_walks_take_few_rounds),
+        SHELF_TEST(entries_and_groups_stay_apart),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
