@@ -15,8 +15,7 @@ UNITS = ("type/string", "type/incr", "type/hash", "type/set", "type/zset",
          "scripting")
 # They send tens of thousands of writes, one by one.
 SLOW = ("type/string", "type/hash", "type/set", "type/zset", "type/list-2",
-        "type/stream",
-        "type/list-3", "scan", "sort")
+        "type/list-3", "scan", "sort", "type/stream")
 # They run in database 9 too, which is in one group. Some of their tests select
 # other databases, and run only there.
 IN_ONE_GROUP = ("type/list", "keyspace", "multi", "scripting")
