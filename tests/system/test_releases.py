@@ -135,6 +135,10 @@ def data_of_release_2_opens_whole():
         c.check("at the first start")
         done = c.cli("keyspace", "alter", "default", "--multi-key", "atomic")
         expect(done.code and "needs feature level 6" in done.err, done.err)
+        done = c.cli("run", "XGROUP", "CREATE", "stream", "g", "0")
+        expect(done.code and "needs feature level 6" in done.err, done.err)
+        done = c.cli("dump", "--match", "stream", "-")
+        expect(done.code == 0 and '"type":"stream"' in done.text, done.err)
         expect(advertised(c) == {n.redis_port for n in c.nodes.values()},
                "before the upgrade the map has no cluster ports")
         done = c.cli("upgrade")

@@ -20,12 +20,12 @@ static void build(struct call *c, void *arg UNUSED)
     const struct stream_group g = {slice_str("g"), stream_id_of(MANY, 0), MANY};
     const struct stream_consumer ann = {slice_str("ann"), 1, 1},
                                  bob = {slice_str("bob"), 2, STREAM_UNKNOWN};
+    const struct slice fields = slice_of("\1\0\0\0f\1\0\0\0v", 10);
     struct stream_state s;
 
     assert_true(stream_anew(c, slice_str("s"), &s));
     for (unsigned i = MANY - 9; i <= MANY; i++)
-        stream_append(&s, &(struct stream_entry){stream_id_of(i, 0),
-                                                 slice_of("\0\0\0\0\0\0\0", 8)});
+        stream_append(&s, &(struct stream_entry){stream_id_of(i, 0), fields});
     stream_put_group(&s, &g);
     stream_put_consumer(&s, g.name, &ann);
     stream_put_consumer(&s, g.name, &bob);
