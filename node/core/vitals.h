@@ -91,9 +91,8 @@ enum { VITALS_CLOCK_MS = 5000 }; /* clocks that differ by less are in order */
 /* Add this shard's to `sum`. */
 void vitals_add(const struct shard *s, struct shard_vitals *sum);
 
-/* Keys that have expired in groups while this shard led them. */
+/* Keys that expired, or were evicted, in groups while this shard led them. */
 uint64_t vitals_expired(const struct shard *s);
-
 uint64_t vitals_evicted(const struct shard *s);
 
 /* Entries that the group's replica here has yet to get or to apply; if it

@@ -11,13 +11,14 @@ from harness import test
 UNITS = ("type/string", "type/incr", "type/hash", "type/set", "type/zset",
          "type/list", "type/list-2", "type/list-3", "keyspace", "scan",
          "dump",
+         "type/stream", "type/stream-cgroups",
          "expire", "protocol", "multi", "sort", "pubsub", "pubsubshard",
          "hyperloglog", "bitops", "bitfield", "geo",
          "scripting", "functions")
 # They send tens of thousands of writes, one by one.
 SLOW = ("type/string", "type/hash", "type/set", "type/zset", "type/list-2",
         "hyperloglog", "bitops", "geo",
-        "type/list-3", "scan", "sort")
+        "type/list-3", "scan", "sort", "type/stream")
 # They run in database 9 too, which is in one group. Some of their tests select
 # other databases, and run only there.
 IN_ONE_GROUP = ("type/list", "keyspace", "multi", "scripting")

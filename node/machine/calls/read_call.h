@@ -27,6 +27,12 @@ static inline bool read_call_tells_ttl(const struct call_kind *kind)
            kind->number == CALL_HTTL || kind->number == CALL_HPTTL;
 }
 
+/* Does it report idle times? Then it needs `now_ms`. */
+static inline bool read_call_tells_idle(const struct call_kind *k)
+{
+    return k->number == CALL_XPENDING || k->number == CALL_XINFO;
+}
+
 enum read_call_where {
     READ_CALL_ON_LOOP,   /* 256 pages and 1 MiB at most */
     READ_CALL_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */

@@ -136,6 +136,7 @@ static void total_stats(const struct redis_totals *t, struct buf *b)
         [REDIS_COUNT_ACCEPTED] = "total_connections_received",
         [REDIS_COUNT_TURNED_AWAY] = "rejected_connections",
         [REDIS_COUNT_EXPIRED] = "expired_keys",
+        [REDIS_COUNT_EVICTED] = "evicted_keys",
     };
 
     for (unsigned i = 0; i < REDIS_COUNTERS; i++)
@@ -148,20 +149,9 @@ static void total_stats(const struct redis_totals *t, struct buf *b)
     line(b, "pubsubshard_channels:%" PRIu64, t->channels[SPACE_SHARDS]);
 }
 
-static uint64_t evicted_keys(const struct loop *l)
-{
-    uint64_t sum = l->shard ? vitals_evicted(l->shard) : 0;
-
-    for (unsigned i = 0; i < l->node->n_loops; i++)
-        if (i != l->index)
-            sum += atomic_load(&l->node->loops[i].evicted);
-    return sum;
-}
-
 static void info_stats(struct redis_client *c, struct buf *b)
 {
     redis_tracking_info(c->door, true, b);
-    line(b, "evicted_keys:%" PRIu64, evicted_keys(c->door->l));
 }
 
 static void info_replication(struct redis_client *c, struct buf *b)

@@ -22,6 +22,8 @@ coat_unit_tests(
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
   types/bitmap types/geo types/geo_search types/geohash types/hyperloglog
   types/trig
+  types/stream types/stream_consume types/stream_export types/stream_group
+  types/stream_info
   types/type_hash types/type_key types/type_list types/type_members
   types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
