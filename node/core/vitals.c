@@ -20,13 +20,6 @@ void vitals_confirmed(struct shard *s, const struct replica *r)
     latency_buckets_add(&s->counts.read_round, s->stamp - r->reads.stamp);
 }
 
-void vitals_executed(struct shard *s, const struct machine_step *step)
-{
-    for (unsigned i = 0; i < step->n_made; i++)
-        s->counts.expired += step->made[i].kind == CHANGE_EXPIRE &&
-                             step->made[i].key_event == KEY_EVENT_EXPIRED;
-}
-
 uint64_t vitals_expired(const struct shard *s)
 {
     return s->counts.expired;

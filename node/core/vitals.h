@@ -135,8 +135,6 @@ void vitals_stamp(struct shard *s, uint32_t us);
 
 /* A majority has confirmed the replica's round. */
 void vitals_confirmed(struct shard *s, const struct replica *r);
-/* A leader has executed the entries of this step. */
-void vitals_executed(struct shard *s, const struct machine_step *step);
 /* Its group has been given `m`. */
 void vitals_received(struct replica *r, const struct message *m);
 
