@@ -7,7 +7,12 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
 
-enum { TRIES_MAX = 8, LOCK_WAITS_MAX = 2, CONTENDED_MS = 1000 };
+enum {
+    TRIES_MAX = 8,
+    LOCK_WAITS_MAX = 2,
+    OUTDATED_MAX = 3,
+    CONTENDED_MS = 1000,
+};
 
 /* Its members from `from` on wait again, unless they are answered. */
 static void dismiss(struct shard *s, struct round *round, unsigned from)
@@ -101,6 +106,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
         const struct deferred_request *x = round->members[i]->held;
         h->takes[i].operation = &x->operation;
         h->takes[i].impatient = round->members[i]->lock_waits >= LOCK_WAITS_MAX;
+        h->takes[i].outdated = round->members[i]->outdated >= OUTDATED_MAX;
         h->takes[i].logged =
             x->session.sequence && !(x->operation.argument & EVAL_FIRST);
     }
@@ -118,7 +124,9 @@ static struct origin origin_of(const struct round *round, unsigned member)
 
 /* A script goes by its own time only for what it has written itself. So one
  * that has read another's write runs again if that has expired meanwhile,
- * and so does one that has read a hash's field. False: the round has ended. */
+ * and so does one that has read a hash's field. Fields may expire faster than
+ * it runs: then it goes to the coordinator, whose locks keep readers from
+ * seeing a later time. False: the round has ended. */
 static bool dismiss_outdated(struct shard *s, struct replica *r,
                              struct round *round, struct effects *fx)
 {
@@ -137,6 +145,7 @@ static bool dismiss_outdated(struct shard *s, struct replica *r,
     if (!round->n || round->spoiled || round->script_run.takes[0].lasts > stamp)
         return true;
     first->tries++;
+    first->outdated++;
     dismiss(s, round, 0);
     if (first->tries >= TRIES_MAX)
         evaluation_refuse(s, first, STATUS_BUSY, fx);

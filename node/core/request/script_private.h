@@ -23,6 +23,7 @@ struct evaluation {
     struct round *round;   /* NULL: it waits */
     uint64_t after, index; /* this batch and this entry are applied before */
     unsigned tries;        /* whose checks failed, or whose list was old */
+    unsigned outdated;     /* ... or in which a field expired */
     uint32_t releases;     /* locks.releases, when it met a lock */
     unsigned lock_waits;   /* ... for how many it has waited */
     bool locked;           /* ... it waits for another release */

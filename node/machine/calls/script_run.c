@@ -141,7 +141,8 @@ static void play(struct running *x, const struct take *t, const struct eval *e)
 
     if (!is_own(x, t->operation->key))
         script_context_stop(c, STATUS_MOVED, NULL);
-    else if (!eval_keys(t->operation, is_own, x))
+    else if (!eval_keys(t->operation, is_own, x) ||
+             (t->outdated && c->may_cross))
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
     else if (e->kind == EVAL_SCRIPT)
         script_context_step(c, t->operation, &x->answer);

@@ -36,6 +36,7 @@ struct take {
     const struct operation *operation; /* one that eval_decode() likes */
     bool logged; /* only the log can tell its answer */
     bool impatient; /* if it may cross, a lock makes it CROSS_GROUP */
+    bool outdated;  /* if it may cross, it is CROSS_GROUP without a run */
     uint64_t sender; /* txn_run.h: takes of one sender keep their order */
     const char *fault; /* txn_run.h: it fails with this error; or NULL */
 

@@ -2,6 +2,8 @@
 #include "node/core/request/script_private.h"
 #include "tests/unit/node/core/scripting.h"
 
+#include <stdio.h>
+
 #include "proto/given_up.h"
 #include "tests/sim/course.h"
 #include "tests/unit/proto/typed_call.h"
@@ -127,6 +129,24 @@ static void no_script_builds_on_a_field_that_expires_meanwhile(
     ask(leader, 0, typed_call("HSETEX n PX 100 FIELDS 1 f 1", &room), NULL);
     trial_run(&t, 95);
     assert_int_equal(number_of(script(leader, 0, "hdw")), 2);
+    buf_release(&room);
+}
+
+/* Broken: it is never executed while fields expire faster than it runs. */
+static void a_script_that_fields_outrun_goes_to_the_coordinator(
+    void **state UNUSED)
+{
+    struct buf room = {0};
+    char text[64];
+
+    for (unsigned ms = 100; ms < 600; ms += 4) {
+        snprintf(text, sizeof text, "HSETEX n PX %u FIELDS 1 f%u 1", ms, ms);
+        ask(leader, 0, typed_call(text, &room), NULL);
+    }
+    trial_run(&t, 150);
+    script_as(leader, 1, "hdw", EVAL_MAY_CROSS | EVAL_FIRST, NULL);
+    wait_for_all();
+    assert_int_equal(told[n_asked - 1].status, STATUS_CROSS_GROUP);
     buf_release(&room);
 }
 
@@ -290,6 +310,7 @@ int main(void)
         SCRIPTING_TEST(who_lists_too_slowly_is_refused),
         SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry),
         SCRIPTING_TEST(no_script_builds_on_a_field_that_expires_meanwhile),
+        SCRIPTING_TEST(a_script_that_fields_outrun_goes_to_the_coordinator),
         SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
         SCRIPTING_TEST(copies_get_the_first_result),
         SCRIPTING_TEST(behind_its_void_a_script_is_not_executed),
