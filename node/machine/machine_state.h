@@ -241,6 +241,14 @@ void machine_tree_owner(struct doing *d, uint64_t tree, struct slice key);
 /* A header that began so has gone: its tree, if it has one, is dead. Only where
  * ALL replicas know the header. */
 void machine_bury(struct doing *d, const struct layout_collection *c);
+/* The key's record `c` is about to go or to be replaced: bury its tree, and
+ * drop the line of its fields. The same condition holds. */
+static inline void machine_discard_value(struct doing *d, struct slice key,
+                                         const struct current *c)
+{
+    machine_bury(d, &c->holds);
+    machine_fields_move(d, key, c->fields_due, 0);
+}
 /* Write machine.trees down; read it. CORRUPT, WRONG_VERSION */
 void machine_put_trees(const struct machine *m, struct write_set *set);
 enum status machine_trees_load(struct machine *m, struct slice value);

@@ -59,8 +59,8 @@ static void put_record(struct doing *d, const struct operation *o,
     }
     if (from->holds.tree)
         machine_tree_owner(d, from->holds.tree, o->value);
-    machine_bury(d, &to->holds);
-    machine_fields_move(d, o->value, to->fields_due, from->fields_due);
+    machine_discard_value(d, o->value, to);
+    machine_fields_move(d, o->value, 0, from->fields_due);
     machine_put_same(d, o->value, to->row, to->v.expire_at_ms, d->version,
                      deadline, from, &value);
     c = machine_change(d, CHANGE_PUT, o->value, value, to);

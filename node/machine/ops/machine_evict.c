@@ -158,7 +158,7 @@ static bool evict(struct doing *d, struct group_keyspace *g,
     machine_current(d, line->key, &c);
     if (!c.present) /* it has expired just now */
         return false;
-    machine_bury(d, &c.holds);
+    machine_discard_value(d, line->key, &c);
     machine_remove(d, line->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, line->key, (struct piece){0}, &c)
         ->key_event = KEY_EVENT_EVICTED;

@@ -89,8 +89,7 @@ void machine_expired(struct doing *d, struct slice key,
     bool by_fields =
         machine_ends_by_fields(c->v.flags, c->v.bytes, c->v.expire_at_ms);
 
-    machine_bury(d, &c->holds);
-    machine_fields_move(d, key, c->fields_due, 0);
+    machine_discard_value(d, key, c);
     machine_remove(d, key, c->row, c->v.expire_at_ms);
     if (!PLANTED(EXPIRY_UNTOLD))
         machine_tell_expiry(
@@ -177,8 +176,7 @@ void machine_expire(struct doing *d, const struct operation *o,
     if (machine_due(o, d->s->clock_ms)) {
         r->version = d->version;
         r->expire_at = 0;
-        machine_bury(d, &c.holds);
-        machine_fields_move(d, o->key, c.fields_due, 0);
+        machine_discard_value(d, o->key, &c);
         machine_remove(d, o->key, c.row, c.v.expire_at_ms);
         machine_change(d, CHANGE_EXPIRE, o->key, (struct piece){0}, &c)
             ->key_event = KEY_EVENT_DEL;

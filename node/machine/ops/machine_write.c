@@ -84,7 +84,7 @@ uint8_t *machine_store(struct doing *d, const struct operation *o,
         }
     }
     r->version = d->version;
-    machine_bury(d, &c->holds);
+    machine_discard_value(d, o->key, c);
     if (machine_due(o, d->s->clock_ms)) {
         r->expire_at = 0;
         if (c->present) {
@@ -168,8 +168,7 @@ void machine_delete(struct doing *d, const struct operation *o,
         r->status = STATUS_NOT_FOUND;
         return;
     }
-    machine_bury(d, &c.holds);
-    machine_fields_move(d, o->key, c.fields_due, 0);
+    machine_discard_value(d, o->key, &c);
     machine_remove(d, o->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, &c);
 }

@@ -1,7 +1,9 @@
 /* test_machine_sweep_fields.c - hashes whose fields expire, in the machine:
  * their lines in the index, HSWEEP, and operations that are no calls. */
 #include "tests/unit/node/machine/calling.h"
+#include "tests/unit/node/machine/two_groups.h"
 
+#include "node/machine/state/eviction.h"
 #include "node/machine/state/expiry.h"
 
 static void at(struct rig *r, uint64_t clock)
@@ -80,6 +82,9 @@ static void operations_move_the_line_with_the_key(void **state)
     sweep(r, "d", 2000, 1000); /* it is stale */
     assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
     assert_true(rig_holds(r, "d", "blind"));
+    rig_says(r, "HSETEX e PXAT 2000 FIELDS 1 f 1");
+    rig_do(r, 1000, rig_op(OP_SET, "e", "seen", OPERATION_KEEP_TTL));
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
 }
 
 static void operations_find_no_key_after_its_last_field(void **state)
@@ -111,6 +116,47 @@ static void a_plain_set_meets_a_deadline_of_its_own_step(void **state)
                         "P:h:hset+hexpire:1 X:h:hexpired+del:0 P:h:set:0 ");
 }
 
+static void assert_usage(struct rig *r, unsigned keys, unsigned bytes)
+{
+    assert_int_equal(keyspaces_counted(&r->m.keyspaces, 0)->keys, keys);
+    assert_int_equal(keyspaces_counted(&r->m.keyspaces, 0)->bytes, bytes);
+    assert_int_equal(rig_rows(r, LAYOUT_EVICTION), keys);
+}
+
+static void usage_and_the_eviction_index_follow_the_fields(void **state)
+{
+    struct rig *r = *state;
+    const struct keyspace_limits limits = {.changed = 1, .bytes_max = 100000,
+                                           .evict = EVICT_OLDEST};
+    const struct eviction_ask all = {.action = EVICTION_REMOVE, .epoch = 1};
+    struct table_walk walk = {.t = &r->store};
+    struct copy_source in;
+    struct buf value = {0}, next = {0};
+
+    keyspace_limits_encode(&limits, &value);
+    rig_do(r, 1000,
+           (struct operation){.op = OP_KEYSPACE, .value = buf_slice(&value)});
+    rig_says(r, "HSETEX a PXAT 2000 FIELDS 1 f 1");
+    rig_says(r, "HSETEX b PXAT 2000 FIELDS 1 f 1");
+    rig_says(r, "HSETEX c PXAT 2000 FIELDS 1 f 1");
+    rig_says(r, "HSETEX c PXAT 9000 FIELDS 1 g 1");
+    assert_usage(r, 3, 59);
+    sweep(r, "a", 2000, 2000);
+    rig_do(r, 2000, rig_op(OP_DELETE, "b", "", 0));
+    sweep(r, "c", 2000, 2000);
+    assert_usage(r, 1, 15);
+
+    buf_clear(&value);
+    in = table_source(&walk);
+    assert_int_equal(eviction_scan(&in, &all, &value, &next), STATUS_OK);
+    rig_do(r, 2000,
+           (struct operation){.op = OP_EVICT, .value = buf_slice(&value)});
+    assert_usage(r, 0, 0);
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
+    buf_release(&value);
+    buf_release(&next);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -119,6 +165,7 @@ int main(void)
         RIG_TEST(operations_move_the_line_with_the_key),
         RIG_TEST(operations_find_no_key_after_its_last_field),
         RIG_TEST(a_plain_set_meets_a_deadline_of_its_own_step),
+        RIG_TEST(usage_and_the_eviction_index_follow_the_fields),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
