@@ -21,16 +21,21 @@ static void feed_reply(enum feed_request kind, uint64_t version,
     staged_turn();
 }
 
-static void changes(const char *key, uint64_t version)
+static void happens(const char *key, uint64_t version, enum key_event event)
 {
     struct buf value = {0};
 
     key_events_header(buf_grow(&value, DEEDS_HEADER_BYTES),
                       &(struct key_events){0});
-    key_events_append(&value, &(struct key_event_row){0, KEY_EVENT_NONE,
+    key_events_append(&value, &(struct key_event_row){0, (uint8_t)event,
                                                       slice_str(key), version});
     feed_reply(FEED_CHANGES, version, buf_slice(&value));
     buf_release(&value);
+}
+
+static void changes(const char *key, uint64_t version)
+{
+    happens(key, version, KEY_EVENT_NONE);
 }
 
 /* Broken: it is on before the feed has its positions. */
@@ -187,6 +192,20 @@ static void noloop_leaves_out_exactly_its_own_changes(void **state UNUSED)
     staged_hears(client, "_\r\n" STALE("a"));
 }
 
+/* Broken: it keeps the expired fields that its own write has removed. */
+static void noloop_reports_expired_fields(void **state UNUSED)
+{
+    track("client tracking on noloop");
+    assert_begins("get a");
+    find(0, "1");
+    assert_begins("set a 2");
+    written(1, 2);
+    staged_hears(client, VALUE("1") OK);
+    happens("a", 2, KEY_EVENT_HEXPIRED);
+    staged_turn();
+    staged_hears(client, STALE("a"));
+}
+
 static struct redis_client *redirect(void)
 {
     struct redis_client *target = staged_client();
@@ -286,6 +305,7 @@ int main(void)
         TRACKING(an_own_write_invalidates_with_its_reply),
         TRACKING(bcast_reports_an_own_write_once),
         TRACKING(noloop_leaves_out_exactly_its_own_changes),
+        TRACKING(noloop_reports_expired_fields),
         TRACKING(a_redirected_one_waits_for_the_value),
         TRACKING(too_many_deferred_ones_become_a_flush),
         TRACKING(a_flush_follows_the_values_under_way),
