@@ -61,3 +61,14 @@ bool operation_named_keys(const struct operation *o, operation_key *visit,
     buf_release(&x.room);
     return all;
 }
+
+static bool is_only_read(void *arg, uint32_t place, unsigned use)
+{
+    (void)arg, (void)place;
+    return use == USE_READ;
+}
+
+bool call_only_reads(const struct call_words *w)
+{
+    return call_keys(w, is_only_read, NULL);
+}

@@ -7,6 +7,8 @@
 
 #include "proto/op/operation.h"
 
+struct call_words;
+
 static inline bool operation_has_calls(enum op op)
 {
     return op == OP_CALL || op == OP_LOOK || op == OP_EXEC;
@@ -16,5 +18,7 @@ static inline bool operation_has_calls(enum op op)
  * operation_check() likes; some may come twice. False: a visit was the last. */
 bool operation_named_keys(const struct operation *o, operation_key *visit,
                           void *arg);
+/* Does it only read its keys, even if it is BITFIELD, SORT or GEORADIUS? */
+bool call_only_reads(const struct call_words *w);
 
 #endif

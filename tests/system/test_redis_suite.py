@@ -64,5 +64,6 @@ for each in UNITS:
     register(each, "across_groups", "--singledb")
 for each in IN_ONE_GROUP:
     register(each, "in_one_group")
-# It expects invalidations in the order of the writes, as only one group has it.
+# It expects each invalidation once, in the order of the writes. Across groups,
+# BCAST reports a client's own transaction twice.
 register("tracking", "in_one_group")

@@ -141,6 +141,63 @@ def every_kind_of_change_invalidates():
         r.close()
 
 
+# What creates the key K, what reads it, and what then changes it.
+GROUP = "XGROUP CREATE K g 0 MKSTREAM; XADD K 1 f v"
+READS = (
+    ("SET K v", "BITFIELD K GET u8 0", "BITFIELD K SET u8 0 1"),
+    ("SET K v", "EVAL redis.call('bitfield',ARGV[1]) 0 K", "DEL K"),
+    ("GEOADD K 1 1 a", "GEORADIUS K 1 1 5 km", "GEOADD K 1 1 b"),
+    ("PFADD K a", "PFCOUNT a b K", "PFADD K b"),
+    ("SET K v", "DUMP K", "RESTORE K 0 DUMPED REPLACE"),
+    ("SET K v", "FCALL_RO get 0 K", "SET K w"),
+    ("HSET K a 1", "HTTL K FIELDS 1 a", "HEXPIRE K 99 FIELDS 1 a"),
+    (GROUP, "XINFO GROUPS K", "XREADGROUP GROUP g c STREAMS K >"),
+    (GROUP + "; XREADGROUP GROUP g c STREAMS K >", "XPENDING K g",
+     "XACK K g 1"))
+LIBRARY = """#!lua name=reads
+server.register_function{function_name='get', flags={'no-writes'},
+    callback=function(_, args) return server.call('GET', args[1]) end}"""
+
+
+@test
+def every_kind_of_read_is_tracked():
+    """Breaks if a command that only reads does not track its key, or if a
+    consumer group's change, a field's expiry or an eviction is missed."""
+    with Cluster(1, 2) as c:
+        other = Resp(c.nodes[1].redis_port)
+        other.pipeline([("FUNCTION", "LOAD", LIBRARY), ("SET", "x", 1)])
+        dumped = other.ask("DUMP", "x")
+
+        def run(ask, commands, i):
+            words = {"K": f"k{i}", "DUMPED": dumped}
+            for command in commands.split(";"):
+                said = ask(*(words.get(w, w) for w in command.split()))
+                expect(not isinstance(said, Error), f"{command}: {said}")
+
+        for i, (create, _, _) in enumerate(READS):
+            run(other.ask, create, i)
+        cache = Cache(c.nodes[1])  # it gets no reports of those changes
+        for i, (_, read, change) in enumerate(READS):
+            run(lambda *words: cache.ask(words)[0], read, i)
+            cache.values[b"k%d" % i] = "cached"
+            run(other.ask, change, i)
+            cache.drops(b"k%d" % i, f"{read}, {change}")
+
+        run(other.ask, "HSET h a 1 b 2; HPEXPIRE h 200 FIELDS 1 a", 0)
+
+        def has_expired():
+            if b"h" not in cache.values:
+                cache.values[b"h"] = cache.ask(("HLEN", "h"))[0]
+            return cache.ask(("PING",)) and cache.values.get(b"h") == 1
+        wait_until(has_expired, 30, "the field's expiry")
+
+        cache.fill([b"x"])  # the oldest key
+        done = c.cli("keyspace", "alter", "default", "--keys-max", "2",
+                     "--evict", "oldest")
+        expect(done.code == 0, done.err)
+        cache.drops(b"x", "its eviction")
+
+
 @test(full=True)
 def a_node_that_is_cut_off_flushes_its_caches():
     """Breaks if silence is taken for the absence of changes, or if caches are

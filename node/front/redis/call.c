@@ -5,6 +5,7 @@
 
 #include "node/machine/calls/args.h"
 #include "node/machine/calls/scratch_host.h"
+#include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 
 static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
@@ -75,12 +76,6 @@ static bool is_none(void *arg, uint32_t place, unsigned use)
     return false;
 }
 
-static bool is_only_read(void *arg, uint32_t place, unsigned use)
-{
-    (void)arg, (void)place;
-    return use == USE_READ;
-}
-
 /* The call that does the same if the arguments ask for no write, or 0. */
 static unsigned read_only_form(const struct call_kind *kind)
 {
@@ -104,7 +99,7 @@ bool redis_call_operation(struct redis *d, const struct call_kind *kind,
     struct call_words w = redis_call_words(kind, a, &d->words);
 
     /* A read needs neither the log nor room on the disk. */
-    if (read_only_form(kind) && call_keys(&w, is_only_read, NULL))
+    if (read_only_form(kind) && call_only_reads(&w))
         w.kind = call_kind(read_only_form(kind));
     buf_clear(&d->value);
     call_encode(&w, (uint32_t)rng_next(&d->rng), &d->value, o);

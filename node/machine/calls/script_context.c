@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/machine/calls/script_scan.h"
+#include "proto/call/call_keys.h"
 #include "proto/call/call_level.h"
 #include "proto/call/key_event.h"
 
@@ -173,7 +174,7 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
     if (fault)
         return fail(answer, fault);
-    if (c->eval->flags & EVAL_TRACKED && !(w->kind->traits & CALL_WRITES))
+    if (c->eval->flags & EVAL_TRACKED && call_only_reads(w))
         call_keys(w, note_read, &(struct reading){w, &c->reads});
     if (c->level && call_words_level(w) > c->level) {
         script_context_stop(c, STATUS_INVALID,

@@ -91,6 +91,8 @@ bool redis_may_follow(const struct redis_cmd *cmd)
 {
     const struct redis_cmd *set = TAILQ_PREV(cmd, redis_cmds, next);
 
+    if (cmd->client->tracker) /* it may have missed a change since the SET */
+        return false;
     return cmd->what->start == redis_get && set && !set->done &&
            set->op.op == OP_SET && !set->op.flags &&
            set->op.value.size <= FOLLOW_BYTES_MAX &&

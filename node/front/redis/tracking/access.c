@@ -7,6 +7,7 @@
 
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/multi.h"
+#include "proto/call/call_keys.h"
 #include "proto/call/eval.h"
 
 static bool tracks_reads(const struct tracker *t)
@@ -41,7 +42,7 @@ static bool note_write(void *tracker, struct slice key)
 
 struct visit {
     struct tracker *tracker;
-    bool reads;                 /* it is read-only */
+    bool reads;                 /* it writes nothing */
     const struct redis_args *a; /* its arguments, or else: */
     const struct slice *words;
 };
@@ -76,11 +77,22 @@ static void visit_transaction(struct redis_client *c)
         }
 }
 
+static bool only_reads(struct redis *d, const struct redis_command *what,
+                       const struct redis_args *a)
+{
+    struct call_words w;
+
+    if (!what->call || !(what->call->traits & CALL_OPTIONS))
+        return what->flags & REDIS_READONLY;
+    w = redis_call_words(what->call, a, &d->words);
+    return call_only_reads(&w);
+}
+
 void redis_tracking_launched(struct redis_client *c,
                              const struct redis_command *what,
                              const struct redis_args *a)
 {
-    struct visit v = {c->tracker, what->flags & REDIS_READONLY, a, NULL};
+    struct visit v = {c->tracker, only_reads(c->door, what, a), a, NULL};
     bool read_only_script =
         what->flags & REDIS_SCRIPT && strchr(what->name, '_');
 

@@ -170,23 +170,32 @@ static uint64_t change_hash(const struct tracker *t,
                             const struct invalidation *x)
 {
     return key_table_hash(&tracking_of(t)->table, x->database, x->key) +
-           x->version;
+           x->version * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* Newest first. A change that drops out is reported like any other. */
+static uint64_t *own_row(const struct tracker *t, uint64_t hash)
+{
+    return t->own[hash >> (64 - TRACKER_OWN_BITS)];
 }
 
 void tracker_note_own(struct tracker *t, const struct invalidation *x)
 {
+    uint64_t hash = change_hash(t, x), *row;
+
     if (!t->own)
-        t->own = xcalloc(TRACKER_OWN_MAX, sizeof *t->own);
-    t->own[t->n_own++ % TRACKER_OWN_MAX] = change_hash(t, x);
+        t->own = xcalloc(1 << TRACKER_OWN_BITS, sizeof *t->own);
+    row = own_row(t, hash);
+    memmove(row + 1, row, sizeof *t->own - sizeof *row);
+    row[0] = hash;
 }
 
 static bool is_own(const struct tracker *t, const struct invalidation *x)
 {
-    uint64_t hash = x->version && t->n_own ? change_hash(t, x) : 0;
-    uint64_t n = hash ? MIN_OF(t->n_own, (uint64_t)TRACKER_OWN_MAX) : 0;
+    uint64_t hash = x->version && t->own ? change_hash(t, x) : 0;
 
-    for (uint64_t i = 1; i <= n; i++)
-        if (t->own[(t->n_own - i) % TRACKER_OWN_MAX] == hash)
+    for (unsigned i = 0; hash && i < TRACKER_OWN_ROW; i++)
+        if (own_row(t, hash)[i] == hash)
             return true;
     return false;
 }

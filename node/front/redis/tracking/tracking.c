@@ -120,9 +120,11 @@ void redis_tracking_answered(struct redis *d, const struct effect *e)
 static int64_t process_change(struct tracking *x,
                               const struct key_event_row *row)
 {
-    struct invalidation change = {
-        INVALIDATE_CHANGED, 0, row->key,
-        row->key_event == KEY_EVENT_EXPIRED ? 0 : row->version};
+    /* A write removes what has expired, but that is not the writer's change. */
+    bool expired = row->key_event == KEY_EVENT_EXPIRED ||
+                   row->key_event == KEY_EVENT_HEXPIRED;
+    struct invalidation change = {INVALIDATE_CHANGED, 0, row->key,
+                                  expired ? 0 : row->version};
     struct key_interest *i, *next;
     struct tracked_key *key;
     struct tracker *t;

@@ -28,7 +28,8 @@ enum {
     TRACKING_BYTES_MAX = 256 << 20, /* of a loop's table */
     TRACKING_BUCKETS = 1 << 14,
     TRACKER_DEFERRED_MAX = 256 << 10,
-    TRACKER_OWN_MAX = REDIS_CMDS_MAX,
+    TRACKER_OWN_BITS = 7,  /* select a row of `own` */
+    TRACKER_OWN_ROW = 16,  /* in all, twice the commands in flight */
 };
 
 enum tracker_option {
@@ -68,8 +69,7 @@ struct tracker {
     bool pending;                     /* one of the two buffers is in use */
     LIST_ENTRY(tracker) in_pending;
 
-    uint64_t *own;                    /* ring: hashes of its latest changes */
-    uint64_t n_own;
+    uint64_t (*own)[TRACKER_OWN_ROW]; /* hashes of its latest changes */
 };
 
 struct tracking_counts {

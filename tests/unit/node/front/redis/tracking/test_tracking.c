@@ -21,16 +21,21 @@ static void feed_reply(enum feed_request kind, uint64_t version,
     staged_turn();
 }
 
-static void changes(const char *key, uint64_t version)
+static void happens(enum key_event event, const char *key, uint64_t version)
 {
     struct buf value = {0};
 
     key_events_header(buf_grow(&value, DEEDS_HEADER_BYTES),
                       &(struct key_events){0});
-    key_events_append(&value, &(struct key_event_row){0, KEY_EVENT_NONE,
-                                                      slice_str(key), version});
+    key_events_append(&value, &(struct key_event_row){0, event, slice_str(key),
+                                                      version});
     feed_reply(FEED_CHANGES, version, buf_slice(&value));
     buf_release(&value);
+}
+
+static void changes(const char *key, uint64_t version)
+{
+    happens(KEY_EVENT_NONE, key, version);
 }
 
 /* Broken: it is on before the feed has its positions. */
@@ -137,7 +142,8 @@ static void a_script_is_checked_for_changes_while_it_ran(void **state UNUSED)
 
     track("client tracking on");
     changes("b", 2);
-    assert_true(redis_launch(client, &script, NULL, (struct redis_plan){0}));
+    assert_true(redis_launch(client, &script, &(struct redis_args){0},
+                             (struct redis_plan){0}));
     changes("a", 3);
     script_answers(0);
     staged_hears(client, ":7\r\n" STALE("a"));
@@ -185,6 +191,48 @@ static void noloop_leaves_out_exactly_its_own_changes(void **state UNUSED)
                                       .clock = CLOCK});
     staged_turn();
     staged_hears(client, "_\r\n" STALE("a"));
+}
+
+/* Broken: the write hides the expiry, and the sweep finds nothing to report. */
+static void noloop_reports_fields_that_its_write_expires(void **state UNUSED)
+{
+    track("client tracking on noloop");
+    assert_begins("get a");
+    find(0, "1");
+    assert_begins("set a 2");
+    written(1, 2);
+    happens(KEY_EVENT_HEXPIRED, "a", 2);
+    staged_hears(client, VALUE("1") OK STALE("a"));
+}
+
+static void noloop_remembers_many_writes_of_one_key(void **state UNUSED)
+{
+    struct invalidation own = {.key = slice_str("a")};
+
+    track("client tracking on bcast noloop");
+    for (uint64_t i = 1; i <= REDIS_CMDS_MAX; i++) {
+        own.version = i << 10;
+        tracker_note_own(client->tracker, &own);
+    }
+    for (uint64_t i = 1; i <= REDIS_CMDS_MAX; i++)
+        changes("a", i << 10);
+    staged_hears(client, "");
+}
+
+/* Broken: a GET that had to wait returns the SET's value, although a later
+ * change has been processed before the GET began. */
+static void a_get_behind_a_set_reads(void **state UNUSED)
+{
+    track("client tracking on");
+    client->seen = UINT64_MAX; /* both have arrived */
+    assert_begins("set a 1");
+    changes("a", 2);
+    changes("a", 3);
+    assert_begins("get a");
+    assert_asks("SET:a GET:a");
+    written(0, 2);
+    find(1, "3");
+    staged_hears(client, OK VALUE("3"));
 }
 
 static struct redis_client *redirect(void)
@@ -286,6 +334,9 @@ int main(void)
         TRACKING(an_own_write_invalidates_with_its_reply),
         TRACKING(bcast_reports_an_own_write_once),
         TRACKING(noloop_leaves_out_exactly_its_own_changes),
+        TRACKING(noloop_reports_fields_that_its_write_expires),
+        TRACKING(noloop_remembers_many_writes_of_one_key),
+        TRACKING(a_get_behind_a_set_reads),
         TRACKING(a_redirected_one_waits_for_the_value),
         TRACKING(too_many_deferred_ones_become_a_flush),
         TRACKING(a_flush_follows_the_values_under_way),
