@@ -120,7 +120,7 @@ void redis_tracking_answered(struct redis *d, const struct effect *e)
 static int64_t process_change(struct tracking *x,
                               const struct key_event_row *row)
 {
-    /* An expiry is nobody's own change, even if a write has caused it. */
+    /* A write removes what has expired, but that is not the writer's change. */
     bool expired = row->key_event == KEY_EVENT_EXPIRED ||
                    row->key_event == KEY_EVENT_HEXPIRED;
     struct invalidation change = {INVALIDATE_CHANGED, 0, row->key,
