@@ -262,8 +262,9 @@ unsigned call_level(const struct operation *o)
     if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK)
         return level_of_list(list.checks, list.calls);
     if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK)
-        return e.flags & EVAL_MAY_CROSS ? LEVEL_OF_ROUNDS
-                                        : level_of_list(e.checks, e.steps);
+        return e.flags & (EVAL_MAY_CROSS | EVAL_TRACKED)
+                   ? LEVEL_OF_ROUNDS
+                   : level_of_list(e.checks, e.steps);
     return o->op != OP_EXEC && o->op != OP_EVAL ? level_of_call(o)
                                                 : LEVEL_OF_CALLS;
 }

@@ -10,6 +10,19 @@ static uint32_t find(const struct call_words *w, uint32_t from, uint32_t step,
     return 0;
 }
 
+/* What follows EX, PX, EXAT or PXAT is a time, not an option. */
+static uint32_t of_set(const struct call_words *w)
+{
+    for (uint32_t i = 3; i < w->n; i++) {
+        struct slice word = w->words[i];
+        if (call_word_is(word, "IFEQ"))
+            return i;
+        i += call_word_is(word, "EX") || call_word_is(word, "PX") ||
+             call_word_is(word, "EXAT") || call_word_is(word, "PXAT");
+    }
+    return 0;
+}
+
 /* The options of level 5 take one argument each. */
 static uint32_t of_scan(const struct call_words *w)
 {
@@ -32,7 +45,7 @@ uint32_t call_new_option(const struct call_words *w)
 {
     switch (w->kind->number) {
     case CALL_SET:
-        return find(w, 3, 1, "IFEQ");
+        return of_set(w);
     case CALL_BITCOUNT: /* a start without an end */
         return w->n == 3 ? 2 : 0;
     case CALL_ZRANK: /* WITHSCORE */

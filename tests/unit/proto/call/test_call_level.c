@@ -53,9 +53,9 @@ static void keys_values_and_patterns_are_no_options(void **state UNUSED)
 /* Broken: a new replica executes what an old leader has logged and rejected. */
 static void a_call_of_level_5_has_no_new_option(void **state UNUSED)
 {
-    static const char *const lines[] = {"SET k v IFEQ w", "BITCOUNT k 1",
-                                        "HSCAN k 0 NOVALUES",
-                                        "XREAD STREAMS k +"};
+    static const char *const lines[] = {
+        "SET k v IFEQ w", "SET k v EX IFEQ IFEQ w EX 1", "BITCOUNT k 1",
+        "HSCAN k 0 NOVALUES", "XREAD STREAMS k +"};
     struct buf room = {0}, words = {0};
     struct call_words w;
 

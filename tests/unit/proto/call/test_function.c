@@ -31,7 +31,8 @@ static void a_request_cannot_pass_for_another_kind(void **state UNUSED)
     buf_release(&value);
 }
 
-/* Would break: a node of an earlier release gets an FCALL. */
+/* Would break: a node of an earlier release gets an FCALL, or a script whose
+ * reads are tracked. */
 static void a_call_is_found_inside_a_transaction(void **state UNUSED)
 {
     const struct slice words[] = {slice_str("f"), slice_str("0")};
@@ -41,6 +42,8 @@ static void a_call_is_found_inside_a_transaction(void **state UNUSED)
     assert_null(eval_encode(words, 2, false, &value, &o));
     assert_int_equal(operation_level(&o), LEVEL_OF_CALLS);
     operation_encode(&o, &steps);
+    o.argument |= EVAL_TRACKED;
+    assert_int_equal(operation_level(&o), 6);
     assert_null(function_encode_call(words, 2, false, &value, &o));
     assert_int_equal(operation_level(&o), LEVEL_OF_FUNCTIONS);
     operation_encode(&o, &steps);
