@@ -23,11 +23,33 @@ COUNTERS = library(
     "counters", spread="for _, k in ipairs(args) do redis.call('incr', k) end",
     add="local n = (redis.call('get', keys[1]) or 0) + 1 "
         "redis.call('set', keys[1], n) return n")
+DESCRIBED = ("#!LUA name='Other'\nredis.register_function{function_name='Ro', "
+             "callback=function(_, a) return redis.call(unpack(a)) end, "
+             "description='d', flags={'allow-stale', 'no-writes'}}")
 
 
 def load_version(r, n):
     same(r.ask("FUNCTION", "LOAD", "REPLACE",
                library("app", version=f"return {n}")), b"app")
+
+
+def reads_are_tracked(r, writer):
+    """In one group and across groups, declared or not."""
+    same(r.ask("FUNCTION", "LOAD", DESCRIBED), b"Other")
+    r.ask("HELLO", 3)
+    same(r.ask("CLIENT", "TRACKING", "ON"), "OK")
+    for keys in ("t",), ("u", *"vwxyz"):
+        same(r.ask("FCALL_RO", "ro", 0, "MGET", *keys), [None] * len(keys))
+        writer.ask("SET", keys[0], 1)
+        same(r.read(), [b"invalidate", [keys[0].encode()]])
+
+
+def libraries_are_not_evicted(c, r):
+    ask(c, "keyspace", "alter", "default", "--keys-max", "1", "--evict",
+        "oldest")
+    wait_until(lambda: r.ask("DBSIZE") == 1, 30, "one key is left")
+    same(r.pipeline([("FUNCTION", "DELETE", "Other"),
+                     ("FCALL", "spread", 0)]), ["OK", None])
 
 
 @test
@@ -59,6 +81,8 @@ def a_change_of_functions_holds_on_every_node_when_it_returns():
         fails(clients[0].ask(*calls[0]), "Function not found")
         refused = c.cli("-k", "db5", "run", "FUNCTION", "FLUSH")
         expect(refused.code and "all keyspaces" in refused.err, refused.err)
+        reads_are_tracked(clients[2], clients[0])
+        libraries_are_not_evicted(c, clients[0])
 
 
 class Adding(threading.Thread):
@@ -105,8 +129,12 @@ def functions_survive_failures_moves_backups_and_dumps():
         r = Resp(c.nodes[4].redis_port)
         same(r.pipeline([("FCALL", "big", 0), ("FLUSHALL",)]), [8, "OK"])
         dump = ask(c, "dump", "--all-keyspaces", "-")
-        path = folder(c)
-        ask(c, "backup", path)
+        base, changed, path = (folder(c) + str(n) for n in range(3))
+        same(r.ask("FUNCTION", "DELETE", "app"), "OK")
+        ask(c, "backup", base)
+        load_version(r, 2)
+        ask(c, "backup", changed, "--base", base)
+        ask(c, "backup", path, "--base", changed)
     try:
         with Cluster(1, 1, init=WAITING) as c:
             wait_until(lambda: "coatcheck restore" in c.cli(
@@ -123,13 +151,15 @@ def functions_survive_failures_moves_backups_and_dumps():
             expect(bad.code == 4 and "line 1: ERR Missing library" in bad.err,
                    bad.err)
     finally:
-        remove(path)
+        for backup in base, changed, path:
+            remove(backup)
 
 
 @test(full=True, plain="it has users of its own")
 def only_users_of_all_keys_change_functions():
-    """Breaks if a user can plant code that others run with more rights, or if a
-    function has other rights than its caller."""
+    """Breaks if a user can plant code that others run with more rights, if a
+    function has other rights than its caller, or if any user can read another's
+    script."""
     with guarded(nodes=1) as c:
         node = c.nodes[1]
         done(c, "role", "add", "cart", "--read-write", "default/cart:")
@@ -153,12 +183,12 @@ def only_users_of_all_keys_change_functions():
         same(r.ask("FCALL", "add", 1, "cart:1"), 1)
         fails(r.ask("FCALL", "add", 1, "secret"), "NOPERM")
         fails(r.ask("FCALL", "spread", 0, "secret"), "can't access")
+        sha = redis_as(node, "shop").ask("SCRIPT", "LOAD", "return 1")
+        fails(r.ask("SCRIPT", "SHOW", sha), "NOPERM")
+        same(redis_as(node, "root").ask("SCRIPT", "SHOW", sha), b"return 1")
         log_in(c, "root")
 
 
-DESCRIBED = ("#!LUA name='Other'\nredis.register_function{function_name='Ro', "
-             "callback=function(_, a) return redis.call(unpack(a)) end, "
-             "description='d', flags={'allow-stale', 'no-writes'}}")
 COMMANDS = [("FUNCTION", "LOAD", code) for code in (
     "x", "#!lua\n", "#!x name=a\n", "#!lua name=a b\n", "#!lua name=-\n",
     DESCRIBED, DESCRIBED, library("b", ro=""), *(

@@ -45,7 +45,7 @@ static const struct {
     {"eval", NEED_SCRIPTS},      {"eval_ro", NEED_SCRIPTS},
     {"evalsha", NEED_SCRIPTS},   {"evalsha_ro", NEED_SCRIPTS},
     {"script", NEED_LOGIN},      {"script|load", NEED_SCRIPTS},
-    {"script|exists", NEED_SCRIPTS}, {"script|show", NEED_SCRIPTS},
+    {"script|exists", NEED_SCRIPTS}, {"script|show", NEED_OPERATE},
     {"script|flush", NEED_OPERATE}, {"script|kill", NEED_OPERATE},
     {"fcall", NEED_SCRIPTS},     {"fcall_ro", NEED_SCRIPTS},
     {"function|list", NEED_SCRIPTS}, {"function|stats", NEED_SCRIPTS},
