@@ -6,13 +6,33 @@ import subprocess
 import cluster
 from cluster import Cluster, Hammer, expect
 from harness import skip, test
-from resp import Resp
+from redis_grammar import dump_payload
+from resp import Error, Resp
 
 BUILD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases",
                      "build")
 NO_HISTORY = 3  # BUILD's exit code
 MANY = 10**9  # more than is ever written: it is interrupted
 FIRST, SECOND = "coatcheckd of release 1", "coatcheckd of release 2"
+LIBRARY = "#!lua name=a\nredis.register_function('f', function() return 7 end)"
+# A sample of each family of level 6, and its reply after the upgrade.
+CALLS = [
+    (("XGROUP", "CREATE", "s:stream", "g", 0), "OK"),
+    (("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s:stream", ">"),
+     [[b"s:stream", [[b"1-1", [b"f", b"v"]]]]]),
+    (("HEXPIRE", "s:hash", 9000, "FIELDS", 1, "f"), [1]),
+    (("RESTORE", "s:restored", 0, dump_payload(b"\0\1v")), "OK"),
+    (("PFADD", "s:visitors", "a"), 1),
+    (("GEOADD", "s:places", 1, 2, "a"), 1),
+    (("SET", "s:old", "changed", "IFEQ", "kept"), "OK"),
+    (("DELIFEQ", "s:old", "changed"), 1)]
+OTHERS = [(("FUNCTION", "LOAD", LIBRARY), b"a"), (("FCALL", "f", 0), 7),
+          (("CLIENT", "TRACKING", "ON"), "OK")]
+# One string, and no checksum.
+RDB = b"REDIS0009\xfe\0\0\x08s:loaded\1v\xff" + bytes(8)
+EVICTING = [
+    ("keyspace", "create", "cache", "--keys-max", "9", "--evict", "ttl"),
+    ("keyspace", "alter", "default", "--keys-max", str(MANY))]
 
 
 def build_release(number):
@@ -49,21 +69,75 @@ def redis_has_only_strings(c):
            "upgraded" in got[7] and got[8] == b"1", f"not upgraded: {got}")
 
 
-def new_commands_change_nothing(c):
-    """Through each node. An old one logs IFEQ inside MULTI and then rejects
-    it, so new replicas must reject it too."""
-    ifeq = ("SET", "old", "changed", "IFEQ", "kept")
-    script = "redis.call(unpack(ARGV))"
-    for node in c.nodes.values():
-        r = Resp(node.redis_port)
-        r.ask("SET", "old", "kept")
-        for words in ifeq, ("DELIFEQ", "old", "kept"):
-            got = [r.ask(*words), r.ask("EVAL", script, 1, "old", *words),
-                   r.pipeline([("MULTI",), words, ("EXEC",)])[-1]]
-            expect(node.daemon == SECOND or
-                   ("upgraded" in got[0] and "upgraded" in got[2]), f"{got}")
-            expect(r.ask("GET", "old") == b"kept", f"{words}: {got}")
-        r.close()
+def dumped(c, endpoint):
+    """The keys that the samples use."""
+    done = c.cli("dump", "--all-keyspaces", "--prefix", "s:", "-",
+                 endpoint=endpoint)
+    expect(done.code == 0, f"dump through {endpoint}: {done.err}")
+    return done.text
+
+
+def new_commands_are_refused(node):
+    """An old node logs IFEQ inside MULTI and then rejects it, so new replicas
+    must reject it too. A script runs on a leader of either release."""
+    r = Resp(node.redis_port)
+    for words, _ in CALLS + OTHERS:
+        got = r.ask(*words)
+        expect(isinstance(got, Error) and
+               (node.daemon == SECOND or "upgrade" in got), f"{words}: {got}")
+    for words, _ in CALLS:
+        got = r.pipeline([("MULTI",), words, ("EXEC",)])[-1]
+        expect(node.daemon == SECOND or "upgrade" in got, f"{words}: {got}")
+        got = r.ask("EVAL", "return redis.call(unpack(ARGV))", 0, *words)
+        expect(isinstance(got, Error), f"{words} in a script: {got}")
+    r.close()
+
+
+def can_be_observed(c, number):
+    """MONITOR, `slow` and `top` need no level, but a new node."""
+    monitor, r = (Resp(c.nodes[number].redis_port) for _ in range(2))
+    expect(monitor.ask("MONITOR") == "OK", "MONITOR")
+    r.ask("ECHO", "observed")
+    while "observed" not in monitor.read():
+        pass
+    monitor.close()
+    r.close()
+    for command in ("slow",), ("top", "--once", "--interval", "100ms"):
+        done = c.cli(*command, endpoint=number)
+        expect(done.code == 0 and
+               (done.text + done.err).count("an earlier release") ==
+               sum(n.daemon == SECOND for n in c.nodes.values()),
+               f"{command}: {done.code} {done.text} {done.err}")
+
+
+def level_6_changes_nothing(c, before):
+    """Through each node."""
+    for n, node in c.nodes.items():
+        new_commands_are_refused(node)
+        for command in *EVICTING, ("load", "-"):
+            done = c.cli(*command, endpoint=n, stdin=RDB)
+            expect(done.code and "feature level 6" in done.err,
+                   f"{command} through {n}: {done.code} {done.err}")
+        if node.daemon != SECOND:
+            can_be_observed(c, n)
+        expect(dumped(c, n) == before, f"through {n}: {dumped(c, n)}")
+
+
+def level_6_works(c):
+    r = Resp(c.nodes[1].redis_port)
+    cluster.wait_until(lambda: r.ask("DELIFEQ", "absent", "x") == 0, 30,
+                       "the node has the new level")
+    for words, wanted in CALLS + OTHERS:
+        got = r.ask(*words)
+        expect(got == wanted, f"{words}: {got}")
+    r.close()
+    for command in *EVICTING, ("load", "-"):
+        done = c.cli(*command, stdin=RDB)
+        expect(done.code == 0, f"{command}: {done.err}")
+    can_be_observed(c, 1)
+    got = dumped(c, 1)
+    expect(all(part in got for part in ('"s:loaded"', '["pending","g"',
+                                        '"evict":"ttl"', '"library":"a"')), got)
 
 
 def change(c, number, daemon):
@@ -144,20 +218,24 @@ def an_older_daemon_beside_new_ones_is_upgraded_under_load():
 @test(slow=True)
 def a_cluster_of_the_second_release_is_upgraded_under_load():
     """Breaks if that release and today's cannot serve strings and collections
-    together, or if a node cannot go back before `upgrade`."""
+    together, if a node cannot go back before `upgrade`, or if a feature of
+    level 6 takes effect before `upgrade` or fails after it."""
     build_release(2)
     with Cluster(groups=3, start=False) as c:
         for node in c.nodes.values():
             node.daemon = SECOND
         c.start()
         hammer = Hammer(c, keys=MANY, concurrency=8)
-        pushed = []
+        for words in (("SET", "s:old", "kept"), ("HSET", "s:hash", "f", "v"),
+                      ("XADD", "s:stream", "1-1", "f", "v")):
+            expect(c.cli("run", *words).code == 0, f"{words}")
+        before, pushed = dumped(c, 1), []
         for number, daemon in ((3, "coatcheckd"), (2, "coatcheckd"),
                                (3, SECOND), (1, "coatcheckd"),
                                (3, "coatcheckd")):
             change(c, number, daemon)
             through_each(c, f"step{len(pushed)}")
-            new_commands_change_nothing(c)
+            level_6_changes_nothing(c, before)
             for n in c.nodes:
                 pushed.append(f"e{len(pushed)}")
                 done = c.cli("run", "RPUSH", "list", pushed[-1], endpoint=n)
@@ -168,7 +246,7 @@ def a_cluster_of_the_second_release_is_upgraded_under_load():
         hammer.verify()
         r = Resp(c.nodes[1].redis_port)
         got = r.ask("LRANGE", "list", 0, -1)
-        cluster.wait_until(lambda: r.ask("DELIFEQ", "old", "kept") == 1, 30,
-                           "new commands work after the upgrade")
         r.close()
         expect(got == [e.encode() for e in pushed], f"the list: {got}")
+        level_6_works(c)
+        c.wait_healthy()
