@@ -43,10 +43,11 @@ enum { PROTOCOL_VERSION = 1 };
  *   3  slots move from group to group
  *   4  nodes have names, which their certificates prove; users and roles
  *   5  values have types: calls (calls.h), scripts, messages
- *   6  transactions across groups (round.h); backups leave marks (backup.h);
- *      replies tell what a script was denied; keyspaces may be atomic; nodes
- *      have a port for Redis Cluster clients;
- *      keyspaces may evict, and get their first limit later */
+ *   6  transactions across groups (round.h); atomic and evicting keyspaces,
+ *      and limits for any keyspace; the calls after CALL_MEMORY, such as those
+ *      of consumer groups and field expiry; new options (call_level.h);
+ *      functions (function.h); client tracking; backup marks (backup.h);
+ *      replies that tell what a script was denied; the cluster port */
 enum { FEATURE_LEVEL = 6 };
 
 #endif
