@@ -189,16 +189,11 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
     return c->stop == STATUS_OK;
 }
 
-/* BLMPOP, BZMPOP and XREADGROUP are let through: they do not wait then. */
-static const char *blocks(const struct call_words *w)
+/* BLMPOP, BZMPOP and stream reads are let through: they do not wait then. */
+static bool blocks(const struct call_words *w)
 {
-    if (w->kind->number == CALL_XREAD && call_stream_option(w, "BLOCK"))
-        return "ERR xread command is not allowed with BLOCK option from "
-               "scripts";
     return w->kind->traits & CALL_BLOCKS && !w->kind->counted &&
-                   w->kind->family != FAMILY_STREAM
-               ? "ERR This Redis command is not allowed from script"
-               : NULL;
+           w->kind->family != FAMILY_STREAM;
 }
 
 /* ---- commands without keys ---- */
@@ -301,11 +296,9 @@ bool script_context_command(struct script_context *c, const struct slice *words,
     if (other ? other->words && other->words != n : !call_arity_fits(w.kind, n))
         return fail(answer, "ERR Wrong number of args calling Redis command "
                             "from script");
-    if (other && !other->run)
+    if (other ? !other->run : blocks(&w))
         return fail(answer, "ERR This Redis command is not allowed from "
                             "script");
-    if (!other && blocks(&w))
-        return fail(answer, blocks(&w));
     if (read_only && (other ? other->run == publish
                             : w.kind->traits & CALL_WRITES))
         return fail(answer, "ERR Write commands are not allowed from read-only "

@@ -9,7 +9,7 @@ static void commands_without_keys_are_few(void **state UNUSED)
          "redis.call('ECHO', 'a')}", "[+PONG ['1000' '0'] 'a']");
     fails("redis.call('flushall')", "not allowed from script");
     fails("redis.call('blpop', 'k', 0)", "not allowed from script");
-    fails("redis.call('xread', 'block', 0, 'streams', 'k', 0)", "BLOCK option");
+    SAYS("return redis.call('xread', 'block', 0, 'streams', 'k', 0)", "null");
     fails("redis.call('time', 1)", "Wrong number of args");
     SAYS("return redis.call('blmpop', 0, 1, 'k', 'left')", "null");
 }
