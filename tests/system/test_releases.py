@@ -62,6 +62,20 @@ def advertised(c):
     return set(map(int, re.findall(r":(\d+)@", said)))
 
 
+def read_last_entry(c):
+    """What XREAD with + says: alone, blocking, in MULTI, in a script, and in
+    MULTI beside a script."""
+    read, script = "xread streams stream +", "eval 'return 1' 0"
+    return [subprocess.check_output(
+        [*c.prefix, "redis-cli", "-h", "127.0.0.1", "-p",
+         str(c.nodes[1].redis_port), "--no-auth-warning", "--user", "admin",
+         "-a", "sample-password"], input=lines, text=True, timeout=60)
+        for lines in (
+            read, "xread block 0 streams stream +", f"multi\n{read}\nexec",
+            f"eval 'return redis.call(unpack(ARGV))' 1 stream {read}",
+            f"multi\n{read}\n{script}\nexec")]
+
+
 class Released(NetCluster):
     """Three nodes on the data of a release. Their addresses are in it, so they
     get a loopback of their own."""
@@ -137,6 +151,8 @@ def data_of_release_2_opens_whole():
         expect(done.code and "needs feature level 6" in done.err, done.err)
         done = c.cli("run", "XGROUP", "CREATE", "stream", "g", "0")
         expect(done.code and "needs feature level 6" in done.err, done.err)
+        said = read_last_entry(c)
+        expect(all("upgrade" in s for s in said), f"before upgrade: {said}")
         done = c.cli("dump", "--match", "stream", "-")
         expect(done.code == 0 and '"type":"stream"' in done.text, done.err)
         expect(advertised(c) == {n.redis_port for n in c.nodes.values()},
@@ -147,6 +163,8 @@ def data_of_release_2_opens_whole():
         wait_until(lambda: advertised(c) == {n.cluster_port for n in
                                              c.nodes.values()},
                    30, "the cluster ports are advertised")
+        wait_until(lambda: all("3000-1" in s for s in read_last_entry(c)), 30,
+                   "XREAD with + works")
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after upgrade, when all were killed")
