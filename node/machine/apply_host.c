@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "node/machine/calls/scratch_host.h"
+#include "proto/call/call_check.h"
 
 enum {
     HEADER = LAYOUT_VALUE_HEADER_BYTES,
@@ -636,6 +637,10 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
     st = call_run(&host, h, w, chance, clock_ms, out);
     if (st == STATUS_OK && !h->trial) {
         overlay_keep(h->overlay, mark.overlay);
+        if (call_drains(w->kind->number))
+            h->sum.drains = true;
+        else if (w->kind->traits & CALL_WRITES)
+            h->sum.fills = true;
         return st;
     }
     done = h->sum;

@@ -33,6 +33,7 @@ struct apply_host_sum {
     uint64_t previous;   /* bytes of old values, in its entry */
     int64_t keys, weight; /* that its keyspace grows by */
     bool wrote;
+    bool drains, fills;  /* it had a write that call_drains(); any other one */
 };
 
 struct apply_host {

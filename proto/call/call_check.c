@@ -121,6 +121,13 @@ static bool call_adds(const struct operation *o)
     return kind && kind->traits & CALL_ADDS;
 }
 
+bool call_drains(unsigned number)
+{
+    return number == CALL_XREADGROUP || number == CALL_XACK ||
+           number == CALL_XCLAIM || number == CALL_XAUTOCLAIM ||
+           number == CALL_XDEL || number == CALL_XTRIM;
+}
+
 bool operation_adds(const struct operation *o)
 {
     struct operation inside;

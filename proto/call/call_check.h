@@ -19,7 +19,12 @@ bool call_may_be_long(const struct operation *o);
  * disk is nearly full. */
 bool operation_adds(const struct operation *o);
 
-/* The same of a call that a coordinator has made, which may be internal. */
+/* Does this call drain a stream? A command that writes with no other calls may
+ * exceed its keyspace's limit of bytes, up to KEYSPACE_OVERDRAFT_BYTES. */
+bool call_drains(unsigned number);
+
+/* As call_check(), of a call that a coordinator has made, which may be
+ * internal. */
 MUST_CHECK enum status call_check_logged(const struct operation *o,
                                          const char **why);
 

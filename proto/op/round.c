@@ -178,14 +178,16 @@ void lock_grant_encode(const struct lock_grant *g, struct operation_reply *out)
     out->clock = g->clock_ms;
     out->version = g->keys_left;
     out->expire_at = g->bytes_left;
-    out->argument = g->slots | (uint64_t)g->disk_full << 32;
+    out->argument = g->slots | (uint64_t)g->disk_full << 32 |
+                    (uint64_t)g->overdrawn << 33;
 }
 
 struct lock_grant lock_grant_of(const struct operation_reply *r)
 {
     return (struct lock_grant){.clock_ms = r->clock,
                                .slots = (uint32_t)r->argument,
-                               .disk_full = r->argument >> 32,
+                               .disk_full = r->argument >> 32 & 1,
+                               .overdrawn = r->argument >> 33 & 1,
                                .keys_left = r->version,
                                .bytes_left = r->expire_at};
 }

@@ -133,6 +133,7 @@ struct lock_grant {
     uint32_t slots;                 /* that the round has locked here */
     bool disk_full;
     uint64_t keys_left, bytes_left; /* of the keyspace's limits */
+    bool overdrawn;                 /* stream consumers must keep them too */
 };
 
 void lock_grant_encode(const struct lock_grant *g, struct operation_reply *out);

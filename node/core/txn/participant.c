@@ -249,8 +249,11 @@ void participant_grant(const struct shard *s, const struct read *x,
                            .disk_full = s->nearly_full,
                            .keys_left = INT64_MAX, .bytes_left = INT64_MAX};
 
-    if (r)
+    if (r) {
         tenancy_room(s, r, x->keyspace, &g.keys_left, &g.bytes_left);
+        g.overdrawn = keyspaces_is_overdrawn(
+            keyspaces_counted(&r->machine.keyspaces, x->keyspace));
+    }
     lock_grant_encode(&g, &reply->operation);
 }
 

@@ -302,18 +302,25 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
     return true;
 }
 
-/* The keyspace grows by what the whole command has done, if it may. */
+/* The keyspace grows by what the whole command has done, if it may. A COMMIT
+ * mixes transactions, and its coordinator has checked each. */
 static enum status count(const struct doing *d,
                          const struct apply_host_sum *sum)
 {
     struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
+    bool checked = d->commit && !PLANTED(COMMIT_REFUSED);
     enum status st;
 
     if (!g || (!sum->keys && !sum->weight))
         return STATUS_OK;
-    st = d->commit && !PLANTED(COMMIT_REFUSED)
-             ? STATUS_OK
-             : keyspaces_room(g, sum->keys, sum->weight);
+    st = checked && !sum->drains ? STATUS_OK
+                                 : keyspaces_room(g, sum->keys, sum->weight);
+    if (st != STATUS_OK &&
+        (checked || (st == STATUS_QUOTA && sum->drains && !sum->fills &&
+                     !keyspaces_is_overdrawn(g)))) {
+        g->overdraft += (uint64_t)MAX_OF(sum->weight, 0);
+        st = STATUS_OK;
+    }
     if (st == STATUS_OK)
         keyspaces_count(&d->m->keyspaces, g, sum->keys, sum->weight);
     return st;

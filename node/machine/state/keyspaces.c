@@ -13,9 +13,11 @@ enum {
     FORMAT_1 = 1,      /* what earlier programs read, too */
     FORMAT_2 = 2,
     FORMAT_3 = 3,      /* as long as FORMAT_2 */
+    FORMAT_4 = 4,
     BYTES_SHORT = 48,  /* of FORMAT_1, as it once was */
     BYTES_1 = 64,
     BYTES_2 = 72,
+    BYTES_4 = 80,
     POLICY_MASK = 3,   /* of the byte `eviction` */
     INDEXING = 4,
     COUNTING = 8,
@@ -139,6 +141,11 @@ static enum status load_purged(struct keyspaces *k, uint32_t id,
     return STATUS_OK;
 }
 
+static size_t record_bytes(uint8_t format)
+{
+    return format == FORMAT_1 ? BYTES_1 : format < FORMAT_4 ? BYTES_2 : BYTES_4;
+}
+
 enum status keyspaces_load(struct keyspaces *k, struct slice key,
                            struct slice value)
 {
@@ -148,14 +155,13 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
     if (key.size != LAYOUT_KEYSPACE_KEY_BYTES ||
         key.data[0] != LAYOUT_KEYSPACE || !value.size)
         return STATUS_CORRUPT;
-    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_3)
+    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_4)
         return STATUS_WRONG_VERSION;
-    if ((value.data[0] >= FORMAT_2
-             ? value.size != BYTES_2
-             : value.size != BYTES_1 && value.size != BYTES_SHORT) ||
+    if ((value.size != record_bytes(value.data[0]) &&
+         (value.data[0] != FORMAT_1 || value.size != BYTES_SHORT)) ||
         value.data[1] > 1 || value.data[2] & ~KEYSPACE_LIMIT_FLAGS)
         return STATUS_CORRUPT;
-    eviction = value.data[0] == FORMAT_3 ? value.data[3] : 0;
+    eviction = value.data[0] >= FORMAT_3 ? value.data[3] : 0;
     if ((eviction & ~(INDEXING | COUNTING)) > EVICT_LAST ||
         (value.data[2] & KEYSPACE_UNCOUNTED &&
          (eviction || value.data[2] & KEYSPACE_COUNTED_LATE)))
@@ -178,33 +184,43 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
     }
     if (value.size >= BYTES_2)
         g->default_ttl_ms = get_u64(value.data + 64);
+    if (value.size >= BYTES_4)
+        g->overdraft = get_u64(value.data + 72);
     return STATUS_OK;
 }
 
-static uint8_t *put_record(struct write_set *set, uint32_t id, bool second)
+static uint8_t *put_record(struct write_set *set, uint32_t id, uint8_t format)
 {
     uint8_t key[LAYOUT_KEYSPACE_KEY_BYTES];
-    size_t size = second ? BYTES_2 : BYTES_1;
+    size_t size = record_bytes(format);
     uint8_t *at =
         write_set_put_reserve(set, layout_keyspace_key(key, id), size);
 
     memset(at, 0, size);
-    at[0] = second ? FORMAT_2 : FORMAT_1;
+    at[0] = format;
     return at;
+}
+
+/* The oldest that can hold it. */
+static uint8_t format_of(const struct group_keyspace *g)
+{
+    if (g->overdraft)
+        return FORMAT_4;
+    if (g->evict || g->counting || g->flags & KEYSPACE_COUNTED_LATE)
+        return FORMAT_3;
+    return g->default_ttl_ms || g->flags & KEYSPACE_UNCOUNTED ? FORMAT_2
+                                                              : FORMAT_1;
 }
 
 static void write_living(const struct group_keyspace *g,
                          struct write_set *set)
 {
-    bool third = g->evict || g->counting || g->flags & KEYSPACE_COUNTED_LATE;
-    bool second = third || g->default_ttl_ms || g->flags & KEYSPACE_UNCOUNTED;
-    uint8_t *at = put_record(set, g->id, second);
+    uint8_t format = format_of(g);
+    uint8_t *at = put_record(set, g->id, format);
 
-    if (third) {
-        at[0] = FORMAT_3;
+    if (format >= FORMAT_3)
         at[3] = g->evict | (g->indexing ? INDEXING : 0) |
                 (g->counting ? COUNTING : 0);
-    }
     at[2] = g->flags;
     put_u64(at + 8, g->changed);
     put_u64(at + 16, g->keys_max);
@@ -213,8 +229,10 @@ static void write_living(const struct group_keyspace *g,
     put_u64(at + 40, g->bytes);
     put_u64(at + 48, g->keys_most);
     put_u64(at + 56, g->bytes_most);
-    if (second)
+    if (format >= FORMAT_2)
         put_u64(at + 64, g->default_ttl_ms);
+    if (format >= FORMAT_4)
+        put_u64(at + 72, g->overdraft);
 }
 
 /* One record instead of all that were there. */
@@ -227,7 +245,7 @@ static void write_purged(const struct purged_range *p, struct write_set *set)
     if (many)
         write_set_delete_range(set, layout_keyspace_key(begin, p->first),
                                layout_keyspace_key(end, p->last));
-    at = put_record(set, p->last, many);
+    at = put_record(set, p->last, many ? FORMAT_2 : FORMAT_1);
     at[1] = 1;
     if (many)
         put_u32(at + 4, p->first);
@@ -371,6 +389,7 @@ void keyspaces_count(struct keyspaces *k, struct group_keyspace *g,
      * who would meet the same entry at each start. */
     g->keys = g->counting ? g->keys + (uint64_t)keys : plus(g->keys, keys);
     g->bytes = g->counting ? g->bytes + (uint64_t)bytes : plus(g->bytes, bytes);
+    g->overdraft = plus(g->overdraft, MIN_OF(bytes, 0));
     keyspaces_changed(k, g);
 }
 

@@ -10,7 +10,7 @@
  *
  *   u8 format | u8 purged | u8 flags | u8 eviction | u32 first | u64 changed |
  *   u64 keys max | u64 bytes max | u64 keys | u64 bytes | u64 keys most |
- *   u64 bytes most | from format 2: u64 default ttl
+ *   u64 bytes most | from format 2: u64 default ttl | from 4: u64 overdraft
  *
  * `eviction` is 0 below format 3: the policy, +4 if indexing, +8 if counting.
  *
@@ -45,6 +45,8 @@ enum keyspace_limit_flag {
     KEYSPACE_LIMIT_FLAGS = 63,
 };
 
+enum { KEYSPACE_OVERDRAFT_BYTES = 64 << 20 };
+
 struct group_keyspace {
     uint32_t id;
     bool dirty;         /* it is among `changed` */
@@ -54,6 +56,9 @@ struct group_keyspace {
     uint64_t keys_most, bytes_most; /* with MORE: beyond it is over a QUOTA
                                        all the same; 0: nobody said */
     uint64_t keys, bytes;
+    /* What stream consumers have added beyond the limit, less all that was
+     * freed since. The share cannot show it: it follows the usage. */
+    uint64_t overdraft;
     uint64_t default_ttl_ms; /* of a SET that says nothing of it; 0: none */
     uint8_t evict;      /* enum evict_policy */
     bool counting;      /* `keys` and `bytes` are only changes, modulo 2^64, and
@@ -128,6 +133,11 @@ void keyspaces_purged_all(struct keyspaces *k, uint32_t first, uint32_t last);
  * OK, QUOTA, BUSY: not yet. */
 MUST_CHECK enum status keyspaces_room(struct group_keyspace *g, int64_t keys,
                                       int64_t bytes);
+/* Are stream consumers refused too, if there is no room? */
+static inline bool keyspaces_is_overdrawn(const struct group_keyspace *g)
+{
+    return g && g->overdraft >= KEYSPACE_OVERDRAFT_BYTES;
+}
 void keyspaces_count(struct keyspaces *k, struct group_keyspace *g,
                      int64_t keys, int64_t bytes);
 

@@ -11,10 +11,13 @@
  * how it was made, and later calls must find what the replicas will. */
 #include "node/machine/txn/txn_private.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/machine/calls/assign.h"
 #include "proto/base/planted.h"
+#include "proto/call/call_check.h"
 #include "proto/slot.h"
 
 enum {
@@ -227,18 +230,42 @@ static enum status pop_one(struct pass *x, const struct call_words *w,
     return replay(x, w->kind->number, words, n + 1);
 }
 
-static enum status read_each(struct pass *x, const struct call_words *w)
+/* The number of entries of the next stream in an XREADGROUP's answer, or 0. */
+static uint32_t next_batch(struct reader *r)
 {
-    uint32_t first = call_stream_option(w, "STREAMS") + 1;
-    uint32_t n = (w->n - first) / 2;
-    struct slice *words = xcalloc(first + 2, sizeof *words);
-    enum status st = STATUS_OK;
+    struct answer_item entries;
+    struct reader head;
 
-    memcpy(words, w->words, first * sizeof *words);
-    for (uint32_t i = 0; i < n && !st && !x->context.stop; i++) {
-        words[first] = w->words[first + i];
-        words[first + 1] = w->words[first + n + i];
-        st = replay(x, CALL_XREADGROUP, words, first + 2);
+    if (answer_skip(r) != STATUS_OK)
+        return 0;
+    head = *r;
+    return answer_skip(r) || answer_read(&head, &entries) ? 0 : entries.n;
+}
+
+/* The streams have shared one reply, so each gets the COUNT that it had there.
+ * One that is not in the reply returns nothing, whatever its COUNT is. */
+static enum status read_each(struct pass *x, const struct call_words *w,
+                             struct slice answer)
+{
+    uint32_t at = call_stream_option(w, "STREAMS"), n = (w->n - at - 1) / 2;
+    struct slice *words = xcalloc(at + 5, sizeof *words);
+    struct reader r = reader_of(answer);
+    struct answer_item all;
+    enum status st = answer_read(&r, &all);
+    uint32_t batch = next_batch(&r);
+    char count[16];
+
+    memcpy(words, w->words, at * sizeof *words);
+    words[at] = slice_str("COUNT");
+    words[at + 2] = w->words[at];
+    for (uint32_t i = 1; i <= n && !st && !x->context.stop; i++) {
+        snprintf(count, sizeof count, "%" PRIu32, batch);
+        words[at + 1] = slice_str(count);
+        words[at + 3] = w->words[at + i];
+        words[at + 4] = w->words[at + n + i];
+        st = replay(x, CALL_XREADGROUP, words, at + 5);
+        if (st == STATUS_OK && x->unheard.data[0] == ANSWER_KEYED)
+            batch = next_batch(&r);
     }
     free(words);
     return st;
@@ -277,7 +304,7 @@ static enum status replace(struct pass *x, const struct call_words *w,
         break;
     case CALL_XREADGROUP:
         scratch_host_take_back(draft);
-        st = read_each(x, w);
+        st = read_each(x, w, answer);
         break;
     default:
         st = assign_all(x, &changes);
@@ -336,6 +363,7 @@ enum status split_call(struct script_context *c, const struct call_words *w,
     if (++x->calls > TRANSACTION_ITEMS_MAX)
         return STATUS_TOO_LARGE;
     x->adds = w->kind->traits & CALL_ADDS;
+    x->drains += call_drains(w->kind->number);
     if (replayed)
         file_call(x, w, chance, scratch_host_work(c->draft));
     else

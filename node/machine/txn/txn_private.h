@@ -22,6 +22,7 @@ struct pass {
     size_t bytes;                  /* of all writes, as they are logged, */
     uint64_t work;                 /* ... and the pages that they touch */
     uint32_t calls;                /* of the take at hand that wrote */
+    uint32_t drains;               /* ... and that call_drains() */
     bool adds;                     /* the call at hand may add data */
     int64_t keys, weight;          /* by which the keyspace has grown */
     struct buf name, value, unheard;

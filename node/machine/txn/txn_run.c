@@ -156,12 +156,13 @@ static bool play(struct pass *x, const struct operation *o,
 static void check_limits(struct pass *x)
 {
     const struct remote *t = x->r->remote;
+    bool drains = x->drains && x->drains == x->calls;
     int64_t keys, weight;
 
     scratch_host_growth(x->context.draft, &keys, &weight);
     for (unsigned i = 0; i < remote_groups(t); i++) {
         const struct remote_group *g = remote_group(t, i);
-        if (!g->lost &&
+        if (!g->lost && (!drains || g->grant.overdrawn) &&
             ((keys > 0 && x->keys + keys > (int64_t)g->grant.keys_left) ||
              (weight > 0 && x->weight + weight > (int64_t)g->grant.bytes_left)))
             script_context_stop(&x->context, STATUS_QUOTA, NULL);
@@ -213,7 +214,7 @@ static void begin(struct pass *x, struct take *t, const struct eval *e)
     c->messages = &t->messages;
     if (!x->r->lacks || !c->slow)
         c->begun_ms = c->tools->spent_ms(c->tools->arg);
-    x->calls = 0;
+    x->calls = x->drains = 0;
 }
 
 /* False: the pass ends before it. */

@@ -7,10 +7,12 @@
 #include "proto/base/planted.h"
 
 enum {
-    /* XREADGROUP takes about this much from one stream, so that a backlog never
-     * makes it fail. An entry counts with its pending rows. */
+    /* XREADGROUP takes about this much, so that a backlog never makes it fail.
+     * An entry counts with its pending rows. Long names count extra: they make
+     * the tree deep and its inner pages large. */
     BATCH_BYTES = 8 << 20,
     PENDING_ROWS_BYTES = 128,
+    NAME_WEIGHT = 16,
     ATTEMPTS_PER_CLAIM = 10,
 };
 
@@ -21,7 +23,7 @@ struct consuming {
     struct stream_group g;
     struct stream_consumer x;
     uint32_t n;   /* entries in the reply */
-    size_t bytes; /* of the batch */
+    size_t bytes; /* of the batch, with earlier streams */
 };
 
 static void begin(struct consuming *w, struct slice consumer)
@@ -51,7 +53,7 @@ static void assign(struct consuming *w, stream_id id, int64_t time,
 static bool joins_batch(struct consuming *w, const struct stream_entry *e)
 {
     w->bytes += e->fields.size + PENDING_ROWS_BYTES +
-                2 * (w->g.name.size + w->x.name.size);
+                NAME_WEIGHT * (w->g.name.size + w->x.name.size);
     if (w->n && w->bytes > BATCH_BYTES)
         return false;
     w->n++;
@@ -122,10 +124,14 @@ static bool parse_after(struct call *c, uint32_t i, stream_id *out)
     return call_is(c, i, ">") || stream_parse_id(c, c->words[i], 0, out);
 }
 
-/* Appends the key of argument `i` and its entries. False: it has nothing. */
-static bool read_stream(struct call *c, const struct stream_read *o, uint32_t i)
+/* Appends the key of argument `i` and its entries. False: it has nothing.
+ * `*bytes` is the batch so far. Each stream may still take its part of half a
+ * batch, so that the first ones cannot starve it. */
+static bool read_stream(struct call *c, const struct stream_read *o, uint32_t i,
+                        size_t *bytes)
 {
-    struct consuming w = {.c = c};
+    size_t least = BATCH_BYTES / 2 / o->n;
+    struct consuming w = {.c = c, .bytes = MIN_OF(*bytes, BATCH_BYTES - least)};
     size_t before = c->out->size, entries;
     stream_id after;
 
@@ -148,6 +154,7 @@ static bool read_stream(struct call *c, const struct stream_read *o, uint32_t i)
     else
         read_history(&w, o, after);
     end(&w);
+    *bytes = w.bytes;
     if (c->failed)
         return false;
     answer_count(c->out, entries, w.n);
@@ -160,13 +167,13 @@ void call_xreadgroup(struct call *c)
 {
     struct stream_read o;
     uint32_t n = 0;
-    size_t streams;
+    size_t streams, bytes = 0;
 
     if (!stream_parse_read(c, &o))
         return;
     streams = answer_begin(c->out, ANSWER_KEYED, 0);
     for (uint32_t i = 0; i < o.n && !call_lost(c); i++)
-        n += read_stream(c, &o, o.first + i);
+        n += read_stream(c, &o, o.first + i, &bytes);
     if (c->failed)
         return;
     answer_count(c->out, streams, n);

@@ -122,7 +122,10 @@ static void records_and_grants_come_back(void **state UNUSED)
     lock_grant_encode(&(struct lock_grant){1, SLOT_COUNT, true, 2, 3}, &reply);
     g = lock_grant_of(&reply);
     assert_true(g.clock_ms == 1 && g.slots == SLOT_COUNT && g.disk_full &&
-                g.keys_left == 2 && g.bytes_left == 3);
+                g.keys_left == 2 && g.bytes_left == 3 && !g.overdrawn);
+    lock_grant_encode(&(struct lock_grant){.overdrawn = true}, &reply);
+    g = lock_grant_of(&reply);
+    assert_true(g.overdrawn && !g.disk_full);
 }
 
 static void a_prepare_has_a_round_and_slots(void **state UNUSED)

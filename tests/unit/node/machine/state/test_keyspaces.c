@@ -269,7 +269,9 @@ static void records_load_as_written_and_only_changed_ones_are(void **state)
                                 id, id, id * 2, id * 3,
                                 KEYSPACE_MORE_KEYS, id * 4, id * 5,
                                 id == 100 ? 77 : 0});
+    keyspaces_find(&k, 200)->overdraft = 19;
     keyspaces_count(&k, keyspaces_find(&k, 200), 5, 50);
+    keyspaces_count(&k, keyspaces_find(&k, 200), 0, -10);
     keyspaces_purged(&k, 300);
     keyspaces_write(&k, &set);
     assert_int_equal(set.count, 3);
@@ -297,6 +299,7 @@ static void records_load_as_written_and_only_changed_ones_are(void **state)
         assert_int_equal(a->bytes_max, b->bytes_max);
         assert_int_equal(a->keys, b->keys);
         assert_int_equal(a->bytes, b->bytes);
+        assert_int_equal(b->overdraft, a->id == 200 ? 9 : 0);
         assert_int_equal(a->flags, b->flags);
         assert_int_equal(a->keys_most, b->keys_most);
         assert_int_equal(a->bytes_most, b->bytes_most);

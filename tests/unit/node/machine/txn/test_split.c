@@ -86,6 +86,19 @@ static void consumer_groups(void **state UNUSED)
            "xpending c g; xinfo groups c; xinfo groups a");
 }
 
+/* Broken: consumers are held to the quota, or to none, or others pass it. */
+static void only_consumers_have_an_overdraft(void **state UNUSED)
+{
+    ALL_OF("xadd a 1 f v; xgroup create a g 0", "copy a b");
+    w.grant.bytes_left = 0;
+    assert_string_equal(across("xreadgroup group g x streams a >; set c 1"),
+                        "!QUOTA");
+    both("xreadgroup group g ann streams a b > >");
+    w.grant.overdrawn = true;
+    assert_string_equal(across("xclaim a g bob 0 1; xack b g 9"), "!QUOTA");
+    both("xack a g 1; xack b g 1");
+}
+
 static void collections_of_many_pages(void **state UNUSED)
 {
     static const char *const fills[] = {"rpush a", "hset a 0000001 v", "sadd a",
@@ -149,6 +162,7 @@ int main(void)
         ROUNDS_TEST(sets),
         ROUNDS_TEST(streams),
         ROUNDS_TEST(consumer_groups),
+        ROUNDS_TEST(only_consumers_have_an_overdraft),
         ROUNDS_TEST(collections_of_many_pages),
         ROUNDS_TEST(later_calls_find_what_the_replicas_will),
         ROUNDS_TEST(notifications_are_those_of_the_command),
