@@ -11,7 +11,11 @@
 #include "node/store/layout.h"
 #include "proto/base/memory.h"
 
-enum { THERE = 1, GONE = 2, FORMAT = 2, HEADER_BYTES = 18, KEY_BYTES = 20 };
+enum { THERE = 1, GONE = 2, HEADER_BYTES = 18 };
+enum { FORMAT = 2, KEY_BYTES = 20, OLD_FORMAT = 1, OLD_KEY_BYTES = 12 };
+
+/* The deadline of a key from a record of the old format, until a walk. */
+static const uint64_t unknown = UINT64_MAX;
 
 void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
 {
@@ -214,6 +218,8 @@ void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
         if (k->state != THERE || k->keyspace != keyspace)
             continue;
         keys++;
+        if (k->deadline == unknown)
+            continue;
         expiring += k->deadline != 0;
         if (k->deadline > clock_ms)
             ttl_ms += (double)(k->deadline - clock_ms);
@@ -229,6 +235,26 @@ bool key_estimate_wants_walk(const struct key_estimate *t)
            (t->below != UINT64_MAX && t->there < KEY_ESTIMATE_FEW);
 }
 
+void key_estimate_begin_walk(struct key_estimate *t)
+{
+    uint64_t seed = t->seed;
+
+    if (!t->old) {
+        key_estimate_release(t);
+        key_estimate_init(t, seed, true);
+    }
+    t->old = false;
+    t->changed = true; /* the one in the files may be of before */
+}
+
+/* Has the key been written or deleted since the walk began? */
+static bool is_known(const struct key_estimate *t, uint64_t hash)
+{
+    const struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
+
+    return k && k->state && k->deadline != unknown;
+}
+
 void key_estimate_merge(struct key_estimate *t,
                         const struct key_estimate *walked)
 {
@@ -238,9 +264,7 @@ void key_estimate_merge(struct key_estimate *t,
         rebuild(t, t->size);
     for (unsigned i = 0; i < walked->size; i++) {
         const struct key_estimate_key *k = &walked->v[i];
-        /* What happened since counts. */
-        if (k->state && k->hash <= t->below &&
-            (!t->size || !t->v[place(t, k->hash)].state))
+        if (k->state && k->hash <= t->below && !is_known(t, k->hash))
             set(t, k->hash, k->keyspace, k->state, k->deadline);
     }
     t->partial = t->lost;
@@ -272,19 +296,22 @@ void key_estimate_decode(struct key_estimate *t, struct slice record,
                          uint64_t seed)
 {
     struct reader r = reader_of(record);
+    unsigned format = reader_u8(&r);
+    bool old = format == OLD_FORMAT;
+    size_t each = old ? OLD_KEY_BYTES : KEY_BYTES;
 
     key_estimate_init(t, seed, true);
-    if (record.size < HEADER_BYTES || reader_u8(&r) != FORMAT ||
-        reader_u8(&r) || (record.size - HEADER_BYTES) % KEY_BYTES ||
-        (record.size - HEADER_BYTES) / KEY_BYTES > KEY_ESTIMATE_MAX)
+    if (record.size < HEADER_BYTES || (format != FORMAT && !old) ||
+        reader_u8(&r) || (record.size - HEADER_BYTES) % each ||
+        (record.size - HEADER_BYTES) / each > KEY_ESTIMATE_MAX)
         return;
-    t->partial = false;
+    t->partial = t->old = old;
     t->seed = reader_u64(&r);
     t->below = reader_u64(&r);
     while (reader_left(&r)) {
         uint64_t hash = reader_u64(&r);
         uint32_t keyspace = reader_u32(&r);
-        set(t, hash, keyspace, THERE, reader_u64(&r));
+        set(t, hash, keyspace, THERE, old ? unknown : reader_u64(&r));
     }
     t->changed = false;
 }

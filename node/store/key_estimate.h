@@ -41,6 +41,7 @@ struct key_estimate {
     struct key_estimate_key *v;
     bool partial;
     bool lost;            /* and so would what a walk finds now be */
+    bool old;             /* partial only in that it lacks deadlines */
     bool changed;         /* since whoever writes it down said no */
 };
 
@@ -74,6 +75,8 @@ void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
 
 /* Is so little left of a sample that it tells nothing? Then walk again. */
 bool key_estimate_wants_walk(const struct key_estimate *t);
+/* A walk begins. Until it ends, only an old sample still has its keys. */
+void key_estimate_begin_walk(struct key_estimate *t);
 /* `t` is partial, and `walked` has the keys of the state in which it was
  * initialised: make it whole. Both have the same seed. */
 void key_estimate_merge(struct key_estimate *t,
@@ -81,7 +84,7 @@ void key_estimate_merge(struct key_estimate *t,
 
 /* A record of the files: u8 format | u8 partial | u64 seed | u64 below |
  * keys there: u64 hash | u32 keyspace | u64 deadline. What cannot be read is
- * partial, in every release; that includes format 1, which has no deadlines. */
+ * partial, in every release. Format 1 has no deadlines. */
 void key_estimate_encode(const struct key_estimate *t, struct buf *out);
 void key_estimate_decode(struct key_estimate *t, struct slice record,
                          uint64_t seed);

@@ -126,11 +126,8 @@ static struct walk *begin(struct store *s)
     pthread_mutex_lock(&s->lock);
     wanted = key_estimate_wants_walk(&s->estimate);
     seed = s->estimate.seed;
-    if (wanted) {
-        key_estimate_release(&s->estimate);
-        key_estimate_init(&s->estimate, seed, true);
-        s->estimate.changed = true; /* the one in the files may be of before */
-    }
+    if (wanted)
+        key_estimate_begin_walk(&s->estimate);
     pthread_mutex_unlock(&s->lock);
     if (!wanted)
         return NULL;

@@ -189,6 +189,38 @@ static void deadlines_follow_the_last_write(void **state UNUSED)
     key_estimate_release(&again);
 }
 
+/* Would break: INFO reports too few keys after an upgrade, or no deadlines. */
+static void format_1_counts_until_a_walk_adds_deadlines(void **state UNUSED)
+{
+    enum { HEADER = 18, KEY = 20, OLD_KEY = 12 };
+    struct key_estimate t, walked;
+    struct buf b = {0}, old = {0};
+
+    key_estimate_init(&walked, 5, false);
+    for (unsigned i = 0; i < 10; i++)
+        put(&walked, key_of(FIRST, i), 1500);
+    key_estimate_encode(&walked, &b);
+    buf_append(&old, b.data, HEADER);
+    old.data[0] = 1;
+    for (size_t at = HEADER; at < b.size; at += KEY)
+        buf_append(&old, b.data + at, OLD_KEY);
+    key_estimate_decode(&t, buf_slice(&old), 1);
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_begin_walk(&t);
+    put(&t, key_of(FIRST, 0), 0);
+    key_estimate_delete(&t, key_of(FIRST, 1));
+    assert_int_equal(counts_in(&t, FIRST).keys, 9);
+    assert_int_equal(counts_in(&t, FIRST).expiring, 0);
+    key_estimate_merge(&t, &walked);
+    assert_false(key_estimate_wants_walk(&t));
+    assert_int_equal(counts_in(&t, FIRST).keys, 9);
+    assert_int_equal(counts_in(&t, FIRST).expiring, 8);
+    buf_release(&b);
+    buf_release(&old);
+    key_estimate_release(&t);
+    key_estimate_release(&walked);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +229,7 @@ int main(void)
         cmocka_unit_test(a_walk_makes_a_partial_census_whole),
         cmocka_unit_test(a_census_reads_back),
         cmocka_unit_test(deadlines_follow_the_last_write),
+        cmocka_unit_test(format_1_counts_until_a_walk_adds_deadlines),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
