@@ -84,9 +84,7 @@ static uint64_t combined(enum logic how, uint64_t a, uint64_t b)
     return how == AND ? a & b : how == OR ? a | b : how == XOR ? a ^ b : ~b;
 }
 
-/* A source that is shorter than `size` continues with zeroes. */
-static void combine(enum logic how, uint8_t *result, size_t size,
-                    struct slice source)
+static void combine(enum logic how, uint8_t *result, struct slice source)
 {
     size_t i = 0;
 
@@ -95,8 +93,6 @@ static void combine(enum logic how, uint8_t *result, size_t size,
                 combined(how, get_u64(result + i), get_u64(source.data + i)));
     for (; i < source.size; i++)
         result[i] = (uint8_t)combined(how, result[i], source.data[i]);
-    if (how == AND)
-        memset(result + i, 0, size - i);
 }
 
 void call_bitop(struct call *c)
@@ -106,15 +102,17 @@ void call_bitop(struct call *c)
     struct slice key = c->words[2];
     struct held h, old;
     uint8_t *result;
-    size_t size = 0;
+    size_t size = 0, shortest = SIZE_MAX;
 
     if (how == LOGICS)
         call_syntax_error(c);
     if (how == NOT && c->n != 4)
         call_error(c, "ERR BITOP NOT must be called with a single source key.");
     for (uint32_t i = 3; i < c->n && !c->failed; i++)
-        if (string_read(c, c->words[i], HELD_WHOLE, &h))
+        if (string_read(c, c->words[i], HELD_WHOLE, &h)) {
             size = MAX_OF(size, h.body.size);
+            shortest = MIN_OF(shortest, h.body.size);
+        }
     if (c->failed)
         return;
     call_read(c, key, 0, &old);
@@ -126,10 +124,12 @@ void call_bitop(struct call *c)
     result = size && !call_over(c) ? call_alloc(c, size) : NULL;
     if (!result)
         return;
-    memset(result, how == AND ? UINT8_MAX : 0, size);
+    memset(result, 0, size); /* a short source continues with zeroes */
+    if (how == AND)
+        memset(result, UINT8_MAX, shortest);
     for (uint32_t i = 3; i < c->n && !call_over(c); i++)
         if (string_read(c, c->words[i], HELD_WHOLE, &h))
-            combine(how, result, size, h.body);
+            combine(how, result, h.body);
     string_write(c, key, slice_of(result, size), 0, KEY_EVENT_SET);
 }
 

@@ -8,6 +8,7 @@
 enum origin { FROM_NOWHERE, FROM_POINT, FROM_MEMBER };
 enum { WITH_DIST = 1, WITH_HASH = 2, WITH_COORD = 4 };
 enum { MATCHES_AT_FIRST = 64 };
+enum { EDGE_TESTS_MAX = 1 << 30 }; /* members times vertices: about a second */
 
 struct match {
     struct slice name;
@@ -295,11 +296,16 @@ static void search(struct search *s)
     struct geo_range ranges[GEO_RANGES_MAX];
     uint64_t from[GEO_RANGES_MAX], to[GEO_RANGES_MAX];
     unsigned n = geo_cover(&s->shape, ranges);
+    uint64_t members = 0;
 
     for (unsigned i = 0; i < n; i++) {
         from[i] = collection_search(s->k, is_below, &ranges[i].from);
         to[i] = collection_search(s->k, is_below, &ranges[i].to);
+        members += to[i] - MIN_OF(from[i], to[i]);
     }
+    if (members * s->shape.n_vertices > EDGE_TESTS_MAX)
+        call_error(s->c, "ERR the polygon has too many vertices for the number "
+                         "of members near it; use a simpler or smaller one");
     if (call_over(s->c))
         return;
     for (unsigned i = 0; i < n && wants_more(s) && !call_lost(s->c); i++)

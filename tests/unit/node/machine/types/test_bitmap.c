@@ -37,6 +37,8 @@ static void strings_are_combined(void **state)
     assert_says(c, "getrange a 0 9", "'ABCDEFGHIJ'");
     assert_says(c, "bitcount a 10", "0");
     assert_says(c, "ttl a", "-1");
+    assert_says(c, "bitop and d b none b", "14");
+    assert_says(c, "bitcount d", "0");
     assert_says(c, "bitop not a none", "0");
     assert_string_equal(caller_key_events(c), "del:a ");
 }

@@ -43,6 +43,24 @@ static void count_keeps_the_nearest_of_many(void **state)
     assert_says(c, "geosearch g frommember m7 byradius 0 m", "['m7']");
 }
 
+/* Broken: one call keeps every replica busy for hours. */
+static void a_polygon_has_bounded_work(void **state)
+{
+    enum { MEMBERS = 1 << 12, VERTICES = (1 << 18) + 1 };
+    struct caller *c = *state;
+    struct buf vertices = {0};
+
+    for (int i = 0; i < MEMBERS; i++)
+        caller_says(c, "geoadd g 2 2 m%d", i);
+    for (int i = 0; i < VERTICES; i++)
+        buf_append(&vertices, i % 2 ? " 1 1" : " 3 3", 4);
+    buf_u8(&vertices, 0);
+    assert_non_null(strstr(caller_says(c, "geosearchstore to g bypolygon %d%s",
+                                       VERTICES, (char *)vertices.data),
+                           "-ERR the polygon has too many vertices"));
+    buf_release(&vertices);
+}
+
 static void a_stored_result_replaces_its_key(void **state)
 {
     struct caller *c = *state;
@@ -64,6 +82,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CALLER_TEST(each_shape_finds_its_members),
         CALLER_TEST(count_keeps_the_nearest_of_many),
+        CALLER_TEST(a_polygon_has_bounded_work),
         CALLER_TEST(a_stored_result_replaces_its_key),
     };
 
