@@ -5,9 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "client/cli/words.h"
-
-enum { REQUEST_BYTES_SHOWN = 80 };
+enum { REQUEST_BYTES_SHOWN = 80, NARROW_COLUMNS = 5 };
 
 void micros_format(double us, char text[MICROS_TEXT_SIZE])
 {
@@ -23,7 +21,8 @@ void micros_format(double us, char text[MICROS_TEXT_SIZE])
 
 /* ---- the table ---- */
 
-/* The words, escaped and shortened; "-" if they are empty. The caller frees. */
+/* The words, shortened; "-" if they are empty. The table escapes what is not
+ * printable, but takes no NUL. The caller frees. */
 static char *cell(const struct slice *words, unsigned n)
 {
     size_t size, room = REQUEST_BYTES_SHOWN;
@@ -35,7 +34,11 @@ static char *cell(const struct slice *words, unsigned n)
     for (unsigned i = 0; i < n; i++) {
         size_t shown = MIN_OF(words[i].size, room);
         fputs(i ? " " : "", f);
-        text_escape(slice_of(words[i].data, shown), f);
+        for (size_t k = 0; k < shown; k++)
+            if (words[i].data[k])
+                fputc(words[i].data[k], f);
+            else
+                fputs("\\0", f);
         room -= shown;
         if (shown < words[i].size) {
             fputs("...", f);
@@ -66,15 +69,16 @@ static void add_row(struct report *table, const struct slow_row *row)
     micros_format((double)r->duration_us, took);
     micros_format((double)r->sync_us, sync);
     report_row(table, (const char *const[]){
-                          when, node, took, sync, texts[0], texts[1], texts[2],
-                          texts[3], texts[4], texts[5], texts[6]});
+                          when, node, took, sync,
+                          texts[table->n == NARROW_COLUMNS ? 6 : 0], texts[1],
+                          texts[2], texts[3], texts[4], texts[5], texts[6]});
     for (unsigned i = 0; i < ARRAY_LEN(texts); i++)
         free(texts[i]);
 }
 
-void slow_rows_print(const struct cluster_activity *a, FILE *out)
+void slow_rows_print(const struct cluster_activity *a, bool narrow, FILE *out)
 {
-    static const struct report_column columns[] = {
+    struct report_column columns[] = {
         {"ENDED", false},    {"NODE", true},     {"TOOK", true},
         {"SYNC", true},      {"PROTOCOL", false}, {"USER", false},
         {"CLIENT", false},   {"KEYSPACE", false}, {"RETRIED", false},
@@ -85,7 +89,9 @@ void slow_rows_print(const struct cluster_activity *a, FILE *out)
         fputs("no slow requests\n", out);
         return;
     }
-    report_init(&table, columns, ARRAY_LEN(columns));
+    if (narrow)
+        columns[NARROW_COLUMNS - 1] = columns[ARRAY_LEN(columns) - 1];
+    report_init(&table, columns, narrow ? NARROW_COLUMNS : ARRAY_LEN(columns));
     for (unsigned i = 0; i < a->n_slow; i++)
         add_row(&table, &a->slow[i]);
     report_print(&table, out);

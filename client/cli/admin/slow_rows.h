@@ -10,7 +10,8 @@ enum { MICROS_TEXT_SIZE = 24 };
 /* "850 us", "12.3 ms", "1.25 s"; "-" for 0. */
 void micros_format(double us, char text[MICROS_TEXT_SIZE]);
 
-void slow_rows_print(const struct cluster_activity *a, FILE *out);
+/* `narrow`: only when, where, how long, and the request. */
+void slow_rows_print(const struct cluster_activity *a, bool narrow, FILE *out);
 json_t *slow_rows_json(const struct cluster_activity *a);
 
 #endif

@@ -56,7 +56,7 @@ static void print_json(struct cli *cli, const struct cluster_activity *a)
 
 static void print_table(struct cli *cli, const struct cluster_activity *a)
 {
-    slow_rows_print(a, cli->out);
+    slow_rows_print(a, false, cli->out);
     fflush(cli->out);
     for (unsigned i = 0; i < a->n_nodes; i++)
         if (a->nodes[i].status != STATUS_OK)

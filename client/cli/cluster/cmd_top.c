@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <time.h>
 #include <uv.h>
 
@@ -144,26 +145,62 @@ static void print_keyspaces(const struct keyspace_load *v, unsigned n,
     report_release(&table);
 }
 
-static void print_tables(const struct cli *cli, const struct top *t,
-                         const struct keyspace_load *keyspaces, unsigned n)
+static void print_tables(const struct top *t,
+                         const struct keyspace_load *keyspaces, unsigned n,
+                         FILE *out)
 {
-    static const char clear_screen[] = "\033[H\033[J";
     time_t seconds = time(NULL);
     char when[32] = "";
     struct tm tm;
 
     if (gmtime_r(&seconds, &tm))
         strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    fprintf(cli->out, "%s%s  %u of %u nodes answered\n",
-            cli->out_is_terminal && !t->once ? clear_screen : "", when,
-            t->now.n_answered, t->now.n_nodes);
-    print_nodes(t, cli->out);
-    fputc('\n', cli->out);
-    print_keyspaces(keyspaces, n, cli->out);
-    fputc('\n', cli->out);
-    slow_rows_print(&t->now, cli->out);
+    fprintf(out, "%s  %u of %u nodes answered\n", when, t->now.n_answered,
+            t->now.n_nodes);
+    print_nodes(t, out);
+    fputc('\n', out);
+    print_keyspaces(keyspaces, n, out);
+    fputc('\n', out);
+    slow_rows_print(&t->now, true, out);
     if (!t->once)
-        fputc('\n', cli->out);
+        fputc('\n', out);
+}
+
+/* Replace the screen with as much of `text` as fits, so that nothing wraps or
+ * scrolls. No character is wider than it has bytes. */
+static void show(const char *text, FILE *terminal)
+{
+    struct winsize size;
+
+    if (ioctl(fileno(terminal), TIOCGWINSZ, &size) || size.ws_row < 2 ||
+        !size.ws_col)
+        size = (struct winsize){.ws_row = 24, .ws_col = 80};
+    fputs("\033[H\033[J", terminal);
+    for (unsigned row = 1; row < size.ws_row && *text; row++) {
+        size_t length = strcspn(text, "\n");
+        size_t shown = MIN_OF(length, (size_t)size.ws_col);
+        while (shown && (text[shown] & 0xc0) == 0x80) /* inside a character */
+            shown--;
+        fprintf(terminal, "%.*s\n", (int)shown, text);
+        text += length + (text[length] != 0);
+    }
+}
+
+static void print_screen(const struct top *t,
+                         const struct keyspace_load *keyspaces, unsigned n,
+                         FILE *terminal)
+{
+    char *text = NULL;
+    size_t size;
+    FILE *f = open_memstream(&text, &size);
+
+    if (!f)
+        abort();
+    print_tables(t, keyspaces, n, f);
+    if (fclose(f))
+        abort();
+    show(text, terminal);
+    free(text);
 }
 
 /* ---- JSON ---- */
@@ -261,8 +298,10 @@ static bool print(const struct cli *cli, const struct top *t)
 
     if (cli->output == OUTPUT_JSON)
         print_json(cli, t, v, n);
+    else if (cli->out_is_terminal && !t->once)
+        print_screen(t, v, n, cli->out);
     else
-        print_tables(cli, t, v, n);
+        print_tables(t, v, n, cli->out);
     free(v);
     return !fflush(cli->out) && !ferror(cli->out);
 }
