@@ -229,8 +229,8 @@ struct event {
             struct slice record; /* the stored data record; of one that is
                                     larger than READ wants its beginning */
             size_t size;         /* ... and that of the whole one; 0: it is */
-            /* Of a look: `record` is its answer; `status` is as of shard_look()
-             * and read_call_run(), IO_ERROR if the store could not be read. */
+            /* Of a look: `record` is its answer, `size` as in call/lookups.h,
+             * `status` as of shard_look() and read_call_run(), or IO_ERROR. */
             uint64_t asked, next; /* of a piece of it: cursors
                                      (proto/call/pieces.h) */
         } read;

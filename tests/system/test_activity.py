@@ -1,9 +1,14 @@
 """test_activity.py - INFO's counters, the slow log, MONITOR and `top`."""
+import fcntl
 import json
+import os
 import re
+import select
 import shutil
 import socket
+import struct
 import subprocess
+import termios
 import time
 import types
 
@@ -15,6 +20,7 @@ from scrape import fetch, metric, samples
 from test_scripts import fails, same
 
 ARGUMENTS = 3  # of an entry of SLOWLOG GET
+CLEAR = b"\033[H\033[J"
 
 
 def info(r, *sections):
@@ -80,9 +86,12 @@ def counts_hits_and_misses(r):
             ("GETEX s", 1, 0), ("SET s text GET", 1, 0), ("SET s text", 0, 0),
             ("MGET {t}a {t}b {t}c", 2, 1), ("MGET s no n2 n3 n4", 1, 4),
             ("EXISTS {t}a {t}c", 1, 1), ("EXISTS s h z no n2", 3, 2),
-            ("HGET h f", 1, 0), ("HGET h other", 0, 1), ("HGETALL no", 0, 1),
+            ("HGET h f", 1, 0), ("HGET h other", 1, 0), ("HGETALL no", 0, 1),
             ("HMGET no a b", 0, 1), ("HSCAN no 0", 0, 1), ("HSCAN h 0", 1, 0),
             ("ZRANK z m", 1, 0), ("ZSCORE z m", 1, 0), ("LLEN no", 0, 1),
+            ("BITPOS no 1", 0, 1), ("PFCOUNT {t}c {t}d", 0, 2),
+            ("HTTL h FIELDS 1 other", 1, 0), ("XINFO GROUPS no", 0, 1),
+            ("MULTI;HGET h f;HGET h other;EXEC", 1, 1),
             ("SET s text;GET s", 1, 0), ("LRANGE h x y", 0, 0),
             ("MULTI;GET s;TTL no;TYPE no;SET s text;EXEC", 1, 2),
             ("WATCH s;MULTI;GET s;EXEC", 1, 0)]:
@@ -190,6 +199,30 @@ def monitors(c):
     whole.close()
 
 
+def fits_the_terminal(c):
+    """Node 2 logs every request, with its arguments."""
+    r = Resp(c.nodes[2].redis_port)
+    r.ask("ECHO", "\033[2J\0\n" + "\u00e9" * 60)
+    screen, terminal = os.openpty()
+    fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("4H", 11, 90, 0, 0))
+    with subprocess.Popen(
+            [*c.prefix, program("coatcheck"), "-e", c.endpoints, "--timeout",
+             "30000", "top", "--interval", "100ms"],
+            stdout=terminal, preexec_fn=die_with_parent) as top:
+        os.close(terminal)
+        shown = b""
+        try:
+            while shown.count(CLEAR) < 2:
+                expect(select.select([screen], [], [], 240)[0], "top prints")
+                shown += os.read(screen, 4096)
+        finally:
+            top.kill()
+            os.close(screen)
+    lines = shown.split(CLEAR)[1].decode().splitlines()
+    expect(len(lines) == 10 and max(map(len, lines)) <= 90 and
+           r"ECHO \x1b[2J\0\x0a" in lines[-1], "\n".join(lines))
+
+
 def shows_the_load(c, r):
     """Stops node 3."""
     with subprocess.Popen(
@@ -238,6 +271,7 @@ def a_cluster_shows_what_its_clients_do():
         c.wait_homes()  # a new leader may count an expiry again
         counts_deadlines(c, r)
         keeps_a_slow_log(c, r)
+        fits_the_terminal(c)
         monitors(c)
         shows_the_load(c, r)
 

@@ -16,6 +16,7 @@
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/base/planted.h"
+#include "proto/call/lookups.h"
 
 static void scan_store(struct read *x, struct effects *fx)
 {
@@ -456,6 +457,8 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
 
     if (x->op == OP_LOCK)
         participant_grant(s, x, &reply);
+    else if (s->map->level >= LEVEL_OF_LOOKUPS)
+        reply.expire_at = e->read.size;
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, x->from.conn, x->keyspace);
     if (st == STATUS_OK)

@@ -501,6 +501,10 @@ void native_reply(struct loop *l, const struct effect *e)
     else
         return; /* it has ended, and was not told that they have */
     native_note_reply(c, e);
+    if (e->reply.op == OP_LOOK) { /* that is no deadline: call/lookups.h */
+        instead.reply.reply.expire_at = 0;
+        e = &instead;
+    }
     c->usual = MAX_OF(size, c->usual - c->usual / 8);
     out = begin_reply(c, e->reply.to.id, type,
                       size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);

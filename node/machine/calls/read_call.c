@@ -4,6 +4,7 @@
 #include "node/machine/calls/piece.h"
 #include "node/machine/txn/lock_read.h"
 #include "proto/call/call_check.h"
+#include "proto/call/lookups.h"
 #include "proto/slot.h"
 
 enum {
@@ -22,6 +23,7 @@ struct looking {
     scratch_host_share *share;
     void *arg;
     uint64_t deadline; /* of the last key */
+    uint64_t *lookups;
     enum status owned;
 };
 
@@ -87,9 +89,11 @@ static struct blob *share_page(void *arg, struct slice key)
 static void seen(void *arg, struct slice key, uint64_t version,
                  uint64_t deadline)
 {
+    struct looking *x = arg;
+
     (void)key;
-    (void)version;
-    ((struct looking *)arg)->deadline = deadline;
+    x->deadline = deadline;
+    *x->lookups = lookups_add(*x->lookups, version != 0);
 }
 
 static enum status run(struct looker *k, const struct looking *x,
@@ -130,7 +134,7 @@ enum status read_call_run(struct looker *k, const struct read_call *l,
     bool loop = where == READ_CALL_ON_LOOP;
     struct call_words w;
     struct looking x = {.l = l, .w = &w, .read = read, .share = k->share,
-                        .arg = arg};
+                        .arg = arg, .lookups = &k->lookups};
     const struct scratch_host_setup setup = {
         .read = read_record, .share = share_page, .owns = owns, .seen = seen,
         .arg = &x, .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
@@ -138,6 +142,7 @@ enum status read_call_run(struct looker *k, const struct read_call *l,
         .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
     enum status st;
 
+    k->lookups = 0;
     if (o->op == OP_LOCK) {
         buf_clear(&k->answer);
         return lock_read_run(l, where, read, k->walk, arg, &k->answer);

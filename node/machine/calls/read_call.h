@@ -47,6 +47,7 @@ struct looker {
     struct scratch_host *draft;
     struct buf words;
     struct buf answer;
+    uint64_t lookups; /* that led to it: proto/call/lookups.h */
 };
 
 void looker_release(struct looker *k);

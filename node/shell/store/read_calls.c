@@ -76,6 +76,7 @@ static struct event answer_of(uint64_t token, enum status st,
     e.read.token = token;
     e.read.status = st;
     e.read.record = st == STATUS_OK ? buf_slice(&k->answer) : slice_str("");
+    e.read.size = k->lookups;
     return e;
 }
 

@@ -1,13 +1,14 @@
 /* lookups.c - keyspace hits and misses, and the commands inside an EXEC.
  *
- * The frontend sees only replies. The reply to a plain operation says whether
- * the key exists. That to a call does not, so a call misses if its answer holds
- * nothing. */
+ * The frontend sees only replies. Most say which keys exist. That of a
+ * transaction or of a read across groups does not, so there a call misses if
+ * its answer holds nothing. */
 #include "node/front/redis/redis.h"
 
 #include "proto/call/answer.h"
 #include "proto/call/calls.h"
 #include "proto/call/exec.h"
+#include "proto/call/lookups.h"
 
 static void count(struct redis *d, uint64_t keys, uint64_t found)
 {
@@ -141,8 +142,11 @@ count_result(const struct redis_cmd *cmd, const struct operation *o,
 {
     struct redis *d = cmd->client->door;
     bool ok = r->status == STATUS_OK, found = ok;
+    uint64_t hits = lookups_hits(r->expire_at);
 
-    if (o->op == OP_LOOK && ok)
+    if (o->op == OP_LOOK && ok && r->expire_at)
+        count(d, hits + lookups_misses(r->expire_at), hits);
+    else if (o->op == OP_LOOK && ok)
         count_call(d, o, r->value);
     else if (o->op == OP_EXEC && ok)
         count_exec(d, o->value, r->value);

@@ -1,0 +1,29 @@
+/* lookups.h - how many of its keys a read-only call has found, for INFO.
+ *
+ * The reply to a LOOK has no deadline. Between nodes, its `expire_at` holds the
+ * number of keys that existed << 32 | the number of those that did not. It is 0
+ * if they were not counted. */
+#ifndef PROTO_CALL_LOOKUPS_H
+#define PROTO_CALL_LOOKUPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { LEVEL_OF_LOOKUPS = 6 }; /* limits.h */
+
+static inline uint64_t lookups_add(uint64_t lookups, bool found)
+{
+    return lookups + (found ? 1ULL << 32 : 1);
+}
+
+static inline uint32_t lookups_hits(uint64_t lookups)
+{
+    return (uint32_t)(lookups >> 32);
+}
+
+static inline uint32_t lookups_misses(uint64_t lookups)
+{
+    return (uint32_t)lookups;
+}
+
+#endif
