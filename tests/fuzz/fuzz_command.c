@@ -130,6 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memset(m.slots, 0x55, sizeof m.slots); /* every other slot */
     move_release(&m.move);
     locks_release(&m.locks);
+    keyspaces_clear(&m.keyspaces);
     round_trip(entry);
     machine_foresee(entry, foreseen, NULL);
     run(&m, entry);

@@ -187,7 +187,9 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
     k->token = e->copy.token;
     if (e->copy.evict) {
         const struct eviction_ask evict = eviction_ask_decode(ask.at);
-        k->status = eviction_scan(&from, &evict, &k->bytes, &k->next);
+        struct copy_source whole = from; /* a view lasts for one call here */
+        whole.enough = NULL;
+        k->status = eviction_scan(&whole, &evict, &k->bytes, &k->next);
     } else if (e->copy.waste) {
         k->status =
             move_cleanup_run(&from, ask.move, ask.at, &k->bytes, &k->next);

@@ -48,6 +48,9 @@ def a_full_keyspace_evicts_and_says_so():
     not reported, or a dump or a backup loses the policy."""
     with Cluster(1, 2) as c:
         r = connect(c)
+        sha = r.ask("SCRIPT", "LOAD", "return 7")
+        r.ask("FUNCTION", "LOAD", "#!lua name=l\n"
+              "redis.register_function('f', function() return 8 end)")
         write(r, "old", 800)
         done = c.cli("keyspace", "alter", "default", "--evict", "oldest")
         expect(done.code == 2 and "needs a limit" in done.err, done.err)
@@ -57,6 +60,9 @@ def a_full_keyspace_evicts_and_says_so():
         write(r, "new", 1000)
         settles(r, 500)
         expect(r.ask("KEYS", "old*") == [], "the older keys went first")
+        other = connect(c)
+        expect((other.ask("EVALSHA", sha, 0), other.ask("FCALL", "f", 0)) ==
+               (7, 8), "scripts and functions stay")
 
         ask(c, "keyspace", "create", "db1", "--together", "--bytes-max", "1000",
             "--evict", "ttl")
@@ -97,6 +103,18 @@ def a_full_keyspace_evicts_and_says_so():
             is_a_cache(c)
     finally:
         remove(path)
+
+
+@test(full=True)
+def a_first_limit_counts_many_keys():
+    """Breaks if the pages of a count do not add up."""
+    with Cluster(1, 2) as c:
+        ask(c, "bench", "--load", "--keys", "300000", "--duration", "0")
+        ask(c, "keyspace", "alter", "default", "--keys-max", "300000")
+        wait_until(lambda: metric(c.nodes[1], "coatcheck_keyspace_keys",
+                                  keyspace="default") == 300000, 30, "counted")
+        expect(str(connect(c).ask("SET", "more", "v")).startswith("OOM"),
+               "the limit holds")
 
 
 class Writer(threading.Thread):
@@ -148,7 +166,7 @@ def caches_take_writes_while_leaders_die_and_slots_move():
             wait_until(lambda: limit * 0.7 < usage(name) < limit * 1.2, 10,
                        f"{name} is near its limit")
 
-    with Cluster(groups=2) as c:
+    with Cluster(groups=2, options=("--threads", "2")) as c:
         ask(c, "keyspace", "create", "db1", "--together", "--bytes-max", "4M",
             "--evict", "ttl")
         writers = [Writer(c, 0, skewed), Writer(c, 1, large)]

@@ -159,6 +159,7 @@ static bool evict(struct doing *d, struct group_keyspace *g,
     if (!c.present) /* it has expired just now */
         return false;
     machine_bury(d, &c.holds);
+    machine_fields_move(d, line->key, c.fields_due, 0);
     machine_remove(d, line->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, line->key, (struct piece){0}, &c)
         ->key_event = KEY_EVENT_EVICTED;

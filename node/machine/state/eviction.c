@@ -9,6 +9,7 @@ enum {
     PREFIX_BYTES = LAYOUT_DATA_PREFIX_BYTES, /* the kind and the keyspace */
     RANKED_BYTES = PREFIX_BYTES + 8,
     COUNT_BYTES = 16,
+    COUNT_KEYS_MIN = 64, /* between two looks at the time */
 };
 
 void eviction_key_append(struct buf *out, uint32_t keyspace, uint64_t rank,
@@ -60,7 +61,7 @@ bool eviction_next(struct reader *body, struct eviction_line *out)
     out->key = reader_bytes(body, reader_u16(body));
     out->rank = reader_u64(body);
     value_read(body, out);
-    body->failed |= !out->key.size;
+    body->failed |= !out->key.size || out->key.size > KEY_BYTES_MAX;
     return !body->failed;
 }
 
@@ -68,6 +69,7 @@ bool eviction_decode(struct slice value, struct eviction_command *out)
 {
     struct reader r = reader_of(value);
     struct eviction_line line;
+    unsigned n = 0;
 
     out->action = reader_u8(&r);
     out->epoch = reader_u64(&r);
@@ -78,8 +80,8 @@ bool eviction_decode(struct slice value, struct eviction_command *out)
     if (out->action == EVICTION_COUNT)
         return reader_left(&r) == COUNT_BYTES;
     while (eviction_next(&r, &line))
-        continue;
-    return !r.failed;
+        n++;
+    return !r.failed && n <= EVICTION_LINES_MAX;
 }
 
 /* ---- reading a view ---- */
@@ -158,21 +160,30 @@ static bool is_uncounted(const struct move *m, uint16_t slot)
            move_has(m->slots, slot);
 }
 
-static enum status count(const struct copy_source *in, struct slice prefix,
-                         const struct group_keyspace *g, struct buf *out)
+/* Add the next keys to the `body` of a COUNT. */
+static enum status count(const struct copy_source *in,
+                         const struct eviction_ask *a, uint8_t *body,
+                         struct buf *next)
 {
+    uint8_t at[PREFIX_BYTES];
+    const struct slice prefix = prefix_of(a, at);
+    uint64_t keys = get_u64(body), bytes = get_u64(body + 8), seen = 0;
     struct move move = {0};
-    uint64_t keys = 0, bytes = 0;
     enum status st = STATUS_OK;
     struct slice key, value;
     size_t size;
 
     if (in->get(in->of, layout_single_key(LAYOUT_MOVE), &value, &size))
         st = move_decode(value, &move);
-    for (in->seek(in->of, prefix); st == STATUS_OK && is_in(in, prefix, &key);
-         in->next(in->of)) {
+    for (in->seek(in->of, a->from.size ? a->from : prefix);
+         st == STATUS_OK && is_in(in, prefix, &key); in->next(in->of)) {
+        if (++seen % COUNT_KEYS_MIN == 0 && in->enough && in->enough(in->of)) {
+            buf_append(next, key.data, key.size);
+            break;
+        }
         key = slice_of(key.data + prefix.size, key.size - prefix.size);
-        if (move.phase != MOVE_NONE && is_uncounted(&move, slot_in(g->id, key)))
+        if (move.phase != MOVE_NONE &&
+            is_uncounted(&move, slot_in(a->keyspace, key)))
             continue;
         value = in->value(in->of);
         st = layout_value_check(value);
@@ -180,8 +191,8 @@ static enum status count(const struct copy_source *in, struct slice prefix,
         bytes += key.size + (st ? 0 : layout_weight(value, in->size(in->of)));
     }
     move_release(&move);
-    buf_u64(out, keys - g->keys);
-    buf_u64(out, bytes - g->bytes);
+    put_u64(body, keys);
+    put_u64(body + 8, bytes);
     return st;
 }
 
@@ -220,9 +231,14 @@ enum status eviction_scan(const struct copy_source *in,
     buf_clear(next);
     if (st != STATUS_OK)
         return st;
-    eviction_begin(out, a->action, a->epoch);
+    if (a->action == EVICTION_COUNT && !a->from.size) {
+        eviction_begin(out, a->action, a->epoch);
+        buf_u64(out, -g.keys);
+        buf_u64(out, -g.bytes);
+    }
     if (a->action == EVICTION_COUNT)
-        return count(in, prefix, &g, out);
+        return count(in, a, out->data + out->size - COUNT_BYTES, next);
+    eviction_begin(out, a->action, a->epoch);
     for (in->seek(in->of, a->from.size ? a->from : prefix);
          is_in(in, prefix, &key); in->next(in->of)) {
         if (enough || keys == EVICTION_LINES_MAX ||

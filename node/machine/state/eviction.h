@@ -97,7 +97,8 @@ struct eviction_ask eviction_ask_decode(struct slice bytes);
 void eviction_ask_end(const struct eviction_ask *a, struct buf *out);
 
 /* Append the value of an EVICT to `out`. Replace `next` with the store key at
- * which to continue; empty: that was all. COUNT reads the whole keyspace.
+ * which to continue; empty: that was all. A COUNT is complete only then: it is
+ * continued in the SAME view, and adds to the value that `out` ends with.
  * NOT_MET: the view has other settings. CORRUPT, WRONG_VERSION. Ignore `out`
  * and `next` after any of these. */
 MUST_CHECK enum status eviction_scan(const struct copy_source *in,

@@ -151,6 +151,7 @@ enum status copy_walk_end(struct copy_walk *w, enum status ran)
 struct copy_job {
     struct view_job job;
     uint64_t token;
+    uint32_t group;
     bool waste;
     struct copy_ask ask; /* the shard keeps `at` until EVENT_COPIED */
     struct buf bytes, next;
@@ -174,17 +175,21 @@ static enum status copy_work(void *job)
 static enum status eviction_work(void *job)
 {
     struct copy_job *j = job;
-    const struct eviction_ask ask = eviction_ask_decode(j->ask.at);
+    struct eviction_ask ask = eviction_ask_decode(j->ask.at);
     struct copy_walk walk = {.view = j->job.view, .heads = true};
     struct copy_source from;
-    struct buf end = {0};
+    struct buf end = {0}, at = j->next;
     enum status st;
 
+    j->next = (struct buf){0};
+    if (at.size)
+        ask.from = buf_slice(&at);
     eviction_ask_end(&ask, &end);
     walk.upper = buf_slice(&end);
     from = copy_walk_begin(&walk);
     st = copy_walk_end(&walk, eviction_scan(&from, &ask, &j->bytes, &j->next));
     buf_release(&end);
+    buf_release(&at);
     return st;
 }
 
@@ -204,6 +209,27 @@ static void copy_done(void *job)
     buf_release(&j->next);
 }
 
+/* A count can take minutes. Between its pages, other jobs get the worker, and
+ * it gives up if the node stops or the store closes. */
+static void count_done(void *job)
+{
+    struct copy_job *j = job, *rest;
+    const struct loop *l = j->job.l;
+
+    if (j->job.status == STATUS_OK && j->next.size &&
+        (l->closing ||
+         stores_find(l, j->group) != store_view_store(j->job.view)))
+        j->job.status = STATUS_STALLED;
+    if (j->job.status != STATUS_OK || !j->next.size) {
+        copy_done(j);
+        return;
+    }
+    rest = xmalloc(sizeof *rest);
+    *rest = *j;
+    store_view_ref(rest->job.view);
+    view_job_start(&rest->job);
+}
+
 void move_reader_begin(struct loop *l, const struct effect *e)
 {
     struct copy_job *j = xcalloc(1, sizeof *j);
@@ -213,11 +239,13 @@ void move_reader_begin(struct loop *l, const struct effect *e)
                                .work = copy_work, .done = copy_done,
                                .background = e->copy.pass <= 1,
                                .status = STATUS_IO_ERROR};
-    if (e->copy.evict) { /* writes may wait for it, too */
+    if (e->copy.evict) {
+        const enum eviction_action a = eviction_ask_decode(e->copy.at).action;
         j->job.work = eviction_work;
-        j->job.background =
-            eviction_ask_decode(e->copy.at).action == EVICTION_COUNT;
+        j->job.done = a == EVICTION_COUNT ? count_done : copy_done;
+        j->job.background = a != EVICTION_REMOVE; /* writes may wait for that */
     }
+    j->group = e->group;
     j->token = e->copy.token;
     j->waste = e->copy.waste;
     j->ask = (struct copy_ask){.move = e->copy.move, .pass = e->copy.pass,

@@ -170,6 +170,78 @@ static void older_keys_are_counted_and_indexed(void **state)
     assert_string_equal(order(r), "d:6 c:3 ");
 }
 
+static bool always(void *of UNUSED)
+{
+    return true;
+}
+
+static void a_count_is_made_in_pages(void **state)
+{
+    struct rig *r = *state;
+    struct table_walk w = {.t = &r->store};
+    struct copy_source in = table_source(&w);
+    struct buf from = {0};
+    unsigned pages = 0;
+    char key[8];
+
+    for (unsigned i = 0; i < 200; i++) {
+        if (i == 150)
+            tell(r, EVICT_NONE, KEYSPACE_COUNTED_LATE);
+        snprintf(key, sizeof key, "%03u", i);
+        rig_do(r, 1000, rig_op(OP_SET, key, "1", 0));
+    }
+    in.enough = always;
+    buf_clear(&found);
+    do {
+        const struct eviction_ask a = {.action = EVICTION_COUNT, .epoch = epoch,
+                                       .from = buf_slice(&from)};
+        assert_int_equal(eviction_scan(&in, &a, &found, &next), STATUS_OK);
+        buf_clear(&from);
+        buf_append(&from, next.data, next.size);
+        pages++;
+    } while (from.size);
+    buf_release(&from);
+    assert_true(pages > 1);
+    assert_int_equal(evict(r)->status, STATUS_OK);
+    assert_int_equal(keyspaces_find(&r->m.keyspaces, 0)->keys, 200);
+    assert_int_equal(keyspaces_find(&r->m.keyspaces, 0)->bytes, 800);
+}
+
+/* Broken: the index of deadlines outgrows the cache. */
+static void a_hash_goes_with_the_deadlines_of_its_fields(void **state)
+{
+    struct rig *r = *state;
+
+    tell(r, EVICT_OLDEST, 0);
+    rig_says(r, "hset h a 1 b 2");
+    rig_says(r, "hexpire h 1000 fields 1 a");
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 1);
+    order(r);
+    assert_int_equal(evict(r)->argument, 1);
+    assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
+    assert_int_equal(rig_rows(r, LAYOUT_EVICTION), 0);
+    assert_int_equal(keyspaces_find(&r->m.keyspaces, 0)->bytes, 0);
+}
+
+static void a_command_beyond_the_bounds_is_malformed(void **state UNUSED)
+{
+    static const uint8_t key[KEY_BYTES_MAX + 1];
+    struct eviction_command c;
+
+    for (size_t more = 0; more < 2; more++) {
+        buf_clear(&found);
+        eviction_begin(&found, EVICTION_REMOVE, 1);
+        eviction_add(&found, &(struct eviction_line){
+                                 .key = {key, KEY_BYTES_MAX + more}});
+        assert_int_equal(eviction_decode(buf_slice(&found), &c), !more);
+        buf_clear(&found);
+        eviction_begin(&found, EVICTION_INDEX, 1);
+        for (unsigned i = 0; i < EVICTION_LINES_MAX + more; i++)
+            eviction_add(&found, &(struct eviction_line){.key = {key, 1}});
+        assert_int_equal(eviction_decode(buf_slice(&found), &c), !more);
+    }
+}
+
 static void only_what_can_never_fit_is_refused(void **state)
 {
     struct rig *r = *state;
@@ -210,6 +282,9 @@ int main(void)
         RIG_TEST(an_old_choice_removes_nothing),
         RIG_TEST(locked_and_moving_keys_stay),
         RIG_TEST(older_keys_are_counted_and_indexed),
+        RIG_TEST(a_count_is_made_in_pages),
+        RIG_TEST(a_hash_goes_with_the_deadlines_of_its_fields),
+        cmocka_unit_test(a_command_beyond_the_bounds_is_malformed),
         RIG_TEST(only_what_can_never_fit_is_refused),
         RIG_TEST(a_scan_is_short_and_trusts_nothing),
     };
