@@ -13,7 +13,7 @@
 
 enum {
     KEYS = 24,
-    ROOMY = 2 * KEYS, /* slots that move may be counted twice for a moment */
+    ROOMY = KEYS + 1, /* a limit that is never reached */
     LOOK_EVERY_MS = 100,
 };
 

@@ -1,6 +1,8 @@
 /* eviction_plan.c - see eviction_plan.h. */
 #include "node/core/jobs/eviction_plan.h"
 
+#include "proto/limits.h"
+
 static uint64_t beyond(uint64_t use, uint64_t limit)
 {
     return limit && use > limit ? use - limit : 0;
@@ -14,6 +16,15 @@ static double fraction(uint64_t part, uint64_t whole)
 static bool is_heard(const struct eviction_facts *f, const struct quota_use *u)
 {
     return instant_since(f->now, u->heard).ms < EVICTION_SILENT_MS;
+}
+
+static uint64_t believed(uint64_t silent, uint64_t limit, uint64_t heard_slots)
+{
+    double part = fraction(SLOT_COUNT - heard_slots, SLOT_COUNT);
+
+    return (double)silent > (double)limit * part
+               ? (uint64_t)((double)limit * part)
+               : silent;
 }
 
 /* The slack grows with the excess: if keys were spread evenly in time, it would
@@ -63,16 +74,18 @@ struct eviction_plan eviction_plan(const struct eviction_facts *f)
 {
     struct eviction_plan p = {.exhausted = true, .first = true};
     const struct quota_use *own = f->own;
-    uint64_t others = FRONT_NONE;
-    struct amount pledged = {0};
+    uint64_t others = FRONT_NONE, slots = 0;
+    struct amount pledged = {0}, silent = {0};
 
     for (const struct quota_use *u = f->uses; u < f->uses + f->n; u++) {
-        p.total.keys += u->keys;
-        p.total.bytes += u->bytes;
+        struct amount *sum = is_heard(f, u) ? &p.total : &silent;
+        sum->keys += u->keys;
+        sum->bytes += u->bytes;
         p.exhausted &= u->front == FRONT_NONE;
         if (!is_heard(f, u))
             continue;
-        if (u->front == FRONT_PREPARING)
+        slots += u->slots;
+        if (u->front == FRONT_PREPARING || slots > SLOT_COUNT)
             return (struct eviction_plan){.preparing = true};
         pledged.keys += u->pledge.keys;
         pledged.bytes += u->pledge.bytes;
@@ -82,6 +95,8 @@ struct eviction_plan eviction_plan(const struct eviction_facts *f)
         p.first &= own->front < u->front ||
                    (own->front == u->front && own->group < u->group);
     }
+    p.total.keys += believed(silent.keys, f->limit.keys, slots);
+    p.total.bytes += believed(silent.bytes, f->limit.bytes, slots);
     p.over.keys = beyond(p.total.keys, f->limit.keys);
     p.over.bytes = beyond(p.total.bytes, f->limit.bytes);
     p.until = with_slack(f, &p, others);

@@ -12,8 +12,12 @@
  * group without writes gives up its old keys too. A group takes a new share
  * only when it has heard from the other sharing groups since its last one.
  *
- * A group that has been silent for EVICTION_SILENT_MS still counts with its
- * usage, but the others evict in its place. Pure. */
+ * Each report also says how many SLOTS its usage covers. If the reports cover
+ * more slots than exist, some keys are counted twice, and nobody evicts.
+ *
+ * The others evict in place of a group that has been silent for
+ * EVICTION_SILENT_MS. Its usage may be outdated, so the silent groups count for
+ * no more of the limit than their part of the slots. Pure. */
 #ifndef NODE_CORE_JOBS_EVICTION_PLAN_H
 #define NODE_CORE_JOBS_EVICTION_PLAN_H
 
@@ -44,7 +48,7 @@ struct eviction_facts {
 struct eviction_plan {
     struct amount total;
     struct amount over;  /* beyond the limit, without regard to pledges */
-    bool preparing;      /* some group is; then the rest is zero */
+    bool preparing;      /* the usage is not known; then the rest is zero */
     bool exhausted;      /* no group has anything to evict */
     struct amount share; /* that the group may pledge now */
     bool first;          /* its front is the earliest: it may round up */

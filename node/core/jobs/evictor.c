@@ -25,6 +25,7 @@ enum {
 struct progress {
     uint64_t epoch;       /* of the settings; 0: it has to start over */
     struct buf from;      /* the store key at which the next scan begins */
+    struct buf result;    /* a COUNT or INDEX that has yet to be applied */
     uint64_t pending;     /* lowest_rank of what the last scan may have missed,
                              as it was not in the store yet, */
     uint64_t scanned;     /* ... whose view had this entry */
@@ -58,6 +59,7 @@ static void release(struct eviction *e)
 {
     buf_release(&e->ask);
     buf_release(&e->p.from);
+    buf_release(&e->p.result);
 }
 
 void evictor_release(struct evictor *j)
@@ -273,12 +275,15 @@ static void choose(struct shard *s, struct eviction *e, const struct machine *m,
         rest(s, e, POLL_MS);
 }
 
+/* Counting and indexing go on where they were: they may have taken minutes. */
 static void failed(struct shard *s, struct eviction *e, uint64_t ms)
 {
+    rest(s, e, ms);
+    if (e->action != EVICTION_REMOVE)
+        return;
     buf_clear(&e->p.from);
     e->p.pledge = e->p.taken = (struct amount){0};
     e->p.front = FRONT_BLOCKED;
-    rest(s, e, ms);
 }
 
 static void propose(struct shard *s, struct replica *r, struct eviction *e,
@@ -314,7 +319,8 @@ static void scanned(struct shard *s, struct replica *r, struct eviction *e,
         buf_clear(&e->p.from);
         buf_append(&e->p.from, event->copied.next.data,
                    event->copied.next.size);
-        propose(s, r, e, event->copied.bytes, fx);
+        buf_append(&e->p.result, event->copied.bytes.data,
+                   event->copied.bytes.size);
     }
     buf_release(&value);
 }
@@ -353,7 +359,9 @@ void evictor_decided(struct shard *s, uint32_t group, uint32_t keyspace,
     e->proposed = false;
     e->p.pledge = amount_less(e->p.pledge, e->p.taken);
     e->p.taken = (struct amount){0};
-    if (reply->status != STATUS_OK)
+    if (reply->status == STATUS_OK)
+        buf_release(&e->p.result);
+    else
         failed(s, e, POLL_MS);
     if (r && e->action == EVICTION_COUNT)
         tenancy_tell_again(r); /* shares follow from the usage */
@@ -388,6 +396,7 @@ static void refresh(struct eviction *e, const struct replica *r,
         p->epoch = 0;
     } else if (p->epoch != k->changed) {
         buf_release(&p->from);
+        buf_release(&p->result);
         *p = (struct progress){.epoch = k->changed, .pending = UINT64_MAX};
     }
     if (!p->epoch || !g || g->counting || g->indexing) {
@@ -403,6 +412,7 @@ static void refresh(struct eviction *e, const struct replica *r,
     }
     if (p->front == FRONT_PREPARING) {
         buf_clear(&p->from);
+        buf_release(&p->result);
         p->front = FRONT_UNKNOWN;
     }
     lowest = MIN_OF(g->lowest_rank, p->pending);
@@ -428,7 +438,7 @@ static struct eviction_plan plan(struct shard *s, const struct replica *r,
                                .clock_ms = s->timekeeper.wall_ms};
     struct eviction_plan p;
 
-    evictor_report(s, &alone);
+    evictor_report(s, r, &alone);
     if (q) {
         f.uses = q->v;
         f.n = q->n;
@@ -452,7 +462,7 @@ static void tell(struct shard *s, struct eviction *e, bool ask)
     const struct quota_use *was = &e->p.told;
 
     if (!u || (!ask && u->keys == was->keys && u->bytes == was->bytes &&
-               u->front == was->front))
+               u->front == was->front && u->slots == was->slots))
         return;
     e->p.told = *u;
     tenancy_tell_soon(s, ask);
@@ -504,8 +514,12 @@ static bool prepare(struct shard *s, struct replica *r, struct eviction *e,
         return false;
     if (!e->p.epoch || !may_scan(s, r, e))
         return true;
+    if (g && !g->counting && e->action == EVICTION_COUNT)
+        buf_release(&e->p.result); /* applied, whatever its reply was */
     if (!g && tenancy_tell(s, r, k, fx) != STATUS_OK)
         rest(s, e, FRONT_MS);
+    else if (e->p.result.size)
+        propose(s, r, e, buf_slice(&e->p.result), fx);
     else if (g && !g->counting)
         scan(s, e, EVICTION_INDEX, fx);
     else if (g && !s->jobs->evictor.counting)
@@ -572,12 +586,31 @@ uint8_t evictor_refusals(const struct shard *s, uint32_t group,
     return e && k && e->p.epoch == k->changed ? e->refusals : 0;
 }
 
-void evictor_report(const struct shard *s, struct quota_use *u)
+/* Those whose keys are in the usage that the group reports (tenancy.c). */
+static uint32_t counted_slots(const struct machine *m)
+{
+    const bool moving_count = m->move.phase == MOVE_OUT ||
+                              m->move.phase == MOVE_FROZEN ||
+                              move_waste_is_counted(&m->move);
+    uint32_t n = 0;
+
+    for (unsigned i = 0; i < MOVE_SLOT_BYTES; i += 8) {
+        uint64_t own = get_u64(m->slots + i);
+        uint64_t moving = get_u64(m->move.slots + i);
+        n += (uint32_t)__builtin_popcountll(moving_count ? own | moving
+                                                         : own & ~moving);
+    }
+    return n;
+}
+
+void evictor_report(const struct shard *s, const struct replica *r,
+                    struct quota_use *u)
 {
     const struct eviction *e = find(s, u->group, u->keyspace);
 
     if (e && e->p.epoch) {
         u->front = e->p.front;
         u->pledge = e->p.pledge;
+        u->slots = counted_slots(&r->machine);
     }
 }

@@ -53,7 +53,8 @@ bool evictor_blocks(const struct shard *s, const struct routed *q);
  * nothing can be evicted. */
 uint8_t evictor_refusals(const struct shard *s, uint32_t group,
                          uint32_t keyspace);
-/* Fill in the front and the pledge of a group that is led here. */
-void evictor_report(const struct shard *s, struct quota_use *u);
+/* Fill in the front, the pledge and the slots of a group that is led here. */
+void evictor_report(const struct shard *s, const struct replica *r,
+                    struct quota_use *u);
 
 #endif

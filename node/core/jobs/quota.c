@@ -168,7 +168,8 @@ static void add_line(struct buf *out, size_t begun, const struct quota_use *u)
 
 void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u)
 {
-    const struct quota_use more = {.keyspace = QUOTA_EVICTS, .group = u->group,
+    const struct quota_use more = {.keyspace = QUOTA_EVICTS,
+                                   .group = (uint32_t)u->slots,
                                    .index = u->front, .keys = u->pledge.keys,
                                    .bytes = u->pledge.bytes};
 
@@ -206,12 +207,13 @@ void quota_use_read(struct reader *rest, struct quota_use *out)
     struct reader ahead;
 
     read_line(rest, out);
-    out->front = 0;
+    out->front = out->slots = 0;
     out->pledge = (struct amount){0};
     ahead = *rest;
     if (reader_u32(&ahead) != QUOTA_EVICTS)
         return;
     read_line(rest, &more);
+    out->slots = more.group;
     out->front = more.index;
     out->pledge = (struct amount){more.keys, more.bytes};
 }

@@ -37,8 +37,9 @@ enum { QUOTA_SILENT_MS = 3000, QUOTA_ROWS_MAX = 1024 };
  * of keyspaces up to epoch `index` of the map (spread.c). */
 #define QUOTA_KNOWS UINT32_MAX
 
-/* One of this keyspace adds to the line before it: `index` is the front, `keys`
- * and `bytes` are the pledge. Only for keyspaces that evict. */
+/* One of this keyspace adds to the line before it: `group` is the number of
+ * slots, `index` the front, `keys` and `bytes` the pledge. Only for keyspaces
+ * that evict. */
 #define QUOTA_EVICTS (UINT32_MAX - 1)
 
 struct amount {
@@ -63,8 +64,9 @@ struct quota_use {
     uint64_t index;       /* as of this entry */
     uint64_t keys, bytes;
     instant heard;
-    uint64_t front;       /* these two: eviction_plan.h */
+    uint64_t front;       /* these three: eviction_plan.h */
     struct amount pledge;
+    uint64_t slots;
 };
 
 /* What all groups hold of one keyspace, as far as is known. */

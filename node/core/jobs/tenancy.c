@@ -56,7 +56,7 @@ static struct quota_use use_of(const struct shard *s, const struct replica *r,
         u.keys = g->keys - MIN_OF(g->keys, not_yet.keys);
         u.bytes = g->bytes - MIN_OF(g->bytes, not_yet.bytes);
     }
-    evictor_report(s, &u);
+    evictor_report(s, r, &u);
     return u;
 }
 

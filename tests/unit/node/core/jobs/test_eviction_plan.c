@@ -2,6 +2,7 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/core/jobs/eviction_plan.h"
+#include "proto/limits.h"
 
 enum { NOW = 50000, CLOCK = 1000000, OLD = CLOCK - 10000 };
 
@@ -12,7 +13,7 @@ static int start(void **state UNUSED)
     for (unsigned i = 0; i < ARRAY_LEN(uses); i++)
         uses[i] = (struct quota_use){.group = i + 1, .keys = 100 * (i + 1ul),
                                      .bytes = 1000, .front = OLD,
-                                     .heard = {NOW}};
+                                     .slots = SLOT_COUNT / 3, .heard = {NOW}};
     return 0;
 }
 
@@ -79,6 +80,26 @@ static void others_evict_for_a_silent_or_blocked_group(void **state UNUSED)
     assert_int_equal(keys_of(2, 540), 60);
 }
 
+/* Broken: the target of a move reports the keys before the source stops. */
+static void keys_in_two_reports_are_not_evicted(void **state UNUSED)
+{
+    uses[2].keys += uses[1].keys;
+    uses[2].slots += uses[1].slots;
+    assert_int_equal(keys_of(0, 600) + keys_of(2, 600), 0);
+    uses[1].heard.ms = NOW - EVICTION_SILENT_MS; /* and it never says so */
+    assert_int_equal(keys_of(0, 600) + keys_of(2, 600), 0);
+    assert_in_range(keys_of(0, 540) + keys_of(2, 540), 60, 61);
+}
+
+/* Broken: the others evict all their keys, and then take no more writes. */
+static void a_silent_group_does_not_take_the_whole_limit(void **state UNUSED)
+{
+    uses[2].keys = 5000;
+    uses[2].heard.ms = NOW - EVICTION_SILENT_MS;
+    assert_int_equal(keys_of(0, 450) + keys_of(1, 450), 0);
+    assert_in_range(keys_of(0, 300) + keys_of(1, 300), 99, 101);
+}
+
 static void only_empty_indexes_are_exhausted(void **state UNUSED)
 {
     uses[0].front = uses[1].front = FRONT_NONE;
@@ -125,6 +146,8 @@ int main(void)
         TEST(the_group_with_the_oldest_keys_goes_first),
         TEST(no_excess_is_taken_twice),
         TEST(others_evict_for_a_silent_or_blocked_group),
+        TEST(keys_in_two_reports_are_not_evicted),
+        TEST(a_silent_group_does_not_take_the_whole_limit),
         TEST(only_empty_indexes_are_exhausted),
         TEST(writes_wait_above_the_margin),
         TEST(a_lowered_limit_lets_half_as_much_in),

@@ -145,7 +145,9 @@ uint8_t evictor_refusals(const struct shard *x UNUSED, uint32_t group UNUSED,
     return 0;
 }
 
-void evictor_report(const struct shard *x UNUSED, struct quota_use *u UNUSED)
+void evictor_report(const struct shard *x UNUSED,
+                    const struct replica *its UNUSED,
+                    struct quota_use *u UNUSED)
 {
 }
 

@@ -248,6 +248,7 @@ static void what_is_told_reads_back(void **state)
     quota_use_read(&r, &got);
     assert_memory_equal(&u, &got, sizeof u);
     u.front = 9;
+    u.slots = 12;
     u.pledge = (struct amount){10, 11};
     quota_use_add(&b, 0, &u);
     assert_true(quota_use_decode(buf_slice(&b), &ask, &n, &r));
