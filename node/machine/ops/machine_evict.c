@@ -159,7 +159,6 @@ static bool evict(struct doing *d, struct group_keyspace *g,
     if (!c.present) /* it has expired just now */
         return false;
     machine_discard_value(d, line->key, &c);
-    machine_fields_move(d, line->key, c.fields_due, 0);
     machine_remove(d, line->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, line->key, (struct piece){0}, &c)
         ->key_event = KEY_EVENT_EVICTED;

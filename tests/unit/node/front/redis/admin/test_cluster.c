@@ -129,13 +129,16 @@ static void the_port_decides_once_it_is_advertised(void **state UNUSED)
 /* Broken: a peer's truncated filter disconnects every client. */
 static void a_malformed_filter_matches_no_client(void **state UNUSED)
 {
-    static const uint8_t kill_all[14] = {CLIENT_ACTION_KILL, [3] = 9};
     struct redis_client *c = staged_client();
+    struct buf all = {0};
 
-    for (size_t n = 0; n <= sizeof kill_all; n++)
-        assert_int_equal(redis_clients_end(staged.door, slice_of(kill_all, n)),
-                         n == 13);
+    client_filter_encode(&(struct client_filter){CLIENT_ACTION_KILL}, &all);
+    buf_u8(&all, 0);
+    for (size_t n = 0; n <= all.size; n++)
+        assert_int_equal(redis_clients_end(staged.door, slice_of(all.data, n)),
+                         n == all.size - 1);
     assert_true(c->conn->closed);
+    buf_release(&all);
 }
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, begin, staged_end)
