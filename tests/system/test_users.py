@@ -64,7 +64,7 @@ COMMANDS = """set k v; get k; del k; mget k; mset k v; incr k; append k v;
 HARMLESS = set("""ping echo hello auth select quit reset time command info
     client readonly readwrite cluster multi exec discard unwatch
     unsubscribe punsubscribe sunsubscribe""".split())
-HARMLESS.add("asking")
+HARMLESS.update(("asking", "module"))
 HARMLESS.add("psubscribe")  # each message is checked: test_push.c
 # These only report that the connection's writes are durable.
 HARMLESS.update("wait waitaof save bgsave lastsave role".split())

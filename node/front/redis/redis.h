@@ -693,7 +693,7 @@ redis_now redis_ping, redis_echo, redis_time, redis_hello, redis_select,
     redis_no_move, redis_quit, redis_reset, redis_command, redis_config,
     redis_client_command, redis_readonly, redis_auth, redis_multi, redis_exec,
     redis_discard, redis_unwatch;
-redis_now redis_cluster, redis_acl, redis_asking;
+redis_now redis_cluster, redis_acl, redis_asking, redis_module;
 redis_start redis_acl_setuser, redis_acl_deluser;
 
 #endif

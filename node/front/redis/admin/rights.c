@@ -60,7 +60,7 @@ static const struct {
     {"time", NEED_LOGIN},        {"command", NEED_LOGIN},
     {"info", NEED_LOGIN},        {"client", NEED_LOGIN},
     {"readonly", NEED_LOGIN},    {"readwrite", NEED_LOGIN},
-    {"asking", NEED_LOGIN},
+    {"asking", NEED_LOGIN},      {"module", NEED_LOGIN},
     {"cluster", NEED_LOGIN},     {"function", NEED_LOGIN},
     {"multi", NEED_LOGIN},       {"exec", NEED_LOGIN},
     {"discard", NEED_LOGIN},     {"unwatch", NEED_LOGIN},

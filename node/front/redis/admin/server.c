@@ -253,6 +253,22 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
     hello_reply(c, out);
 }
 
+/* Tools ask for the list to find out which features they can offer. */
+static void module_list(struct redis_client *c, const struct redis_args *a,
+                        struct buf *out)
+{
+    (void)c, (void)a;
+    resp_array(out, 0);
+}
+
+void redis_module(struct redis_client *c, const struct redis_args *a,
+                  struct buf *out)
+{
+    static const struct redis_sub subs[] = {{"LIST", "list", 2, module_list}};
+
+    redis_sub(subs, ARRAY_LEN(subs), "module", c, a, out);
+}
+
 /* ---- CLIENT ---- */
 
 static void client_id(struct redis_client *c, const struct redis_args *a,

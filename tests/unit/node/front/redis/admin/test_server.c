@@ -107,6 +107,7 @@ static void the_questions_of_tools_are_answered(void **state)
     talk(fd, "config get appendonly\r\n",
          "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
     talk(fd, "config get nothing\r\n", "*0\r\n");
+    talk(fd, "module list\r\n", "*0\r\n");
     talk(fd, "config get APPENDO*\r\n",
          "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
     talk_send(fd, "config set save 1\r\n");
