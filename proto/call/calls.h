@@ -35,9 +35,8 @@ enum {
     "dump"
 #define CALL_RESTORE_LIMIT                                                     \
     "RESTORE takes at most 16 MiB, which may expand to 64 MiB, 2097152 "       \
-    "elements and 65536 pages; write this key with smaller commands (in "      \
-    "RedisShake, lower target_redis_proto_max_bulk_len), or load an RDB file " \
-    "with coatcheck load"
+    "elements and 65536 pages; write this key with smaller commands, or "      \
+    "load an RDB file with coatcheck load"
 
 enum call_family {
     FAMILY_KEY,
