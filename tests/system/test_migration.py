@@ -1,0 +1,65 @@
+"""test_migration.py - what RedisShake sends, and the program with which
+docs/how-to/migrate-from-redis.md compares and copies keys."""
+import os
+import subprocess
+
+from cluster import Cluster, expect
+from harness import test
+from real_servers import RealRedis
+from resp import Error, Resp
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+MIGRATE = os.path.join(HERE, "../../docs/examples/migrate.py")
+PLAIN = "the example connects without TLS"
+
+
+def captured():
+    with open(os.path.join(HERE, "redis_shake_commands.txt")) as f:
+        return [[bytes.fromhex(word[2:]) if word.startswith("0x") else word
+                 for word in line.split()]
+                for line in f if line.strip() and not line.startswith("#")]
+
+
+def migrate(action, source, target, database=0):
+    """The problems that it reports."""
+    done = subprocess.run(
+        ["/usr/bin/python3", MIGRATE, action,
+         *(f"redis://127.0.0.1:{r.port}/{database}" for r in (source, target))],
+        capture_output=True, text=True, timeout=240, check=False)
+    expect(not done.stderr, done.stderr)
+    problems = sorted(done.stdout.splitlines()[:-1])
+    expect(done.returncode == bool(problems), f"exit code {done.returncode}")
+    return problems
+
+
+def pending(r, key, group):
+    """Without the idle times."""
+    return [(entry, consumer, deliveries) for entry, consumer, _, deliveries
+            in r.ask("XPENDING", key, group, "-", "+", 100)]
+
+
+@test(plain=PLAIN)
+def what_redis_shake_sends_has_the_same_effect_as_in_redis():
+    """Breaks if one of its commands fails, which ends RedisShake, or if the
+    pipeline leaves other data. Also if the comparison misses a difference."""
+    commands = captured()
+    with RealRedis() as real, Cluster(1, 4) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        for command, wanted, got in zip(commands, theirs.pipeline(commands),
+                                        ours.pipeline(commands)):
+            expect(not isinstance(got, Error) and
+                   (got == wanted or command[0] == "info"),
+                   f"{command}: {got}, not {wanted}")
+        for database in 0, 2:
+            problems = migrate("compare", theirs, ours, database)
+            expect(not problems, f"database {database}: {problems}")
+        for group in ("stream:6", "busy"), ("x", "g"), ("y", "g"):
+            expect(pending(ours, *group) == pending(theirs, *group), group[0])
+
+        ours.pipeline([["DEL", "a"], ["SET", "new", 1], ["PERSIST", "b"],
+                       ["ZINCRBY", "z", 1e-9, "l"], ["PFADD", "hll", "z"],
+                       ["XACK", "y", "g", "1-2"]])
+        problems = migrate("compare", theirs, ours)
+        expect(problems == ["'a' is missing", "'b' differs", "'hll' differs",
+                            "'new' is only in the target", "'y' differs",
+                            "'z' differs"], f"{problems}")
