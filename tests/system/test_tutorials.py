@@ -1,4 +1,5 @@
-"""test_tutorials.py - the tutorials' commands print what the manual shows.
+"""test_tutorials.py - the commands of the tutorials and of the migration guide
+print what the manual shows.
 
 In a ```console block "$ " begins a command, and its output follows. A line of
 three dots stands for any number of lines."""
@@ -8,15 +9,16 @@ import subprocess
 
 from cluster import Cluster, expect, program
 from harness import test
+from real_servers import REDIS_7, RealRedis
+from resp import Resp
 
-TUTORIALS = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                         "../../docs/tutorial")
+DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../docs")
 PLAIN = "the tutorials use a cluster without TLS"
 
 
 def steps_of(page):
     """(command, expected output), with the ports of deploy/up."""
-    with open(os.path.join(TUTORIALS, page)) as f:
+    with open(os.path.join(DOCS, page)) as f:
         blocks = re.findall(r"^```console\n(.*?)^```", f.read(), re.M | re.S)
     return re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", "".join(blocks), re.M)
 
@@ -29,20 +31,25 @@ def matches(shown, printed):
     return re.fullmatch(pattern, printed)
 
 
-def follow(page):
+def follow(page, servers=()):
+    """`servers` stand for those at the ports 6379 and 6380."""
+    ports = {str(6379 + i): str(s.port) for i, s in enumerate(servers)}
     steps = steps_of(page)
     expect(len(steps) > 10, "the commands were not found")
     with Cluster(3, 6) as c:
         def local(text):
-            return re.sub(r"\b74([123])([0-3])\b", lambda m: str(
-                c.nodes[int(m[1])].port + int(m[2])), text)
+            return re.sub(r"\b(?:74([123])([0-3])|6379|6380)\b", lambda m: str(
+                c.nodes[int(m[1])].port + int(m[2])) if m[1] else ports[m[0]],
+                text)
+        os.symlink(DOCS, f"{c.folder}/docs")
         for node in c.nodes.values():
             os.makedirs(f"{c.folder}/run/n{node.number}")
             with open(f"{c.folder}/run/n{node.number}/pid", "w") as f:
                 f.write(f"{node.process.pid}\n")
         tools = os.path.dirname(os.path.abspath(program("coatcheck")))
+        # The python3 in /usr/bin is the one that has Debian's packages.
         environment = {**os.environ, "COATCHECK_ENDPOINTS": c.endpoints,
-                       "PATH": f"{tools}:{os.environ['PATH']}"}
+                       "PATH": f"{tools}:/usr/bin:{os.environ['PATH']}"}
         c.wait_homes()
         for command, shown in steps:
             printed = subprocess.run(
@@ -56,10 +63,28 @@ def follow(page):
 @test(full=True, plain=PLAIN)
 def the_first_tutorial_works_as_written():
     """Breaks if a command or its output changes, and the page does not."""
-    follow("first-cluster.md")
+    follow("tutorial/first-cluster.md")
 
 
 @test(full=True, plain=PLAIN)
 def the_redis_tutorial_works_as_written():
     """Breaks if a command or its output changes, and the page does not."""
-    follow("redis-clients.md")
+    follow("tutorial/redis-clients.md")
+
+
+@test(full=True, plain=PLAIN)
+def the_migration_guide_works_as_written():
+    """Breaks if a command or its output changes, and the page does not. The
+    steps with RedisShake are not run: see test_migration.py."""
+    with RealRedis(REDIS_7, "--repl-diskless-sync-delay", "0") as old, \
+            RealRedis() as new:
+        Resp(old.port).pipeline([
+            ["SET", "greeting", "hello", "EX", 9999], ["MOVE", "absent", 1],
+            ["ZADD", "scores", 10, "ann", 7, "bob"],
+            ["XADD", "orders", "1-1", "item", "hat"],
+            ["XGROUP", "CREATE", "orders", "packers", 0],
+            ["FUNCTION", "LOAD", "#!lua name=shop\n"
+             "redis.register_function('answer', function() return 42 end)"]])
+        follow("how-to/migrate-from-redis.md", (old, new))
+        expect(Resp(new.port).pipeline([["DBSIZE"], ["FCALL", "answer", 0]]) ==
+               [3, 42], "the keys and the function came back")
