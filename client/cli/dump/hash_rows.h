@@ -1,5 +1,4 @@
-/* hash_rows.h - the deadlines of a hash's fields in a dump; for
- * collection_rows.c.
+/* hash_rows.h - the deadlines of a hash's fields in a dump.
  *
  * A field that expires is [field, value, deadline], in ms since 1970. */
 #ifndef CLIENT_CLI_DUMP_HASH_ROWS_H

@@ -1,0 +1,386 @@
+/* collection_rows_dump.c - collections become rows; see collection_rows.h. */
+#include "client/cli/dump/collection_rows.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "client/cli/dump/collection_types.h"
+#include "client/cli/dump/hash_rows.h"
+#include "client/cli/dump/jsonl.h"
+#include "client/cli/report.h"
+
+enum { LIST_TRIES = 5, TYPE_TRIES = 20 };
+
+struct reading {
+    const struct collection_dump *d;
+    unsigned type;
+    uint64_t from;           /* elements that are written */
+    unsigned count;          /* that are asked for at once */
+    char place[PLACE_BYTES]; /* where it goes on, but in a list */
+    bool more;
+    bool empty;              /* a stream without entries, or no key at all */
+    bool state;              /* a stream's entries are written */
+};
+
+static const struct coat_answer no_items = {.kind = COAT_ANSWER_ARRAY};
+
+/* Append an answer's text, or all that are in it. False: one is no UTF-8. */
+static bool add_texts(json_t *to, const struct coat_answer *a, bool packed)
+{
+    struct slice bytes = slice_of(a->bytes.data, a->bytes.size);
+    char number[PLACE_BYTES];
+
+    if (a->kind == COAT_ANSWER_ARRAY || a->kind == COAT_ANSWER_MAP) {
+        for (size_t i = 0; i < a->n; i++)
+            if (!add_texts(to, &a->items[i], packed))
+                return false;
+        return true;
+    }
+    if (a->kind == COAT_ANSWER_DOUBLE) {
+        snprintf(number, sizeof number, "%.17g", a->number);
+        bytes = slice_str(number);
+    }
+    return !json_array_append_new(
+        to, packed ? json_base64(bytes)
+                   : json_stringn(bytes.size ? (const char *)bytes.data : "",
+                                  bytes.size));
+}
+
+/* NULL: as add_texts(). */
+static json_t *elements_of(unsigned type, const struct coat_answer *items,
+                           bool packed)
+{
+    unsigned each = MAX_OF(types[type].texts, 1u);
+    json_t *all = json_array();
+    bool fits = true;
+
+    for (size_t i = 0; fits && i + each <= items->n; i += each) {
+        json_t *one = types[type].texts == 1 ? all : json_array();
+        for (unsigned k = 0; fits && k < each; k++)
+            fits = add_texts(one, &items->items[i + k], packed);
+        if (one != all)
+            json_array_append_new(all, one);
+    }
+    if (!fits)
+        json_decref(all);
+    return fits ? all : NULL;
+}
+
+/* `more`: it is not the collection's last. */
+static void row_write(struct reading *r, const struct coat_answer *items,
+                      bool more, FILE *out)
+{
+    json_t *elements = elements_of(r->type, items, false);
+    const char *name = elements ? "elements" : "elements_base64";
+    json_t *j;
+
+    if (!elements)
+        elements = elements_of(r->type, items, true);
+    if (!json_array_size(elements) &&
+        (more || (!r->from && r->type != STREAM))) {
+        json_decref(elements);
+        return;
+    }
+    j = json_object();
+    if (r->d->keyspace)
+        json_object_set_new(j, "keyspace", json_string(r->d->keyspace));
+    json_set_bytes(j, "key", r->d->key);
+    json_object_set_new(j, "type", json_string(types[r->type].name));
+    if (r->from)
+        json_object_set_new(j, "from", json_integer((json_int_t)r->from));
+    if (more)
+        json_object_set_new(j, "more", json_true());
+    if (r->d->deadline)
+        json_object_set_new(j, "deadline_ms", json_u64(r->d->deadline));
+    if (r->state) {
+        json_object_set_new(j, "elements", json_array());
+        name = strchr(name, '_') ? "state_base64" : "state";
+    } else {
+        r->from += json_array_size(elements);
+    }
+    json_object_set_new(j, name, elements);
+    json_print_line(j, out);
+}
+
+/* Of all texts in it; each counts one more, for it may be empty. */
+static size_t bytes_of(const struct coat_answer *a)
+{
+    size_t bytes = a->bytes.size + 1;
+
+    for (size_t i = 0; i < a->n; i++)
+        bytes += bytes_of(&a->items[i]);
+    return bytes;
+}
+
+/* One answer may be many times as long as a row. */
+static void rows_write(struct reading *r, const struct coat_answer *items,
+                       FILE *out)
+{
+    unsigned each = MAX_OF(types[r->type].texts, 1u);
+    struct coat_answer row = {.items = items->items};
+    size_t bytes = 0;
+
+    for (size_t i = 0; i + each <= items->n; i += each) {
+        const struct coat_answer one = {.n = each, .items = &items->items[i]};
+        size_t size = bytes_of(&one);
+        if (row.n && bytes + size > COLLECTION_ROW_BYTES) {
+            row_write(r, &row, true, out);
+            row = (struct coat_answer){.items = one.items};
+            bytes = 0;
+        }
+        row.n += each;
+        bytes += size;
+    }
+    row_write(r, &row, r->more, out);
+}
+
+/* The page of a stream's state after the record `last`, or if NULL the first.
+ * `*out` is NULL at the end, also if the key is no stream any more, or if the
+ * cluster is too old to have consumer groups. */
+static enum coat_status ask_state(const struct collection_dump *d,
+                                  const struct coat_answer *last,
+                                  struct coat_answer **out)
+{
+    struct coat_bytes w[16] = {word("XINFO"), word("EXPORT"),
+                               {d->key.data, d->key.size}};
+    enum coat_status rv;
+    size_t n = 3;
+
+    for (size_t i = 0; last && i < last->n && n < ARRAY_LEN(w); i++)
+        w[n++] = last->items[i].bytes;
+    *out = NULL;
+    rv = d->run(d->arg, w, n, out);
+    if (!rv && !(*out)->n) {
+        coat_answer_free(*out);
+        *out = NULL;
+    }
+    return rv == COAT_WRONG_VERSION ? COAT_OK : rv;
+}
+
+/* The last entries of a stream, and its state. */
+static enum coat_status stream_end_write(struct reading *r,
+                                         const struct coat_answer *items,
+                                         FILE *out)
+{
+    struct coat_answer *page = NULL, *next;
+    enum coat_status rv;
+
+    while (!(rv = ask_state(r->d, page ? &page->items[page->n - 1] : NULL,
+                            &next))) {
+        r->more = next;
+        r->state = page;
+        rows_write(r, page ? page : items, out);
+        coat_answer_free(page);
+        page = next;
+        if (!page)
+            break;
+    }
+    coat_answer_free(page);
+    return rv;
+}
+
+static enum coat_status hash_write(struct reading *r,
+                                   const struct coat_answer *pairs, FILE *out)
+{
+    struct coat_answer *fields;
+    enum coat_status rv = hash_rows_elements(r->d, pairs, &fields);
+
+    if (!rv)
+        rows_write(r, fields, out);
+    free(fields);
+    return rv;
+}
+
+static enum coat_status ask(struct reading *r, struct coat_answer **answer)
+{
+    struct coat_bytes w[6] = {word(types[r->type].reads),
+                              {r->d->key.data, r->d->key.size}};
+    char count[PLACE_BYTES];
+    size_t n = 2;
+
+    if (r->type == LIST)
+        snprintf(r->place, sizeof r->place, "%" PRIu64, r->from);
+    snprintf(count, sizeof count, "%" PRIu64,
+             r->type == LIST ? r->from + r->count - 1 : r->count);
+    w[n++] = word(r->place);
+    if (r->type == STREAM)
+        w[n++] = word("+");
+    if (r->type != LIST)
+        w[n++] = word("COUNT");
+    w[n++] = word(count);
+    return r->d->run(r->d->arg, w, n, answer);
+}
+
+/* The elements of an answer, and where it goes on; NULL: it is none. */
+static const struct coat_answer *look_at(struct reading *r,
+                                         const struct coat_answer *a)
+{
+    const struct coat_answer *place;
+
+    r->more = false;
+    if (a->kind != COAT_ANSWER_ARRAY)
+        return NULL;
+    r->more = a->n >= r->count;
+    if (r->type == LIST || (r->type == STREAM && !r->more))
+        return a;
+    place = r->type == STREAM ? &a->items[a->n - 1] : a;
+    if (place->n != 2 || place->items[0].kind != COAT_ANSWER_BYTES)
+        return NULL;
+    snprintf(r->place, sizeof r->place, "%s%s", r->type == STREAM ? "(" : "",
+             (const char *)place->items[0].bytes.data);
+    /* No id is behind the highest. */
+    r->more = strcmp(r->place, r->type != STREAM ? "0"
+                     : "(18446744073709551615-18446744073709551615") != 0;
+    return r->type == STREAM ? a : &a->items[1];
+}
+
+/* One answer; `out` NULL: only if it is the whole, to `whole`.
+ * COAT_WRONG_TYPE: another key has its name by now, or may have: r->empty. */
+static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
+{
+    const struct coat_answer *items;
+    struct coat_answer *answer;
+    const struct reading before = *r;
+    enum coat_status rv;
+
+    while ((rv = ask(r, &answer)) == COAT_TOO_LARGE && r->count > 1)
+        r->count /= 2;
+    if (rv)
+        return rv;
+    r->empty = r->type == STREAM && !r->from &&
+               answer->kind == COAT_ANSWER_ARRAY && !answer->n;
+    if (r->empty || (answer->kind == COAT_ANSWER_ERROR &&
+                     !strncmp(answer->bytes.data, "WRONGTYPE", 9))) {
+        coat_answer_free(answer);
+        return COAT_WRONG_TYPE;
+    }
+    items = look_at(r, answer);
+    if (!items)
+        rv = COAT_BAD_MESSAGE;
+    else if (r->type == STREAM && !r->more)
+        rv = stream_end_write(r, items, out);
+    else if (r->type == HASH)
+        rv = hash_write(r, items, out);
+    else if (out || !r->more)
+        rows_write(r, items, out ? out : whole);
+    coat_answer_free(answer);
+    if (rv != COAT_TOO_LARGE || r->type != HASH || before.count == 1)
+        return rv;
+    *r = before;
+    r->count /= 2;
+    return read_some(r, out, whole);
+}
+
+static enum coat_status read_all(struct reading *r, FILE *out)
+{
+    enum coat_status rv;
+
+    do
+        rv = read_some(r, out, NULL);
+    while (!rv && r->more && !ferror(out));
+    if (rv == COAT_WRONG_TYPE && r->from) /* its rows need a last one */
+        row_write(r, &no_items, false, out);
+    return rv;
+}
+
+static bool copy_file(FILE *from, FILE *to)
+{
+    char bytes[16384];
+    size_t n;
+
+    if (ferror(from) || fflush(from) || fseek(from, 0, SEEK_SET))
+        return false;
+    while ((n = fread(bytes, 1, sizeof bytes, from)))
+        fwrite(bytes, 1, n, to);
+    return !ferror(from);
+}
+
+/* Places mean nothing once the list has changed: what was read counts only if
+ * it has not. */
+static enum coat_status read_still(struct reading r, FILE *out)
+{
+    const struct collection_dump *d = r.d;
+    uint64_t before = 0, after = 0;
+    FILE *aside = tmpfile();
+    enum coat_status rv =
+        aside ? d->version(d->arg, d->key, &before) : COAT_IO_ERROR;
+
+    if (!rv)
+        rv = read_all(&r, aside);
+    if (!rv)
+        rv = d->version(d->arg, d->key, &after);
+    if (!rv && (before != after || !after))
+        rv = after ? COAT_BUSY : COAT_OK;
+    else if (!rv && !copy_file(aside, out))
+        rv = COAT_IO_ERROR;
+    if (aside)
+        fclose(aside);
+    return rv;
+}
+
+/* The rows of the key, if it has the type of `r`. */
+static enum coat_status read_as(struct reading *r, FILE *out)
+{
+    enum coat_status rv;
+
+    if (r->type >= TYPES)
+        return COAT_WRONG_VERSION;
+    r->count = COLLECTION_ROW_ELEMENTS;
+    r->place[0] = r->type == STREAM ? '-' : '0';
+    if (r->type != LIST)
+        return read_all(r, out);
+    rv = read_some(r, NULL, out);
+    if (rv || !r->more)
+        return rv;
+    rv = COAT_BUSY;
+    for (unsigned i = 0; i < LIST_TRIES && rv == COAT_BUSY; i++)
+        rv = read_still(*r, out);
+    return rv;
+}
+
+/* The row of the key, if it is a string. */
+static enum coat_status read_string(const struct collection_dump *d, FILE *out)
+{
+    const struct coat_reply *got;
+    enum coat_status rv = d->look(d->arg, d->key, true, &got);
+
+    if (!rv)
+        jsonl_write(out, d->keyspace, d->key,
+                    slice_of(got->value.data, got->value.size), got->deadline,
+                    d->persist);
+    return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+}
+
+/* XRANGE says the same of an empty stream and of no key. It was the stream if
+ * that had one version before and after; of a queue that never rests it has to
+ * do that it was a stream both times. */
+enum coat_status collection_rows_write(const struct collection_dump *d,
+                                       FILE *out)
+{
+    struct collection_dump now = *d;
+    struct reading r = {.d = &now, .type = type_of(slice_str(d->type))};
+    enum coat_status rv = read_as(&r, out);
+    uint64_t version = 0; /* before it was read last; 0: unknown */
+
+    for (unsigned i = 1; i <= TYPE_TRIES && rv == COAT_WRONG_TYPE; i++) {
+        const struct coat_reply *seen;
+        bool was_empty = r.empty;
+        rv = d->look(d->arg, d->key, false, &seen);
+        if (rv)
+            return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+        r = (struct reading){.d = &now};
+        if (!seen->value.size) {
+            rv = read_string(d, out);
+            continue;
+        }
+        r.type = *(const uint8_t *)seen->value.data - 1u;
+        now.deadline = seen->deadline;
+        if (was_empty && r.type == STREAM &&
+            (seen->version == version || i == TYPE_TRIES))
+            return stream_end_write(&r, &no_items, out);
+        version = seen->version;
+        rv = read_as(&r, out);
+    }
+    return rv;
+}

@@ -1,0 +1,323 @@
+/* collection_rows_load.c - rows become commands; see collection_rows.h. */
+#include "client/cli/dump/collection_rows.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <strings.h>
+
+#include "client/cli/dump/collection_types.h"
+#include "client/cli/dump/hash_rows.h"
+
+enum {
+    COMMAND_BYTES = 200 << 10, /* of one that adds several elements */
+    COMMAND_WORDS = 1000,
+};
+#define ELEMENT_ENDS UINT32_MAX
+#define FIELD_EXPIRES (UINT32_MAX - 1)
+
+/* ---- reading ---- */
+
+void collection_load_release(struct collection_load *l)
+{
+    buf_release(&l->key);
+    buf_release(&l->texts);
+}
+
+bool collection_row_is(const struct fields *f)
+{
+    return fields_find(f, "type") >= 0 && fields_find(f, "value") < 0 &&
+           fields_find(f, "value_base64") < 0 &&
+           (fields_find(f, "elements") >= 0 ||
+            fields_find(f, "elements_base64") >= 0);
+}
+
+static struct slice field_named(const struct fields *f, const char *name)
+{
+    int i = fields_find(f, name);
+
+    return i < 0 ? slice_str("") : field_value(f, (unsigned)i);
+}
+
+/* NULL: it is missing, or no JSON. */
+static json_t *field_json(const struct fields *f, const char *name)
+{
+    struct slice text = field_named(f, name);
+
+    return json_loadb(text.size ? (const char *)text.data : "", text.size,
+                      JSON_ALLOW_NUL, NULL);
+}
+
+static bool text_read(const json_t *j, bool packed, struct buf *out)
+{
+    size_t at = out->size;
+    struct slice text;
+
+    if (!json_is_string(j))
+        return false;
+    text = slice_of(json_string_value(j), json_string_length(j));
+    buf_u32(out, 0);
+    if (!packed)
+        buf_append(out, text.data, text.size);
+    else if (!columns_base64(text, out))
+        return false;
+    put_u32(out->data + at, (uint32_t)(out->size - at - 4));
+    return true;
+}
+
+/* ZADD and XADD would take a word such as NX or MAXLEN, in the place of a score
+ * or an id, for an option. `at`: where text_read() has put it. */
+static bool is_option(const struct buf *texts, size_t at)
+{
+    const char *text = (const char *)texts->data + at + 4;
+    size_t size = get_u32(texts->data + at);
+
+    return size && isalpha((unsigned char)*text) &&
+           (size < 3 || strncasecmp(text, "inf", 3) != 0);
+}
+
+static bool element_read(unsigned type, const json_t *j, bool packed,
+                         struct buf *out)
+{
+    size_t n = json_array_size(j), at = out->size;
+    bool fits = type == STREAM ? n >= 3 && n % 2 : n == 2;
+
+    if (types[type].texts == 1)
+        fits = text_read(j, packed, out);
+    for (size_t i = 0; fits && i < n; i++) /* ZADD takes the score first */
+        fits = text_read(json_array_get(j, type == ZSET ? 1 - i : i), packed,
+                         out);
+    if (fits && (type == ZSET || type == STREAM))
+        fits = !is_option(out, at);
+    buf_u32(out, ELEMENT_ENDS);
+    return fits;
+}
+
+static bool expiring_read(const json_t *j, bool packed, struct buf *out)
+{
+    size_t at = 0;
+
+    buf_u32(out, FIELD_EXPIRES);
+    for (size_t i = 0; i < 3; i++) {
+        at = out->size + 4;
+        if (!text_read(json_array_get(j, i), packed, out))
+            return false;
+    }
+    return hash_rows_is_deadline(slice_of(out->data + at, out->size - at));
+}
+
+static const char *elements_read(struct collection_load *l,
+                                 const struct fields *f)
+{
+    bool packed = fields_find(f, "elements") < 0;
+    json_t *all = field_json(f, packed ? "elements_base64" : "elements");
+    bool fits = json_is_array(all);
+
+    buf_clear(&l->texts);
+    for (size_t i = 0; fits && i < json_array_size(all); i++) {
+        const json_t *j = json_array_get(all, i);
+        fits = l->type == HASH && json_array_size(j) == 3
+                   ? expiring_read(j, packed, &l->texts)
+                   : element_read(l->type, j, packed, &l->texts);
+    }
+    l->elements += json_array_size(all);
+    json_decref(all);
+    return fits ? NULL
+                : "the elements must be an array of strings for a set or list, "
+                  "of [field, value] or [field, value, deadline_ms] for a "
+                  "hash, of [member, score] for a "
+                  "zset, or of [id, field, value, ...] for a stream; write "
+                  "deadlines, scores and ids as numbers inside strings";
+}
+
+static const char *state_read(struct collection_load *l, const struct fields *f)
+{
+    bool packed = fields_find(f, "state") < 0;
+    json_t *all = field_json(f, packed ? "state_base64" : "state");
+    bool fits = json_is_array(all) && l->type == STREAM && !l->texts.size;
+
+    for (size_t i = 0; fits && i < json_array_size(all); i++) {
+        const json_t *record = json_array_get(all, i);
+        fits = json_array_size(record);
+        for (size_t k = 0; fits && k < json_array_size(record); k++)
+            fits = text_read(json_array_get(record, k), packed, &l->texts);
+    }
+    l->states++;
+    json_decref(all);
+    return fits ? NULL
+                : "the state must be an array of arrays of strings, in a "
+                  "stream's row that has no elements";
+}
+
+const char *collection_row_read(struct collection_load *l,
+                                const struct fields *f, struct slice key)
+{
+    struct slice from = field_named(f, "from"), more = field_named(f, "more");
+    unsigned type = type_of(field_named(f, "type"));
+    char expected[PLACE_BYTES];
+    const char *why;
+
+    if (type == TYPES)
+        return "\"type\" must be hash, set, zset, list or stream";
+    if (more.size && !slice_equal(more, slice_str("true")) &&
+        !slice_equal(more, slice_str("false")))
+        return "\"more\" must be true or false";
+    l->first = !l->more;
+    if (l->first) {
+        l->elements = l->states = 0;
+        l->type = type;
+        buf_clear(&l->key);
+        buf_append(&l->key, key.data, key.size);
+    }
+    snprintf(expected, sizeof expected, "%" PRIu64, l->elements);
+    if (type != l->type || !slice_equal(key, buf_slice(&l->key)) ||
+        !slice_equal(from.size ? from : slice_str("0"), slice_str(expected)))
+        return "the rows of a collection must be complete and consecutive, as "
+               "dump wrote them";
+    l->more = slice_equal(more, slice_str("true"));
+    l->state =
+        fields_find(f, "state") >= 0 || fields_find(f, "state_base64") >= 0;
+    why = elements_read(l, f);
+    return why || !l->state ? why : state_read(l, f);
+}
+
+/* ---- commands ---- */
+
+struct writing {
+    const struct collection_load *l;
+    const struct record *r;
+    collection_run *run, *run_until;
+    void *arg;
+};
+
+/* `command`: PEXPIRE or PEXPIREAT. */
+static enum coat_status expire(const struct writing *w, const char *command,
+                               uint64_t ms)
+{
+    char time[PLACE_BYTES];
+    int size = snprintf(time, sizeof time, "%" PRIu64, ms);
+    const struct coat_bytes words[] = {
+        word(command), {w->l->key.data, w->l->key.size}, {time, (size_t)size}};
+
+    return w->run(w->arg, words, ARRAY_LEN(words), NULL);
+}
+
+/* A command that makes the key if it is not there, or no longer. */
+static enum coat_status add(const struct writing *w,
+                            const struct coat_bytes *words, size_t n)
+{
+    enum coat_status rv =
+        (w->r->deadline ? w->run_until : w->run)(w->arg, words, n, NULL);
+
+    if (rv != COAT_VALUE_TOO_LARGE || !w->r->deadline)
+        return rv;
+    rv = w->run(w->arg, words, n, NULL);
+    return rv ? rv : expire(w, "PEXPIREAT", w->r->deadline);
+}
+
+/* The bytes of the element that begins here. */
+static size_t element_bytes(struct reader in)
+{
+    size_t bytes = 0;
+
+    for (uint32_t size; (size = reader_u32(&in)) != ELEMENT_ENDS; bytes += size)
+        (void)reader_bytes(&in, size);
+    return bytes;
+}
+
+/* The field with a deadline that begins here. */
+static enum coat_status add_expiring(const struct writing *w, struct reader *in)
+{
+    static const uint8_t places[] = {6, 7, 3}; /* field, value, deadline */
+    struct coat_bytes words[8] = {
+        word("HSETEX"), {w->l->key.data, w->l->key.size}, word("PXAT"), {0},
+        word("FIELDS"), word("1")};
+
+    for (size_t i = 0; i < sizeof places; i++) {
+        struct slice text = reader_bytes(in, reader_u32(in));
+        words[places[i]] = (struct coat_bytes){text.data, text.size};
+    }
+    return add(w, words, ARRAY_LEN(words));
+}
+
+/* An element may be as large as a command: it joins others only if it fits. */
+static enum coat_status add_elements(const struct writing *w)
+{
+    const struct collection_load *l = w->l;
+    const struct coat_bytes head[2] = {word(types[l->type].adds),
+                                       {l->key.data, l->key.size}};
+    struct reader in = reader_of(buf_slice(&l->texts));
+    enum coat_status rv = COAT_OK;
+    struct buf words = {0};
+    size_t bytes = 0;
+
+    buf_append(&words, head, sizeof head);
+    while (!rv && reader_left(&in)) {
+        uint32_t size = reader_u32(&in);
+        size_t n = words.size / sizeof *head;
+        if (size == FIELD_EXPIRES) {
+            rv = add_expiring(w, &in);
+        } else if (size != ELEMENT_ENDS) {
+            const struct coat_bytes one = {reader_bytes(&in, size).data, size};
+            buf_append(&words, &one, sizeof one);
+            bytes += size;
+        } else if (l->type == STREAM || !reader_left(&in) ||
+                   get_u32(in.at) == FIELD_EXPIRES ||
+                   bytes + element_bytes(in) > COMMAND_BYTES ||
+                   n >= COMMAND_WORDS) {
+            rv = add(w, (const void *)words.data, n);
+            words.size = sizeof head;
+            bytes = 0;
+        }
+    }
+    buf_release(&words);
+    return rv;
+}
+
+/* It never creates the key, so it needs no deadline. */
+static enum coat_status import_state(const struct writing *w)
+{
+    const struct coat_bytes head[3] = {word("XGROUP"), word("IMPORT"),
+                                       {w->l->key.data, w->l->key.size}};
+    struct reader in = reader_of(buf_slice(&w->l->texts));
+    struct buf words = {0};
+    enum coat_status rv;
+
+    buf_append(&words, head, sizeof head);
+    while (reader_left(&in)) {
+        struct slice text = reader_bytes(&in, reader_u32(&in));
+        const struct coat_bytes one = {text.data, text.size};
+        buf_append(&words, &one, sizeof one);
+    }
+    rv = w->run(w->arg, (const void *)words.data, words.size / sizeof *head,
+                NULL);
+    buf_release(&words);
+    return rv;
+}
+
+enum coat_status collection_row_run(const struct collection_load *l,
+                                    const struct record *r,
+                                    collection_run *run,
+                                    collection_run *run_until, void *arg)
+{
+    const struct writing to = {l, r, run, run_until, arg};
+    struct coat_bytes w[7] = {word("DEL"), {l->key.data, l->key.size},
+                              word("MAXLEN"), word("0"), word("0-1"),
+                              word("-"), word("-")};
+    enum coat_status rv = l->first ? run(arg, w, 2, NULL) : COAT_OK;
+
+    w[0] = word("XADD"); /* a stream may be empty */
+    if (!rv && l->type == STREAM && !l->elements &&
+        (l->states ? l->state && l->states == 1 : !l->more))
+        rv = add(&to, w, 7);
+    if (!rv && l->texts.size)
+        rv = l->state ? import_state(&to) : add_elements(&to);
+    if (rv)
+        return rv;
+    if (r->deadline) /* what added something has seen to it */
+        return l->texts.size ? COAT_OK : expire(&to, "PEXPIREAT", r->deadline);
+    if (r->ttl && !l->more)
+        return expire(&to, "PEXPIRE", r->ttl);
+    w[0] = word("PERSIST"); /* a keyspace's default ttl has nothing to say */
+    return run(arg, w, 2, NULL);
+}
