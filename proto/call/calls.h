@@ -34,10 +34,10 @@ enum {
     "DUMP returns at most 16 MiB; read this key in ranges, or use coatcheck "  \
     "dump"
 #define CALL_RESTORE_LIMIT                                                     \
-    "RESTORE takes at most 16 MiB, which may expand to 64 MiB, 2097152 "       \
-    "elements and 65536 pages; write this key with smaller commands (in "      \
-    "RedisShake, lower target_redis_proto_max_bulk_len), or load an RDB file " \
-    "with coatcheck load"
+    "RESTORE takes at most 16 MiB, also after decompression, and 200000 "      \
+    "elements (100000 in a sorted set); write this key with smaller commands " \
+    "(in RedisShake, lower target_redis_proto_max_bulk_len), or load an RDB "  \
+    "file with coatcheck load"
 
 enum call_family {
     FAMILY_KEY,

@@ -30,7 +30,7 @@ static const char *const vocabulary[] = {
     "CREATECONSUMER", "DELCONSUMER", "FORCE", "JUSTID", "STREAM", "FULL",
     "GROUPS", "CONSUMERS", "EXPORT", "IMPORT", "pending", "ENTRIESADDED",
     "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
-    "ABSTTL", "IDLETIME", "FREQ", "APPEND",
+    "ABSTTL", "IDLETIME", "FREQ", "APPEND", "EMPTYAT",
     "FIELDS", "FNX", "FXX", "PX", "EXAT",
     "IFEQ", "WITHSCORE", "BYTE", "AND", "NOT", "SET", "INCRBY", "OVERFLOW",
     "SAT", "FAIL", "u8", "i64", "#1", "m", "km", "180", "FROMMEMBER",

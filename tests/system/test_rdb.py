@@ -12,6 +12,7 @@ from cluster import (Cluster, die_with_parent, expect, free_base_port, program,
 from harness import test
 from real_servers import REDIS_7, VALKEY_9, RealRedis
 from resp import Error, Resp
+from test_users import add, done, guarded, log_in
 
 PLAIN = "a real server connects without TLS"
 FAR = 4102444800000
@@ -91,17 +92,17 @@ def fill(r):
 
 def stream_of(r, key, details):
     """`details`: with what Redis 6.2 does not record."""
-    def record(pairs, names, more=""):
+    def pick(pairs, names, more=""):
         found = dict(zip(pairs[::2], pairs[1::2]))
         return [found[name.encode()]
                 for name in (names + " " + more * details).split()]
 
     def group(g):
-        *facts, consumers = record(g, "name last-delivered-id pending") + \
-            record(g, "", "entries-read") + record(g, "consumers")
-        return facts, [record(x, "name seen-time pending") for x in consumers]
+        *facts, consumers = pick(g, "name last-delivered-id pending") + \
+            pick(g, "", "entries-read") + pick(g, "consumers")
+        return facts, [pick(x, "name seen-time pending") for x in consumers]
 
-    groups, *facts = record(
+    groups, *facts = pick(
         r.ask("XINFO", "STREAM", key, "FULL", "COUNT", 0),
         "groups entries length last-generated-id",
         "entries-added max-deleted-entry-id")
@@ -147,10 +148,7 @@ def save(real):
 
 
 def load(c, *arguments, code=0, says="", **how):
-    done = c.cli("load", *arguments, **how)
-    expect(done.code == code and says in done.err,
-           f"load {arguments}: {done.code} {done.err}")
-    return done
+    return done(c, "load", *arguments, code=code, words=says, **how)
 
 
 def there_and_back(package):
@@ -270,11 +268,11 @@ def migrate_and_cluster_import_bring_keys_in():
         fill(theirs)
         theirs.ask("DEL", b"binary \xff\0")  # redis-cli cuts a key at a NUL
         wanted = contents(theirs)
-        done = subprocess.run(
+        ran = subprocess.run(
             ["redis-cli", "--cluster", "import", f"127.0.0.1:{port}",
              "--cluster-from", f"127.0.0.1:{real.port}"], capture_output=True,
             timeout=120)
-        expect(done.returncode == 0, f"{done.stdout[-500:]} {done.stderr}")
+        expect(ran.returncode == 0, f"{ran.stdout[-500:]} {ran.stderr}")
         expect_same(contents(ours), wanted)
 
         node = Resp(clustered.port)  # it sends RESTORE-ASKING
@@ -325,3 +323,109 @@ def a_killed_load_is_resumed_with_bounded_memory():
         expect(ours.pipeline([["LLEN", "long"], ["SELECT", 0], ["DBSIZE"]]) ==
                [10000, "OK", 30000], "everything, once")
         expect(not os.path.exists(path + ".loaded"), "the checkpoint is gone")
+
+
+def length(n):
+    return b"\x80" + n.to_bytes(4, "big")
+
+
+def record(key, value, deadline=None):
+    """A string, a list, or a hash whose fields expire at FAR."""
+    def text(data):
+        return length(len(data)) + data.encode()
+
+    if isinstance(value, str):
+        kind, body = b"\0", text(value)
+    elif isinstance(value, list):
+        kind, body = b"\1", length(len(value)) + b"".join(map(text, value))
+    else:
+        kind = b"\x18"
+        body = FAR.to_bytes(8, "little") + length(len(value)) + b"".join(
+            b"\1" + text(f) + text(v) for f, v in value.items())
+    return (b"\xfc" + deadline.to_bytes(8, "little") if deadline else b"") + \
+        kind + text(key) + body
+
+
+def file_of(c, *records):
+    path = os.path.join(c.folder, "made.rdb")
+    with open(path, "wb") as f:
+        f.write(b"REDIS0012" + b"".join(records) + b"\xff" + bytes(8))
+    return path
+
+
+@test
+def a_load_obeys_deadlines_quotas_and_eviction():
+    """Breaks if --past leaves a key, if a load cannot be resumed after a quota
+    has stopped it, or if a key that is evicted between its parts stops the load
+    or comes back incomplete."""
+    with Cluster(1, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        path = file_of(c, record("a", "v", 5), record("b", ["v"] * 2500, 5))
+        run(r, [["MSET", "a", 1, "b", 1]])
+        load(c, path, says="2 keys had expired")
+        expect(r.ask("EXISTS", "a", "b") == 2, "both stay")
+        load(c, path, "--past")
+        expect(r.ask("EXISTS", "a", "b") == 0, "both are deleted")
+
+        texts = [f"{i:01000}" for i in range(3000)]
+        path = file_of(c, record("list", texts, FAR),
+                       record("hash", dict(zip(map(str, range(3000)), texts)),
+                              FAR), record("last", "v"))
+        done(c, "keyspace", "create", "db1", "--bytes-max", "500K")
+        said = load(c, path, "-k", "db1", code=4, says="--resume").err
+        expect('"list" in database 0 may be incomplete' in said, said)
+        done(c, "keyspace", "alter", "db1", "--bytes-max", "0")
+        wait_until(lambda: c.cli("load", path, "-k", "db1",
+                                 "--resume").code == 0, 30, "the limit is gone")
+        expect(r.pipeline([["SELECT", 1], ["LRANGE", "list", 0, -1],
+                           ["HLEN", "hash"]])[1:] ==
+               [[text.encode() for text in texts], 3000], "both are whole")
+
+        done(c, "keyspace", "create", "db2", "--bytes-max", "500K", "--evict",
+             "oldest")
+        load(c, path, "-k", "db2")
+        _, *sizes = r.pipeline([["SELECT", 2], ["LLEN", "list"],
+                                ["HLEN", "hash"]])
+        expect({*sizes} <= {0, 3000}, f"{sizes}")
+
+
+@test(full=True, plain="it has users of its own")
+def a_load_needs_rights():
+    """Breaks if load writes keys, keyspaces or libraries that its user may
+    not, or does not say which."""
+    with guarded(nodes=1) as c:
+        done(c, "role", "add", "some", "--read-write", "default/a:")
+        add(c, "anna", "some")
+        log_in(c, "anna")
+        load(c, file_of(c, record("a:1", "v"), record("a:2", ["v"])))
+        for records, named in (
+                (record("b", "v"), 'key "b"'), (record("b", ["v"]), 'key "b"'),
+                (b"\xfe\3" + record("a:3", "v"), "keyspace db3"),
+                (b"\xf5" + length(len(LIBRARY)) + LIBRARY.encode(), "library")):
+            load(c, file_of(c, records), code=4, says=named)
+        log_in(c, "root")
+        expect(done(c, "count").text.split() == ["2"], "only her keys")
+
+
+@test(full=True)
+def a_load_survives_the_death_of_a_leader():
+    """Breaks if a part of a large key is lost, repeated or overtaken."""
+    with Cluster(3, 1) as c:
+        texts = [f"{i:0100}" for i in range(150000)]
+        path = file_of(c, record("list", texts),
+                       *(record(f"k{i}", "v") for i in range(3000)))
+        leader = c.wait_home(1)
+        r = Resp(c.nodes[leader].redis_port)
+        with subprocess.Popen(
+                [*c.prefix, program("coatcheck"), "-e", c.endpoints, "load",
+                 path], stderr=subprocess.PIPE, text=True,
+                preexec_fn=die_with_parent) as loader:
+            while not r.ask("LLEN", "list") and loader.poll() is None:
+                pass
+            c.nodes[leader].kill()
+            said = loader.stderr.read()
+        expect(not loader.returncode, said)
+        r = Resp(c.nodes[leader % 3 + 1].redis_port)
+        expect(r.ask("LRANGE", "list", 0, -1) == [x.encode() for x in texts],
+               "the list is whole and in order")
+        expect(r.ask("DBSIZE") == 3001, "all keys")

@@ -6,7 +6,7 @@
 
 #include "client/cli/parse.h"
 
-enum { WINDOW_DEFAULT = 2048, WINDOW_MAX = 65536 };
+enum { WINDOW_DEFAULT = 2048, RDB_WINDOW_DEFAULT = 8192, WINDOW_MAX = 65536 };
 enum {
     KEY_WINDOW = 300,
     KEY_RESUME,
@@ -25,7 +25,7 @@ static const struct argp_option options[] = {
      "FILE.loaded)",
      0},
     {"window", KEY_WINDOW, "N", 0,
-     "Maximum number of outstanding writes (default: 2048)",
+     "Maximum number of outstanding writes (default: 2048; RDB: 8192)",
      0},
     {"key", KEY_KEY, "FIELD", 0,
      "The field that holds the key (default: key)", 1},
@@ -60,6 +60,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
             a->window > WINDOW_MAX)
             argp_error(state, "--window must be 1 to %d, not '%s'", WINDOW_MAX,
                        arg);
+        a->rdb_window = a->window;
         return 0;
     case KEY_KEY:
         a->key = arg;
@@ -119,6 +120,7 @@ static const struct argp argp = {
 bool load_args_parse(struct cli *cli, int argc, char **argv,
                      struct load_args *a)
 {
-    *a = (struct load_args){.window = WINDOW_DEFAULT};
+    *a = (struct load_args){.window = WINDOW_DEFAULT,
+                            .rdb_window = RDB_WINDOW_DEFAULT};
     return !cli_parse(cli, &argp, argc, argv, a);
 }

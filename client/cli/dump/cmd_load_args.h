@@ -8,7 +8,7 @@
 struct load_args {
     const char *path, *key, *value, *encoding;
     bool resume, past;
-    uint64_t window;
+    uint64_t window, rdb_window; /* they differ only by default */
     /* Only for RDB files. */
     bool dry_run, skip_unsupported, one_database;
     uint64_t database;

@@ -23,8 +23,9 @@ enum {
     SAVE_EVERY = 20000,
     PATIENCE_MS = 60000,
     PART_BYTES = 200 << 10, /* of one command, unless an element is larger */
-    PART_ITEMS = 1000,
-    PARTS_OUTSTANDING = 16, /* of one key */
+    PART_ITEMS = 2000,
+    /* A node applies all that has arrived before it sends a heartbeat. */
+    ITEMS_OUTSTANDING = 16 * PART_ITEMS,
 };
 
 /* A record that is being written. */
@@ -34,6 +35,7 @@ struct slot {
     uint64_t database;
     unsigned outstanding; /* commands; one more until its last one is sent */
     unsigned parts;       /* RESTORE commands so far */
+    unsigned items;       /* in the one that is outstanding */
     bool is_key;          /* it counts as a key that was written */
 };
 
@@ -45,7 +47,7 @@ struct load {
     uv_loop_t loop;
     struct coat_client *client;
     char keyspace[KEYSPACE_NAME_MAX + 1]; /* the client's */
-    bool has_default_ttl;                 /* ... and it has one */
+    bool has_default_ttl, evicts;         /* ... and its settings */
 
     struct slot *ring; /* by record number modulo the window */
     struct slot *current;
@@ -54,6 +56,10 @@ struct load {
     uint64_t saved;    /* done.rows when it was saved */
     struct rdb_writer writer;
     struct buf payload;
+    unsigned items;    /* of all slots */
+    /* When the current key's elements will all have expired: those that were
+     * read, and those that were sent. UINT64_MAX: never. */
+    uint64_t read_until, sent_until;
 
     struct progress progress;
     uint64_t written, expired, skipped;
@@ -128,7 +134,7 @@ static void slot_release(struct slot *s)
         return;
     l->written += s->is_key;
     while (l->done.rows < l->count &&
-           !l->ring[l->done.rows % l->args->window].outstanding)
+           !l->ring[l->done.rows % l->args->rdb_window].outstanding)
         l->done.rows++;
 }
 
@@ -163,7 +169,10 @@ static void on_run(const struct coat_reply *r, void *user)
     const char *error = a ? load_expiry_error(a) : NULL;
     struct slot *s = user;
 
-    if (error) {
+    s->load->items -= s->items;
+    s->items = 0;
+    /* A key may be evicted between its parts, as after the last one. */
+    if (error && !(s->load->evicts && !strcmp(error, "ERR no such key"))) {
         uv_stop(&s->load->loop);
         slot_fail(s, COAT_INVALID, error);
     } else {
@@ -190,11 +199,23 @@ static struct coat_bytes current_key(const struct load *l)
     return COAT_BYTES(l->current->key.data, l->current->key.size);
 }
 
-/* The library keeps the order of one key's commands. */
-static void run(struct load *l, const struct coat_bytes *words, size_t n)
+/* A key has one command outstanding. Otherwise the cluster could refuse one and
+ * execute the next, and the first could not be sent again. */
+static void run(struct load *l, const struct coat_bytes *words, size_t n,
+                unsigned items)
 {
-    while (must_retry(l, coat_run(l->client, words, n, NULL, on_run,
-                                  l->current)))
+    struct slot *s = l->current;
+
+    while ((s->outstanding > 1 || l->items + items > ITEMS_OUTSTANDING) &&
+           !l->failed)
+        uv_run(&l->loop, UV_RUN_ONCE);
+    if (l->failed) {
+        s->outstanding++;
+        return;
+    }
+    s->items = items;
+    l->items += items;
+    while (must_retry(l, coat_run(l->client, words, n, NULL, on_run, s)))
         ;
 }
 
@@ -202,7 +223,7 @@ static void run_on_key(struct load *l, const char *command)
 {
     const struct coat_bytes words[] = {COAT_STR(command), current_key(l)};
 
-    run(l, words, ARRAY_LEN(words));
+    run(l, words, ARRAY_LEN(words), 0);
 }
 
 static void send_string(struct load *l, struct slice value)
@@ -220,26 +241,27 @@ static void send_string(struct load *l, struct slice value)
 static void send_part(struct load *l)
 {
     struct slot *s = l->current;
-    char deadline[24];
+    unsigned items = (unsigned)l->writer.items;
+    bool may_be_empty = s->parts && l->sent_until <= OPERATION_EXPIRE_MAX;
+    char deadline[24] = "0", empty_at[24] = "";
 
-    snprintf(deadline, sizeof deadline, "%" PRIu64, l->in.file.deadline);
+    if (l->in.file.deadline)
+        snprintf(deadline, sizeof deadline, "%" PRIu64, l->in.file.deadline);
+    if (may_be_empty)
+        snprintf(empty_at, sizeof empty_at, "%" PRIu64, l->sent_until);
     buf_clear(&l->payload);
     rdb_writer_finish(&l->writer, &l->payload);
-    while (s->outstanding > PARTS_OUTSTANDING && !l->failed)
-        uv_run(&l->loop, UV_RUN_ONCE);
-    if (l->failed) {
-        s->outstanding++;
-        return;
-    }
     run(l,
         (struct coat_bytes[]){COAT_STR("RESTORE"), current_key(l),
                               COAT_STR(deadline),
                               COAT_BYTES(l->payload.data, l->payload.size),
                               COAT_STR("ABSTTL"),
                               s->parts ? COAT_STR("APPEND")
-                                       : COAT_STR("REPLACE")},
-        6);
+                                       : COAT_STR("REPLACE"),
+                              COAT_STR("EMPTYAT"), COAT_STR(empty_at)},
+        may_be_empty ? 8 : 6, items);
     s->parts++;
+    l->sent_until = l->read_until;
 }
 
 static bool take_item(void *arg, const struct rdb_item *item)
@@ -247,7 +269,9 @@ static bool take_item(void *arg, const struct rdb_item *item)
     struct load *l = arg;
     struct rdb_writer *w = &l->writer;
 
-    if (w->type == RDB_STRING) {
+    /* SET is cheaper than RESTORE, unless a PERSIST has to follow. */
+    if (w->type == RDB_STRING && (!l->has_default_ttl || l->in.file.deadline ||
+                                  item->value.size > PART_BYTES)) {
         send_string(l, item->value);
         l->current->is_key = true;
         return true;
@@ -257,6 +281,9 @@ static bool take_item(void *arg, const struct rdb_item *item)
          w->bytes + item->name.size + item->value.size > PART_BYTES))
         send_part(l);
     rdb_writer_add(w, item);
+    l->read_until = w->type == RDB_HASH && item->time
+                        ? MAX_OF(l->read_until, item->time)
+                        : UINT64_MAX;
     return goes_on(l);
 }
 
@@ -311,6 +338,7 @@ static void enter_database(struct load *l, uint64_t database)
     map_fetch_keyspace(l->client, strcmp(name, "default") ? name : "");
     k = keyspace_named(l, name);
     l->has_default_ttl = k && k->default_ttl_ms;
+    l->evicts = k && k->evict;
 }
 
 /* ---- records ---- */
@@ -328,6 +356,7 @@ static bool write_key(struct load *l)
     enter_database(l, f->database);
     buf_append(&s->key, f->text.data, f->text.size);
     rdb_writer_start(&l->writer, rdb_type_of(f->code));
+    l->read_until = 0;
     if (!rdb_input_value(&l->in, take_item, l))
         return false;
     if (f->unsupported) {
@@ -356,9 +385,9 @@ static bool write_library(struct load *l)
 static bool write_record(struct load *l)
 {
     const struct rdb_file *f = &l->in.file;
-    struct slot *s = &l->ring[l->count % l->args->window];
+    struct slot *s = &l->ring[l->count % l->args->rdb_window];
 
-    while (l->count - l->done.rows >= l->args->window && !l->failed)
+    while (l->count - l->done.rows >= l->args->rdb_window && !l->failed)
         uv_run(&l->loop, UV_RUN_ONCE);
     if (l->failed)
         return false;
@@ -412,7 +441,7 @@ static void report_incomplete(const struct load *l, enum exit_code code)
     char name[RDB_NAME_SIZE];
 
     for (uint64_t i = l->done.rows; i < l->count; i++) {
-        const struct slot *s = &l->ring[i % l->args->window];
+        const struct slot *s = &l->ring[i % l->args->rdb_window];
 
         if (!s->outstanding || s->parts <= s->is_key)
             continue;
@@ -478,7 +507,7 @@ static int connect_client(struct load *l)
     char error[COAT_ERROR_MAX];
     int code;
 
-    o.requests_max = (unsigned)l->args->window;
+    o.requests_max = (unsigned)l->args->rdb_window;
     if (!l->cli->timeout_given)
         o.timeout = PATIENCE_MS;
     o.fail_fast = 1; /* until a node has answered */
@@ -501,7 +530,7 @@ static int second_pass(struct load *l)
 
     if (uv_loop_init(&l->loop))
         abort(); /* it fails only for lack of memory */
-    l->ring = xcalloc(l->args->window, sizeof *l->ring);
+    l->ring = xcalloc(l->args->rdb_window, sizeof *l->ring);
     code = rdb_input_rewind(&l->in);
     if (!code)
         code = connect_client(l);
@@ -514,7 +543,7 @@ static int second_pass(struct load *l)
     while (uv_run(&l->loop, UV_RUN_DEFAULT))
         ;
     (void)uv_loop_close(&l->loop);
-    for (uint64_t i = 0; i < l->args->window; i++)
+    for (uint64_t i = 0; i < l->args->rdb_window; i++)
         buf_release(&l->ring[i].key);
     free(l->ring);
     rdb_writer_release(&l->writer);

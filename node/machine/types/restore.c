@@ -1,20 +1,23 @@
 /* restore.c - RESTORE: a key's value from the format of Redis (proto/rdb/).
  *
  * The option APPEND is our own. It adds the payload's elements to the key, so
- * that a value of any size can arrive in several commands. */
+ * that a value of any size can arrive in several commands. The key must exist,
+ * except from the time EMPTYAT on, when all of its fields have expired. */
 #include "node/machine/calls/functions.h"
 #include "node/machine/types/hash_fields.h"
 #include "node/machine/types/stream.h"
 #include "proto/rdb/rdb_value.h"
 
-/* Compression and a stream's shared field names make a payload stand for far
- * more than its size. */
-enum { EXPANDED_BYTES_MAX = 64 << 20, ITEMS_MAX = 1 << 21 };
+/* A call runs on the event loop, which sends no heartbeats meanwhile, and a
+ * small payload can stand for a large value. These limits keep the call shorter
+ * than an election timeout: an element takes about 1.5 us, and a MiB 7 ms. */
+enum { EXPANDED_BYTES_MAX = VALUE_BYTES_MAX, ITEMS_MAX = 200000 };
 
 struct restoring {
     struct call *c;
     bool replace, absolute, append;
     uint64_t deadline;
+    int64_t empty_at; /* 0: never */
     enum rdb_type type;
     uint64_t items, bytes;
 
@@ -60,6 +63,10 @@ static bool parse_options(struct restoring *r)
             r->replace = true;
         } else if (call_is(c, i, "APPEND") && !r->replace) {
             r->append = true;
+        } else if (call_is(c, i, "EMPTYAT") && more && r->append) {
+            (void)call_integer_in(c, ++i, 1, INT64_MAX,
+                                  "ERR Invalid EMPTYAT value, must be > 0",
+                                  &r->empty_at);
         } else if (call_is(c, i, "ABSTTL")) {
             r->absolute = true;
         } else if (call_is(c, i, "IDLETIME") && more && freq < 0) {
@@ -102,10 +109,11 @@ static int64_t known(uint64_t n, int64_t otherwise)
 static void put_counters(struct restoring *r, const struct rdb_item *item)
 {
     struct stream_state *s = &r->stream;
+    stream_id last = MAX_OF(item->id, item->max_deleted);
 
-    require(r, item->id >= s->last, "the last ID of the stream would decrease");
+    require(r, last >= s->last, "the last ID of the stream would decrease");
     s->deleted = MAX_OF(s->deleted, item->max_deleted);
-    s->last = MAX_OF(item->id, s->deleted);
+    s->last = last;
     s->added = MAX_OF(s->added, MIN_OF(item->count, (uint64_t)INT64_MAX));
 }
 
@@ -170,10 +178,11 @@ static bool put_item(void *arg, const struct rdb_item *item)
                               .score = item->score, .deadline = item->time};
 
     r->bytes += item->name.size + item->value.size;
-    if (++r->items > ITEMS_MAX || r->bytes > EXPANDED_BYTES_MAX)
+    /* These are stored twice. */
+    r->items += 1 + (r->type == RDB_ZSET || item->kind == RDB_ITEM_PENDING ||
+                     (r->type == RDB_HASH && item->time));
+    if (r->items > ITEMS_MAX || r->bytes > EXPANDED_BYTES_MAX)
         too_large(r->c);
-    else if (item->name.size + item->value.size > VALUE_BYTES_MAX)
-        unsupported(r->c, "it has an element of more than 16 MiB");
     else if (has_expired(r))
         return true;
     else if (r->type == RDB_STRING)
@@ -232,9 +241,8 @@ static void restore(struct restoring *r, struct rdb_parser *p, bool exists)
     is_collection = r->type != RDB_STRING && r->type != RDB_OTHER;
     if (r->append && r->type == RDB_STRING)
         call_error(c, "ERR RESTORE APPEND needs the payload of a collection");
-    /* The fields that came before may all have expired. */
     if (r->append && !exists && !has_expired(r) &&
-        code != RDB_CODE_HASH_EXPIRING)
+        (!r->empty_at || (uint64_t)r->empty_at > c->clock_ms))
         call_error(c, "ERR no such key");
     if (c->failed || (is_collection && !has_expired(r) && !open_collection(r)))
         return;
@@ -272,7 +280,7 @@ void call_key_restore(struct call *c)
         return;
     }
     p.in = rdb_in_of(body);
-    p.in.expand_budget = EXPANDED_BYTES_MAX;
+    p.in.expand_budget = 2 * (uint64_t)EXPANDED_BYTES_MAX; /* with framing */
     restore(&r, &p, h.present);
     rdb_parser_release(&p);
 }

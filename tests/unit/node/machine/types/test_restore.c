@@ -11,17 +11,21 @@
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
 
-/* RESTORE k ttl payload option; the reply as text. */
+/* RESTORE k ttl payload options; the reply as text. */
 static const char *restore_payload(struct caller *c, const char *ttl,
                                    struct slice payload, const char *option)
 {
-    const struct slice words[] = {slice_str("RESTORE"), slice_str("k"),
-                                  slice_str(ttl), payload, slice_str(option)};
+    struct slice words[8] = {slice_str("RESTORE"), slice_str("k"),
+                             slice_str(ttl), payload};
+    struct call_words w = {call_kind(CALL_RESTORE), words, 4};
     struct buf answer = {0};
-    enum status st = scratch_host_run(
-        c->draft, &(struct call_words){call_kind(CALL_RESTORE), words, 5}, 0,
-        c->clock_ms, &answer);
+    enum status st;
 
+    for (const char *at = option; *at; at += *at == ' ') {
+        words[w.n] = slice_of(at, strcspn(at, " "));
+        at += words[w.n++].size;
+    }
+    st = scratch_host_run(c->draft, &w, 0, c->clock_ms, &answer);
     assert_true(st == STATUS_OK || st == STATUS_NOT_MET);
     buf_clear(&c->text);
     caller_text(buf_slice(&answer), &c->text);
@@ -123,7 +127,36 @@ static void append_needs_the_key(void **state)
     assert_says(c, "LRANGE k 0 -1", "['a' 'b']");
 }
 
-/* Each element is compressed to 1/88. Together they pass 64 MiB. */
+static void append_needs_a_hash_until_its_fields_have_expired(void **state)
+{
+    const struct slice hash = BYTES("\30\0\0\0\0\0\1\0\0\1\1\1f\1v");
+
+    restores(*state, "0", hash, "APPEND", "no such key");
+    restores(*state, "0", hash, "APPEND EMPTYAT 99999999999", "no such key");
+    restores(*state, "0", hash, "APPEND EMPTYAT 0", "Invalid EMPTYAT");
+    restores(*state, "0", hash, "EMPTYAT 1", "syntax error");
+    restores(*state, "0", hash, "APPEND EMPTYAT 1", "+OK");
+    assert_says(*state, "HKEYS k", "['f']");
+}
+
+/* Broken: the event loop would be blocked until the leader is replaced. */
+static void the_number_of_elements_is_limited(void **state)
+{
+    struct buf body = {0};
+
+    for (unsigned n = 100000; n <= 100001; n++) {
+        buf_clear(&body);
+        buf_u8(&body, 3);
+        rdb_write_length(&body, n);
+        for (unsigned i = 0; i < n; i++)
+            buf_append(&body, "\0\xfe", 2);
+        restores(*state, "1", buf_slice(&body), "ABSTTL",
+                 n == 100000 ? "+OK" : "100000 in a sorted set");
+    }
+    buf_release(&body);
+}
+
+/* Each element is compressed to 1/88. Together they pass the limit. */
 static void compression_cannot_make_unbounded_work(void **state)
 {
     enum { ELEMENTS = 5, COPIES = 60000 };
@@ -138,7 +171,7 @@ static void compression_cannot_make_unbounded_work(void **state)
         for (unsigned k = 0; k < COPIES; k++)
             buf_append(&body, "\xe0\xff\0", 3);
     }
-    restores(*state, "1", buf_slice(&body), "ABSTTL", "expand to 64 MiB");
+    restores(*state, "1", buf_slice(&body), "ABSTTL", "decompression");
     buf_release(&body);
 }
 
@@ -149,6 +182,8 @@ int main(void)
         CALLER_TEST(a_refused_payload_changes_nothing),
         CALLER_TEST(what_has_expired_is_not_restored),
         CALLER_TEST(append_needs_the_key),
+        CALLER_TEST(append_needs_a_hash_until_its_fields_have_expired),
+        CALLER_TEST(the_number_of_elements_is_limited),
         CALLER_TEST(compression_cannot_make_unbounded_work),
     };
 
