@@ -164,7 +164,8 @@ static void begin(struct asker *x)
     x->heard = heard_of(x, x->group, x->o.op);
     x->floor_clock = x->of->heard[x->heard].clock;
     x->floor_index = x->of->heard[x->heard].index;
-    x->fleeting = !asker_below(x, 12);
+    /* Not while waits are judged: a write that expires has to queue twice. */
+    x->fleeting = !asker_below(x, 12) && !x->of->deadline_ms;
     new_sequence(x);
     again(x, 1);
 }
