@@ -112,7 +112,8 @@ static void review(struct shard *s)
 
     for (struct eviction *e = j->v; j->n && e < j->v + j->n; e++) {
         const struct replica *r = shard_find(s, e->group);
-        e->proposed &= r && r->proposals.waiting;
+        /* An entry that is executed is answered only once it is stored. */
+        e->proposed &= r && (r->proposals.waiting || r->apply.n_settled);
         if (e->token || e->proposed ||
             is_wanted(r, map_keyspace_find(s->map, e->keyspace)))
             j->v[n++] = *e;
@@ -603,13 +604,29 @@ static uint32_t counted_slots(const struct machine *m)
     return n;
 }
 
+/* The usage in a report is current, but the front is that of the last scan. The
+ * keys which that has chosen still count, and so do those written or imported
+ * since. FRONT_NONE would then make the groups refuse writes. */
+static uint64_t reported_front(const struct eviction *e,
+                               const struct machine *m)
+{
+    const struct group_keyspace *g = keyspaces_find(&m->keyspaces, e->keyspace);
+    const struct progress *p = &e->p;
+    const bool may_have_lines =
+        p->taken.keys || p->pending < UINT64_MAX ||
+        (g && g->lowest_rank < UINT64_MAX) || p->move != m->move.last ||
+        p->phase != m->move.phase;
+
+    return may_have_lines ? MIN_OF(p->front, FRONT_BLOCKED) : p->front;
+}
+
 void evictor_report(const struct shard *s, const struct replica *r,
                     struct quota_use *u)
 {
     const struct eviction *e = find(s, u->group, u->keyspace);
 
     if (e && e->p.epoch) {
-        u->front = e->p.front;
+        u->front = reported_front(e, &r->machine);
         u->pledge = e->p.pledge;
         u->slots = counted_slots(&r->machine);
     }

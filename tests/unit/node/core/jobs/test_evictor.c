@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "proto/call/calls.h"
 #include "proto/op/keyspace.h"
 
 enum {
@@ -33,11 +34,8 @@ static int end(void **state UNUSED)
     return 0;
 }
 
-static void change(enum keyspace_action action, uint32_t set, uint64_t keys)
+static void submit(struct keyspace_change c)
 {
-    const struct keyspace_change c = {
-        .action = action, .keys_max = keys,
-        .set = set | (keys ? KEYSPACE_SET_KEYS : 0)};
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("c")};
     struct buf value = {0};
 
@@ -46,6 +44,13 @@ static void change(enum keyspace_action action, uint32_t set, uint64_t keys)
     assert_int_equal(ask_op(&t.c.nodes[0], "", o, NULL)->status, STATUS_OK);
     buf_release(&value);
     trial_run(&t, 1500);
+}
+
+static void change(enum keyspace_action action, uint32_t set, uint64_t keys)
+{
+    submit((struct keyspace_change){
+        .action = action, .keys_max = keys,
+        .set = set | (keys ? KEYSPACE_SET_KEYS : 0)});
 }
 
 static enum status ask(enum op op, const char *prefix, unsigned i, uint64_t ttl)
@@ -110,6 +115,29 @@ static void keys_without_a_deadline_stay_and_then_writes_fail(void **s UNUSED)
     assert_int_equal(ask(OP_SET, "c", 0, 0), STATUS_OK);
 }
 
+/* Broken: QUOTA while the last key is being evicted, or before the leader has
+ * noticed the first one. */
+static void a_key_that_outgrows_the_limit_stops_no_write(void **state UNUSED)
+{
+    static const char part[900];
+    struct slice words[] = {slice_str("rpush"), slice_str("k"),
+                            slice_of(part, sizeof part)};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind_named(words[0]), words, 3}, 0,
+                &value, &o);
+    submit((struct keyspace_change){
+        .action = KEYSPACE_CREATE, .bytes_max = 1000, .default_ttl_ms = HOUR_MS,
+        .set = SOONEST | KEYSPACE_SET_BYTES | KEYSPACE_SET_TTL});
+    for (unsigned i = 0; i < 1000; i++) {
+        assert_int_equal(ask_op(&t.c.nodes[i % 3], "c", o, NULL)->status,
+                         STATUS_OK);
+        trial_run(&t, i % 8);
+    }
+    buf_release(&value);
+}
+
 static void keys_that_were_there_are_counted_and_evicted(void **state UNUSED)
 {
     change(KEYSPACE_CREATE, KEYSPACE_SET_TOGETHER, 0);
@@ -142,6 +170,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(idle_groups_give_up_their_old_keys),
         TEST(keys_without_a_deadline_stay_and_then_writes_fail),
+        TEST(a_key_that_outgrows_the_limit_stops_no_write),
         TEST(keys_that_were_there_are_counted_and_evicted),
         TEST(a_first_limit_is_shared_by_the_groups),
     };
