@@ -39,6 +39,7 @@ void scratch_host_free(struct scratch_host *d)
     buf_release(&d->shared);
     buf_release(&d->key);
     buf_release(&d->undo);
+    buf_release(&d->outgrown);
     free(d->table);
     free(d);
 }
@@ -59,7 +60,7 @@ void scratch_host_reset(struct scratch_host *d,
     d->n = 0;
     d->trees = 0;
     d->relied = d->fields_due = UINT64_MAX;
-    d->undo.size = d->undo_call = 0;
+    d->undo.size = d->undo_call = d->outgrown.size = 0;
     if (setup->recycles)
         memset(d->unused, 0, sizeof d->unused);
 }
@@ -215,8 +216,12 @@ static struct undo *undo_at(const struct scratch_host *d, size_t at)
  * needed. */
 static void settle(struct scratch_host *d)
 {
+    const struct known *outgrown = (const void *)d->outgrown.data;
     size_t kept = d->undo_call;
 
+    for (size_t i = 0; i < d->outgrown.size / sizeof *outgrown; i++)
+        recycle(d, &outgrown[i], &(struct known){0});
+    d->outgrown.size = 0;
     for (size_t at = kept; at < d->undo.size; at += sizeof(struct undo)) {
         const struct undo *u = undo_at(d, at);
         if (u->was.written && u->was.turn == d->turn) {
@@ -261,6 +266,8 @@ uint8_t *scratch_rows_rewrite(struct scratch_host *d, struct row *row,
             return NULL;
         if (kept)
             memcpy(data, k->data, kept);
+        if (!first && d->setup.recycles)
+            buf_append(&d->outgrown, k, sizeof *k);
         k->data = data;
         k->room = (uint32_t)room;
         d->written += size;

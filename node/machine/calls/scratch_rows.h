@@ -38,6 +38,7 @@ struct scratch_host {
     struct buf undo;    /* rows as they were before this turn, and behind */
     size_t undo_call;   /* ... so many bytes: before the last call */
     void *unused[SCRATCH_ROWS_SIZES]; /* lists of memory, by size */
+    struct buf outgrown; /* struct known: unused once the last call has ended */
     _Alignas(16) uint8_t first[16384];
 };
 
