@@ -27,6 +27,8 @@ enum {
     LEVEL_OF_CALLS = 5,      /* limits.h */
     CALL_WORDS_MAX = 1 << 20, /* with the name */
     CALL_NEW_OPTION = 1 << 30, /* in `argument`: call_level.h */
+    /* A RESTORE of more elements needs the coordinator: types/restore.c */
+    CALL_RESTORE_STEP_ITEMS = 32768,
 };
 
 /* What DUMP and RESTORE say when they exceed any limit. */
@@ -34,8 +36,8 @@ enum {
     "DUMP returns at most 16 MiB; read this key in ranges, or use coatcheck "  \
     "dump"
 #define CALL_RESTORE_LIMIT                                                     \
-    "RESTORE takes at most 16 MiB, also after decompression, and 200000 "      \
-    "elements (100000 in a sorted set); write this key with smaller commands " \
+    "RESTORE takes a payload of at most 16 MiB, whose value must fit in a "    \
+    "transaction after decompression; write this key with smaller commands "   \
     "(in RedisShake, lower target_redis_proto_max_bulk_len), or load an RDB "  \
     "file with coatcheck load"
 
@@ -91,6 +93,11 @@ static inline unsigned call_kind_level(const struct call_kind *k)
 static inline bool call_stores_by_option(const struct call_kind *k)
 {
     return k->traits & CALL_COPIES && k->traits & CALL_OPTIONS;
+}
+
+static inline bool call_is_restore(const struct call_kind *k)
+{
+    return k && (k->number == CALL_RESTORE || k->number == CALL_RESTORE_ASKING);
 }
 
 /* The distance between the keys that follow its `counted` argument. */

@@ -98,7 +98,8 @@ static void call(struct shelf *const s[2], struct reader *r)
     st = shelf_run(s[0], &w);
     assert(st == STATUS_OK || st == STATUS_NOT_MET
                ? answer_is_whole(buf_slice(&s[0]->answer))
-               : st == STATUS_TOO_LARGE || s[0]->damaged);
+               : st == STATUS_TOO_LARGE || s[0]->damaged ||
+                     (st == STATUS_CROSS_GROUP && call_is_restore(w.kind)));
     if (s[0]->damaged)
         return;
     if (shelf_run(s[1], &w) != st)

@@ -286,6 +286,51 @@ def migrate_and_cluster_import_bring_keys_in():
             expect("16 MiB" in said and said.endswith("coatcheck load"), said)
 
 
+@test(full=True, plain=PLAIN)
+def large_values_are_migrated_and_restored():
+    """Breaks if a value that is too large for one step is refused, changes on
+    its way through the coordinator, or is restored in part."""
+    def each(r, n, call):
+        run(r, [["EVAL", f"for i = 1, {n} do redis.call({call}) end", 0]])
+
+    with RealRedis() as real, Cluster(1, 2) as c:
+        port = c.nodes[1].redis_port
+        theirs, ours = Resp(real.port), Resp(port, seconds=120)
+        each(theirs, 250000, "'ZADD', 'board', i % 1000, 'player:' .. i")
+        each(theirs, 40000, "'RPUSH', 'ones', 1")  # a payload of 1 KiB
+        each(theirs, 20000, "'XADD', 'log', i, 'f', i")
+        run(theirs, [["PEXPIREAT", "board", FAR],
+                     ["XGROUP", "CREATE", "log", "g", 0],
+                     ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "log", ">"]])
+        wanted = contents(theirs)
+        migrate = ["MIGRATE", "127.0.0.1", port, "", 0, 60000, "COPY", "KEYS",
+                   "ones", "board", "log"]
+        run(theirs, [migrate])
+        expect_same(contents(ours), wanted)
+        expect("BUSYKEY" in theirs.ask(*migrate), "the keys exist")
+
+        board, ones = ours.ask("DUMP", "board"), theirs.ask("DUMP", "ones")
+        run(ours, [["SELECT", 5], ["SET", "board", "old"]])
+        got = ours.pipeline([["RESTORE", "board", 0, board, "REPLACE"],
+                             ["ZADD", "board", 1000, "last"],
+                             ["ZPOPMAX", "board"], ["TTL", "board"]])
+        expect(got == ["OK", 1, [b"last", b"1000"], -1], f"{got}")
+        expect(ours.ask("DUMP", "board") == board, "the same members")
+        got = ours.pipeline([["MULTI"], ["RESTORE", "a", 0, ones],
+                             ["RPUSH", "a", 2], ["EXEC"]])[-1]
+        expect(got == ["OK", 40001], f"{got}")
+        script = "redis.call('RESTORE', 'b', 0, redis.call('DUMP', 'ones')) " \
+            "return redis.call('LLEN', 'b')"
+        got = done(c, "run", "--timeout", "60000", "EVAL", script, "0").text
+        expect(got.split() == ["40000"], got)
+
+        each(theirs, 200, "'RPUSH', 'huge', string.rep('x', 2 ^ 20)")
+        said = ours.ask("RESTORE", "a", 0, theirs.ask("DUMP", "huge"),
+                        "REPLACE")
+        expect("must fit in a transaction" in said, said)
+        expect(ours.ask("LLEN", "a") == 40001, "the key is unchanged")
+
+
 @test(full=True)
 def a_killed_load_is_resumed_with_bounded_memory():
     """Breaks if --resume skips or repeats a part of a large key, if an

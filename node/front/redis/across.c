@@ -5,6 +5,7 @@
 #include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
 #include "proto/op/round.h"
+#include "proto/rdb/rdb_value.h"
 
 bool redis_has_rounds(const struct loop *l)
 {
@@ -58,6 +59,19 @@ static bool is_divisible(const struct call_kind *k)
                  k->number == CALL_DEL || k->number == CALL_UNLINK);
 }
 
+/* Would its group probably refuse it? Later commands of a pipeline could then
+ * overtake it. An element takes two bytes or more, unless it is compressed. */
+static bool is_large_restore(const struct redis_client *c,
+                             const struct redis_args *a)
+{
+    struct slice payload = redis_arg(a, 3);
+
+    return payload.size > 2 * (size_t)CALL_RESTORE_STEP_ITEMS &&
+           rdb_type_of(payload.data[0]) != RDB_STRING &&
+           c->ends - c->taken <= VALUE_BYTES_MAX &&
+           redis_has_rounds(c->door->l);
+}
+
 bool redis_crosses(const struct redis_client *c,
                    const struct redis_command *what,
                    const struct redis_args *a)
@@ -65,6 +79,8 @@ bool redis_crosses(const struct redis_client *c,
     bool script = what->flags & REDIS_SCRIPT;
     struct redis_spread s = {0};
 
+    if (call_is_restore(what->call))
+        return is_large_restore(c, a);
     if (!(script || what->call) || (what->last == 1 && !redis_keys_move(what)))
         return false;
     if (what->start == redis_mget || what->start == redis_exists ||

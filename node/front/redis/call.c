@@ -141,15 +141,10 @@ void redis_call_made(struct redis *d)
         buf_release(&d->value);
 }
 
-static bool is_restore(const struct call_kind *k)
-{
-    return k && (k->number == CALL_RESTORE || k->number == CALL_RESTORE_ASKING);
-}
-
 const char *redis_call_too_large(const struct operation *o)
 {
     if (o->value.size > VALUE_BYTES_MAX && o->op == OP_CALL &&
-        is_restore(call_kind_of(o)))
+        call_is_restore(call_kind_of(o)))
         return "ERR not executed: " CALL_RESTORE_LIMIT;
     return o->value.size > VALUE_BYTES_MAX
                ? "ERR not executed: the arguments of this command exceed 16 "
@@ -225,7 +220,7 @@ bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
     if (r->status == STATUS_TOO_LARGE)
         cmd->complaint = "not executed: it would read, write or return too "
                          "much at once; split it into smaller commands";
-    if (r->status == STATUS_TOO_LARGE && is_restore(cmd->what->call))
+    if (r->status == STATUS_TOO_LARGE && call_is_restore(cmd->what->call))
         cmd->complaint = "not executed: " CALL_RESTORE_LIMIT;
     if (r->status == STATUS_TOO_LARGE &&
         cmd->what->call == call_kind(CALL_DUMP))

@@ -1,8 +1,9 @@
 /* assign.h - the internal calls ASSIGN and EXTRACT: a key's whole value.
  *
- * A command whose keys are in several groups cannot run in any of them. Its
- * coordinator runs it, and each key that it has written gets the result by
- * ASSIGN (txn/split.h). A large value takes several, one for each piece.
+ * A command whose keys are in several groups cannot run in any of them, nor can
+ * a large RESTORE. Its coordinator runs it, and each key that it has written
+ * gets the result by ASSIGN (txn/split.c). A large value takes several, one for
+ * each piece.
  *
  *   ASSIGN key head piece
  *     head   u8 type, or ASSIGN_ABSENT | u8 1 if it is the first piece |
@@ -21,6 +22,7 @@
 
 enum {
     ASSIGN_ABSENT = 255,
+    ASSIGN_ELEMENT_BYTES = 16,     /* besides its name and value */
     ASSIGN_PIECE_BYTES = 64 << 10, /* of elements, or one larger element */
     ASSIGN_STRING_BYTES = 8 << 20, /* of a string: each piece rewrites it */
 };

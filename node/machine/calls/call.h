@@ -87,6 +87,9 @@ struct call_host {
     void (*relies)(struct call *c, uint64_t deadline);
 
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
+    /* Replicas get the call's result by ASSIGN, in at most so many bytes. 0:
+     * they run the call, in one step of their event loops. */
+    size_t assign_max;
 };
 
 struct call {

@@ -300,6 +300,8 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
     if (d->setup.answer_max) {
         d->host = host;
         d->host.answer_max = d->setup.answer_max;
+        if (d->setup.pages_max == SCRATCH_HOST_ASSIGNED)
+            d->host.assign_max = d->setup.answer_max;
     }
     st = call_run_piece(d->setup.answer_max ? &d->host : &host, d, w, chance,
                         clock_ms, d->setup.piece, out);

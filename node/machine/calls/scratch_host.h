@@ -82,7 +82,9 @@ void scratch_host_changes(const struct scratch_host *d, struct buf *out);
 /* Undo what it wrote. */
 void scratch_host_take_back(struct scratch_host *d);
 
-/* Another `pages_max`, for the next calls. */
+/* Another `pages_max`, for the next calls. ASSIGNED: no limit, because no
+ * replica will run them; `answer_max` is then the host's `assign_max` too. */
+#define SCRATCH_HOST_ASSIGNED UINT64_MAX
 void scratch_host_limit(struct scratch_host *d, uint64_t pages_max);
 
 /* The record of a store key, as the calls so far have left it, until the next

@@ -1,6 +1,7 @@
 /* split.c - turns a transaction's calls into calls for its participants.
  *
- * A call whose keys share a slot is replayed as it is. Any other is replaced:
+ * A call whose keys share a slot is replayed as it is, unless it is too large
+ * for one step. Any other is replaced:
  *
  *   a move of one element       by a removal and an insertion
  *   a pop from one of n keys    by the pop from that key
@@ -324,11 +325,22 @@ enum status split_call(struct script_context *c, const struct call_words *w,
     struct pass *x = CONTAINER_OF(c, struct pass, context);
     bool replayed = w->kind->traits & CALL_WRITES && is_replayed(x, w);
     size_t at = answer->size;
-    enum status st;
+    enum status st = STATUS_OK;
 
     /* What a replica has to run at once is bounded as any call is. */
-    scratch_host_limit(c->draft, replayed ? CALL_PAGES_MAX : UINT64_MAX);
-    st = scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
+    if (replayed) {
+        scratch_host_limit(c->draft, CALL_PAGES_MAX);
+        st = scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
+        replayed = st != STATUS_CROSS_GROUP; /* a large RESTORE */
+    }
+    /* With the chance of its first ASSIGN, a set or hash is extracted in its
+     * final order, so that each piece touches few pages. */
+    if (!replayed && call_is_restore(w->kind))
+        chance = (uint32_t)rng_next(&(struct rng){c->rng.state});
+    if (!replayed) {
+        scratch_host_limit(c->draft, SCRATCH_HOST_ASSIGNED);
+        st = scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
+    }
     if (st == STATUS_INCOMPLETE)
         return run_on_nothing(x, w, answer);
     if (st != STATUS_OK || !scratch_host_wrote(c->draft))

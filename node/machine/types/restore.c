@@ -2,16 +2,18 @@
  *
  * The option APPEND is our own. It adds the payload's elements to the key, so
  * that a value of any size can arrive in several commands. The key must exist,
- * except from the time EMPTYAT on, when all of its fields have expired. */
+ * except from the time EMPTYAT on, when all of its fields have expired.
+ *
+ * Replicas run a call on their event loops, which send no heartbeats meanwhile,
+ * and a small payload can stand for a large value. A RESTORE therefore stops
+ * with CROSS_GROUP when it outgrows one step: an element takes about 1.5 us,
+ * and a MiB 7 ms. The coordinator then runs it on a script thread, and commits
+ * the value in chunks (txn/split.c). */
+#include "node/machine/calls/assign.h"
 #include "node/machine/calls/functions.h"
 #include "node/machine/types/hash_fields.h"
 #include "node/machine/types/stream.h"
 #include "proto/rdb/rdb_value.h"
-
-/* A call runs on the event loop, which sends no heartbeats meanwhile, and a
- * small payload can stand for a large value. These limits keep the call shorter
- * than an election timeout: an element takes about 1.5 us, and a MiB 7 ms. */
-enum { EXPANDED_BYTES_MAX = VALUE_BYTES_MAX, ITEMS_MAX = 200000 };
 
 struct restoring {
     struct call *c;
@@ -28,7 +30,7 @@ struct restoring {
 
 static void too_large(struct call *c)
 {
-    call_error(c, "ERR not executed: " CALL_RESTORE_LIMIT);
+    call_stop(c, c->host->assign_max ? STATUS_TOO_LARGE : STATUS_CROSS_GROUP);
 }
 
 static void bad_data(struct call *c, const char *why)
@@ -171,17 +173,28 @@ static bool has_expired(const struct restoring *r)
     return r->deadline && r->deadline <= r->c->clock_ms;
 }
 
+/* False: the value has become too large for this host. */
+static bool count_item(struct restoring *r, const struct rdb_item *item)
+{
+    size_t assign_max = r->c->host->assign_max;
+
+    r->bytes += item->name.size + item->value.size;
+    r->items++;
+    if (assign_max)
+        return r->bytes + r->items * ASSIGN_ELEMENT_BYTES <= assign_max;
+    /* These are stored twice. */
+    r->items += r->type == RDB_ZSET || item->kind == RDB_ITEM_PENDING ||
+                (r->type == RDB_HASH && item->time);
+    return r->items <= CALL_RESTORE_STEP_ITEMS && r->bytes <= VALUE_BYTES_MAX;
+}
+
 static bool put_item(void *arg, const struct rdb_item *item)
 {
     struct restoring *r = arg;
     const struct element e = {.name = item->name, .value = item->value,
                               .score = item->score, .deadline = item->time};
 
-    r->bytes += item->name.size + item->value.size;
-    /* These are stored twice. */
-    r->items += 1 + (r->type == RDB_ZSET || item->kind == RDB_ITEM_PENDING ||
-                     (r->type == RDB_HASH && item->time));
-    if (r->items > ITEMS_MAX || r->bytes > EXPANDED_BYTES_MAX)
+    if (!count_item(r, item))
         too_large(r->c);
     else if (has_expired(r))
         return true;
@@ -280,7 +293,8 @@ void call_key_restore(struct call *c)
         return;
     }
     p.in = rdb_in_of(body);
-    p.in.expand_budget = 2 * (uint64_t)EXPANDED_BYTES_MAX; /* with framing */
+    p.in.expand_budget = /* with framing */
+        VALUE_BYTES_MAX + MAX_OF(c->host->assign_max, (size_t)VALUE_BYTES_MAX);
     restore(&r, &p, h.present);
     rdb_parser_release(&p);
 }

@@ -1,6 +1,8 @@
 /* test_split.c - calls across groups leave in those what they leave in one. */
 #include "tests/unit/node/machine/txn/rounds.h"
 
+#include "proto/rdb/rdb_writer.h"
+
 static void assert_same_keys(const char *after)
 {
     static const char *const looks[] = {
@@ -141,6 +143,70 @@ static void a_default_ttl_is_given_to_new_values_only(void **state UNUSED)
     assert_string_equal(rig_says(rig_of("b"), "pttl b"), "-1");
 }
 
+/* RESTORE a 700 payload option, of a hash whose last field expires. */
+static const char *restore_fields(unsigned n, const char *option)
+{
+    struct slice words[] = {slice_str("restore"), slice_str("a"),
+                            slice_str("700"), {0}, slice_str(option)};
+    struct rdb_writer writer = {0};
+    struct buf payload = {0};
+    struct operation o;
+    char name[16];
+
+    rdb_writer_start(&writer, RDB_HASH);
+    for (unsigned i = 1; i <= n; i++) {
+        snprintf(name, sizeof name, "%u", i);
+        rdb_writer_add(&writer,
+                       &(struct rdb_item){.name = slice_str(name),
+                                          .value = slice_str("v"),
+                                          .time = i == n ? NOW + 500 : 0});
+    }
+    rdb_writer_finish(&writer, &payload);
+    words[3] = buf_slice(&payload);
+    buf_clear(&w.values[0]);
+    call_encode(&(struct call_words){call_kind(CALL_RESTORE), words,
+                                     *option ? 5 : 4}, 7, &w.values[0], &o);
+    rdb_writer_release(&writer);
+    buf_release(&payload);
+    add(o);
+    round_run();
+    return said(0);
+}
+
+/* Broken: a replica runs it in one step, or the value arrives incomplete. */
+static void a_large_restore_is_committed_in_pieces(void **state UNUSED)
+{
+    enum { FIELDS = 40000 };
+    struct rig *r = rig_of("a");
+    struct slice operations;
+    struct operation o;
+    struct reader in;
+    uint16_t place;
+
+    w.run.slow = true;
+    assert_string_equal(restore_fields(2, ""), "+OK");
+    assert_non_null(strstr(restore_fields(FIELDS, ""), "-BUSYKEY"));
+    w.run.writes_max = 512 << 10;
+    assert_string_equal(restore_fields(FIELDS, "replace"), "!TOO_LARGE");
+    assert_string_equal(rig_says(r, "hlen a"), "2");
+
+    w.run.writes_max = TRANSACTION_BYTES_MAX;
+    w.run.default_ttl_ms = 50;
+    assert_string_equal(restore_fields(FIELDS, "replace"), "+OK");
+    assert_non_null(strstr(rig_key_events(r), ":a:restore:"));
+    assert_true(w.run.large);
+    in = reader_of(buf_slice(&w.run.writes[0]));
+    while (segment_read(&in, &place, &operations)) {
+        struct reader calls = reader_of(operations);
+        assert_in_range(operations.size, 1, 128 << 10);
+        assert_int_equal(operation_decode(&calls, &o), STATUS_OK);
+        assert_int_equal(call_kind_of(&o)->number, CALL_ASSIGN);
+    }
+    assert_string_equal(rig_says(r, "hlen a"), "40000");
+    assert_string_equal(rig_says(r, "pttl a"), "700");
+    assert_string_equal(rig_says(r, "hpttl a fields 2 1 40000"), "[-1 500]");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +219,7 @@ int main(void)
         ROUNDS_TEST(later_calls_find_what_the_replicas_will),
         ROUNDS_TEST(notifications_are_those_of_the_command),
         ROUNDS_TEST(a_default_ttl_is_given_to_new_values_only),
+        ROUNDS_TEST(a_large_restore_is_committed_in_pieces),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

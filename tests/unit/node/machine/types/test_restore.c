@@ -26,7 +26,10 @@ static const char *restore_payload(struct caller *c, const char *ttl,
         at += words[w.n++].size;
     }
     st = scratch_host_run(c->draft, &w, 0, c->clock_ms, &answer);
-    assert_true(st == STATUS_OK || st == STATUS_NOT_MET);
+    if (st != STATUS_OK && st != STATUS_NOT_MET) {
+        buf_release(&answer);
+        return status_name(st);
+    }
     buf_clear(&c->text);
     caller_text(buf_slice(&answer), &c->text);
     buf_u8(&c->text, 0);
@@ -140,18 +143,19 @@ static void append_needs_a_hash_until_its_fields_have_expired(void **state)
 }
 
 /* Broken: the event loop would be blocked until the leader is replaced. */
-static void the_number_of_elements_is_limited(void **state)
+static void many_elements_need_the_coordinator(void **state)
 {
+    enum { MEMBERS = CALL_RESTORE_STEP_ITEMS / 2 };
     struct buf body = {0};
 
-    for (unsigned n = 100000; n <= 100001; n++) {
+    for (unsigned n = MEMBERS; n <= MEMBERS + 1; n++) {
         buf_clear(&body);
         buf_u8(&body, 3);
         rdb_write_length(&body, n);
         for (unsigned i = 0; i < n; i++)
             buf_append(&body, "\0\xfe", 2);
         restores(*state, "1", buf_slice(&body), "ABSTTL",
-                 n == 100000 ? "+OK" : "100000 in a sorted set");
+                 n == MEMBERS ? "+OK" : "CROSS_GROUP");
     }
     buf_release(&body);
 }
@@ -171,7 +175,7 @@ static void compression_cannot_make_unbounded_work(void **state)
         for (unsigned k = 0; k < COPIES; k++)
             buf_append(&body, "\xe0\xff\0", 3);
     }
-    restores(*state, "1", buf_slice(&body), "ABSTTL", "decompression");
+    restores(*state, "1", buf_slice(&body), "ABSTTL", "CROSS_GROUP");
     buf_release(&body);
 }
 
@@ -183,7 +187,7 @@ int main(void)
         CALLER_TEST(what_has_expired_is_not_restored),
         CALLER_TEST(append_needs_the_key),
         CALLER_TEST(append_needs_a_hash_until_its_fields_have_expired),
-        CALLER_TEST(the_number_of_elements_is_limited),
+        CALLER_TEST(many_elements_need_the_coordinator),
         CALLER_TEST(compression_cannot_make_unbounded_work),
     };
 
