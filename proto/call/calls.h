@@ -37,9 +37,8 @@ enum {
     "dump"
 #define CALL_RESTORE_LIMIT                                                     \
     "RESTORE takes a payload of at most 16 MiB, whose value must fit in a "    \
-    "transaction after decompression; write this key with smaller commands "   \
-    "(in RedisShake, lower target_redis_proto_max_bulk_len), or load an RDB "  \
-    "file with coatcheck load"
+    "transaction after decompression; write this key with smaller commands, "  \
+    "or load an RDB file with coatcheck load"
 
 enum call_family {
     FAMILY_KEY,
