@@ -556,8 +556,13 @@ static const char *refusal_of(const struct redis_client *c,
                    ? NULL
                    : "argument couldn't be parsed into an integer";
     settings(c, compare_wish, &w);
-    return w.is_so ? NULL : "change settings in the configuration of "
-                            "coatcheckd";
+    if (w.is_so)
+        return NULL;
+    if (call_word_is(w.name, "maxmemory"))
+        return "use `coatcheck keyspace alter NAME --bytes-max SIZE`";
+    if (call_word_is(w.name, "maxmemory-policy"))
+        return "use `coatcheck keyspace alter NAME --evict POLICY`";
+    return "change settings in the configuration of coatcheckd";
 }
 
 static void config_set(struct redis_client *c, const struct redis_args *a,

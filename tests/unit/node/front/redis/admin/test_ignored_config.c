@@ -23,9 +23,15 @@ static void all_else_is_refused_as_a_whole(void **state UNUSED)
     int fd = talk_open();
 
     talk(fd, "config set list-compress-depth 3 maxmemory 1\r\n"
+             "config set MAXMEMORY-policy allkeys-lru\r\n"
+             "config set databases 1\r\n"
              "config set list-compress-depth 9999999999gb\r\n"
              "config get list-compress-depth\r\n",
-         FAILED "'maxmemory') - change settings in the configuration of "
+         FAILED "'maxmemory') - use `coatcheck keyspace alter NAME "
+                "--bytes-max SIZE`\r\n"
+         FAILED "'MAXMEMORY-policy') - use `coatcheck keyspace alter NAME "
+                "--evict POLICY`\r\n"
+         FAILED "'databases') - change settings in the configuration of "
                 "coatcheckd\r\n"
          FAILED "'list-compress-depth') - argument couldn't be parsed into an "
                 "integer\r\n"
