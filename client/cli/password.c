@@ -58,6 +58,11 @@ static bool find_secret(struct cli *cli, char *error)
         return login_read_file(path, cli->login.secret, error) == STATUS_OK;
     if (cli->in_is_terminal || cli->err_is_terminal)
         return type_in("Password", cli->login.user, cli->login.secret, error);
+    if (!fits)
+        return refuse(error, "the user needs a password: use --password-file; "
+                             "COATCHECK_PASSWORD and COATCHECK_PASSWORD_FILE "
+                             "apply only to COATCHECK_USER, which names "
+                             "another user");
     return refuse(error, "the user needs a password: use --password-file or "
                          "COATCHECK_PASSWORD");
 }

@@ -31,7 +31,7 @@ static void a_password_is_never_an_argument(void **state UNUSED)
     setenv("COATCHECK_USER", "anna", 1);
     setenv("COATCHECK_PASSWORD", "sesame", 1);
     FAILS(0, "anna\n", CLI("user", "whoami"));
-    FAILS(2, "needs a password", CLI("user", "whoami", "--user", "root"));
+    FAILS(2, "only to COATCHECK_USER", CLI("user", "whoami", "--user", "root"));
     unsetenv("COATCHECK_USER");
     unsetenv("COATCHECK_PASSWORD");
     FAILS(0, "no login is needed", ADMIN("user", "whoami"));
