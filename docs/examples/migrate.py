@@ -3,9 +3,11 @@
 compare  names the keys that differ in their type or value, in having a TTL,
          or in the position or number of pending entries of a consumer group.
 copy     writes each key with DUMP and RESTORE, and names those that fail.
+         A hash whose payload the target refuses is copied field by field.
 
 Exits with 1 if it names a key. Stop all writers first."""
 import itertools
+import re
 import sys
 
 import redis
@@ -68,6 +70,25 @@ def compare(source, target):
                 yield key, "is only in the target"
 
 
+def copy_fields(source, target, key, ttl):
+    """Valkey has field TTLs, but not Redis' payload format for them."""
+    target.delete(key)
+    pairs = source.hscan_iter(key, count=1000)
+    while batch := dict(itertools.islice(pairs, 1000)):
+        deadlines = source.execute_command("HPEXPIRETIME", key, "FIELDS",
+                                           len(batch), *batch)
+        pipeline = target.pipeline()  # no field is left without its TTL
+        for (field, value), deadline in zip(batch.items(), deadlines):
+            if deadline != -2:  # it has not expired
+                pipeline.hset(key, field, value)
+            if deadline >= 0:
+                pipeline.execute_command("HPEXPIREAT", key, deadline, "FIELDS",
+                                         1, field)
+        pipeline.execute()
+    if ttl:
+        target.pexpire(key, ttl)
+
+
 def copy(source, target):
     for keys in batches(source):
         rows = []
@@ -79,7 +100,14 @@ def copy(source, target):
                 rows.append((key, max(ttl, 0), payload))
         replies = each(target, lambda p, row: p.restore(*row, replace=True),
                        rows)
-        for (key, *_), reply in zip(rows, replies):
+        for (key, ttl, _), reply in zip(rows, replies):
+            if isinstance(reply, Exception) and source.type(key) == b"hash" \
+                    and re.search("payload version|Bad data", str(reply)):
+                try:
+                    reply = copy_fields(source, target, key, ttl)
+                except redis.ResponseError as error:
+                    target.delete(key)  # rather than leave a part of it
+                    reply = error
             if isinstance(reply, Exception):
                 yield key, f"was not written: {reply}"
 

@@ -5,7 +5,7 @@ import subprocess
 
 from cluster import Cluster, expect
 from harness import test
-from real_servers import RealRedis
+from real_servers import VALKEY_9, RealRedis
 from resp import Error, Resp
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -63,3 +63,22 @@ def what_redis_shake_sends_has_the_same_effect_as_in_redis():
         expect(problems == ["'a' is missing", "'b' differs", "'hll' differs",
                             "'new' is only in the target", "'y' differs",
                             "'z' differs"], f"{problems}")
+
+
+@test(full=True, plain=PLAIN)
+def hashes_with_field_ttls_go_back_to_valkey():
+    """Breaks if copy gives up on a payload that only Redis accepts, or loses a
+    field or a deadline."""
+    far, fields = 4102444800000, range(1500)
+    with RealRedis(VALKEY_9) as real, Cluster(1, 1) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        theirs.ask("HSET", "h", "old", 1)
+        ours.pipeline([["HSET", "h", *(x for f in fields for x in (f, -f))],
+                       ["HPEXPIREAT", "h", far, "FIELDS", 2, 7, 1400],
+                       ["COPY", "h", "expires"], ["EXPIRE", "expires", 9999]])
+        for action in "copy", "compare":
+            problems = migrate(action, ours, theirs)
+            expect(not problems, f"{action}: {problems}")
+        ask = "HPEXPIRETIME", "h", "FIELDS", len(fields), *fields
+        expect(theirs.ask(*ask) == [far if f in (7, 1400) else -1
+                                    for f in fields], "the deadlines")
