@@ -37,7 +37,7 @@ static const struct command commands[] = {
      .heading = "Locks and keyspaces"},
     {"unlock", "release a lock", cmd_unlock},
     {"keyspace", "create, alter, drop and list keyspaces", cmd_keyspace},
-    {"load", "import JSON lines, CSV or TSV", cmd_load,
+    {"load", "import JSON lines, CSV, TSV or a Redis RDB file", cmd_load,
      .heading = "Import, export and backup"},
     {"dump", "export keys as JSON lines", cmd_dump},
     {"backup", "back up the cluster into a directory", cmd_backup},

@@ -94,6 +94,8 @@ static void read_aux(struct rdb_file *f)
 
     if (!name.data || !value.data)
         return;
+    if (slice_equal(name, slice_str("aof-base")))
+        f->is_aof_base = slice_equal(value, slice_str("1"));
     valkey = slice_equal(name, slice_str("valkey-ver"));
     if (valkey ||
         (slice_equal(name, slice_str("redis-ver")) && !f->producer[0]))

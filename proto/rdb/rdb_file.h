@@ -20,6 +20,7 @@ struct rdb_file {
     char producer[48]; /* "Redis 7.2.4", once known */
     uint64_t checksum; /* computed, at the end */
     bool has_checksum; /* the file has one too */
+    bool is_aof_base;  /* later writes are in other files */
 
     /* The current record. */
     enum rdb_record_kind kind;

@@ -1,10 +1,12 @@
 """test_rdb.py - data from real servers and back to them: RDB files, DUMP and
 RESTORE, MIGRATE."""
+import glob
 import gzip
 import os
 import random
 import signal
 import subprocess
+import tarfile
 import time
 
 from cluster import (Cluster, die_with_parent, expect, free_base_port, program,
@@ -232,6 +234,42 @@ def a_file_is_verified_before_anything_is_written():
              says="1 keys had expired" * (b"over" in good))
         expect(ours.pipeline([["SELECT", 1], ["TTL", "a"], ["TTL", "b"]]) ==
                ["OK", -1, -1], "keys get no default TTL")
+
+
+@test
+def a_wrong_file_is_named():
+    """Breaks if loading nothing, or only a part of the data, looks like
+    success, or if an error gives advice that cannot help."""
+    with RealRedis(REDIS_7, "--appendonly", "yes") as real, Cluster(1, 1) as c:
+        run(Resp(real.port), [["RPUSH", "a", *range(2500)],
+                              ["FUNCTION", "LOAD", LIBRARY]])
+        path = save(real)
+        said = load(c, path, says="1 function library was loaded").err
+        expect("warning" not in said, said)
+        load(c, path, "--database", "5", code=2, says="no keys in database 5")
+        said = load(c, path, "-k", "nope", code=2, says="keyspace create").err
+        expect("may be" not in said, said)
+        done(c, "restore", path, code=4, words="coatcheck load")
+
+        base, incr, manifest = sorted(glob.glob(f"{real.folder}/append*/*"))
+        for options in [], ["--dry-run"]:
+            load(c, base, *options, says=".incr.aof files")
+        load(c, incr, code=2, says="it is an append-only file")
+        load(c, manifest, code=2, says="manifest of an append-only file")
+        backup = f"{real.folder}/backup"
+        done(c, "backup", backup)
+        load(c, f"{backup}/manifest", code=2, says="coatcheck restore")
+        for form in tarfile.GNU_FORMAT, tarfile.PAX_FORMAT:
+            with tarfile.open(f"{backup}.tgz", "w:gz", format=form) as archive:
+                archive.add(path)
+            load(c, f"{backup}.tgz", code=2, says="tar archive")
+        os.truncate(path, 0)
+        load(c, path, code=2, says="truncated")
+        load(c, "-", stdin=b"REDI", code=2, says="truncated")
+        os.rename(path, f"{real.folder}/empty.jsonl")
+        load(c, f"{real.folder}/empty.jsonl", says="0 keys")
+        left = glob.glob(f"{real.folder}/**/*.loaded", recursive=True)
+        expect(not left, f"{left}")
 
 
 @test(full=True)

@@ -2,6 +2,7 @@
  * a backup has. */
 #include <argp.h>
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "client/cli/admin/change_map.h"
 #include "client/cli/admin/survey.h"
@@ -246,6 +247,7 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
     struct backup_chain chain;
     struct backup_restore g = {.cli = cli, .chain = &chain};
     struct restore_args a = {0};
+    struct stat st;
     int code;
 
     if (cli_parse(cli, &argp, argc, argv, &a))
@@ -254,6 +256,11 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
         return cli_error(cli, EXIT_USAGE, "restore: -k does not apply: a "
                          "backup contains all keyspaces; use load to import "
                          "one");
+    if (!stat(a.path, &st) && S_ISREG(st.st_mode))
+        return cli_error(cli, EXIT_REFUSED, "restore: %s is a file, but a "
+                         "backup is a directory: use `coatcheck load` for an "
+                         "RDB file or a dump, and unpack an archive first",
+                         a.path);
     code = backup_chain_open(&chain, a.path)
                ? look_at_cluster(cli, &g)
                : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);

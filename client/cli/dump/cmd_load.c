@@ -578,6 +578,10 @@ static int file_open(struct load *l)
     rows_open(&l->rows, fd, l->args->encoding);
     l->open = true;
     (void)text_in_more(&l->rows.in); /* finds out what the file is */
+    if (l->rows.in.why[0] && !l->rows.in.text.size)
+        return cli_error(l->cli, EXIT_USAGE, "load: %s: %s", a->path,
+                         l->rows.in.why);
+    l->rows.in.is_rdb |= rdb_is_cut_short(a->path, &l->rows.in);
     if (l->rows.in.is_rdb)
         return EXIT_DONE;
     if (a->dry_run || a->one_database || a->skip_unsupported)

@@ -151,6 +151,17 @@ static int judge(const struct check *c, struct rdb_summary *out)
         if (keys && database < RDB_INPUT_DATABASES)
             out->databases |= 1u << database;
     }
+    if (in->file.is_aof_base)
+        fprintf(in->cli->err, "coatcheck: load: warning: this is the base of "
+                "an append-only file, and lacks the later writes in the "
+                ".incr.aof files; for all data, run SAVE on the server and "
+                "load its dump.rdb\n");
+    if (in->args->one_database && !c->keys)
+        return cli_error(in->cli, EXIT_USAGE,
+                         "load: %s has no keys in database %" PRIu64 "; "
+                         "nothing was written (--dry-run without --database "
+                         "lists its databases)",
+                         in->args->path, in->args->database);
     if (in->cli->keyspace && databases > 1)
         return cli_error(in->cli, EXIT_USAGE,
                          "load: %s has keys in %u databases: omit -k, or "

@@ -4,6 +4,7 @@
  * first that is not known to be written; loading one twice is harmless. */
 #include "client/cli/dump/rdb_load.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <uv.h>
@@ -62,7 +63,7 @@ struct load {
     uint64_t read_until, sent_until;
 
     struct progress progress;
-    uint64_t written, expired, skipped;
+    uint64_t written, expired, skipped, libraries;
     int library_code; /* the exit code, if one could not be installed */
     enum coat_status failed;
     char what[RDB_NAME_SIZE], detail[COAT_ERROR_MAX];
@@ -379,6 +380,7 @@ static bool write_library(struct load *l)
     l->library_code =
         library_install(l->cli, buf_slice(&l->in.file.text), what);
     uv_update_time(&l->loop);
+    l->libraries += !l->library_code;
     return !l->library_code;
 }
 
@@ -436,6 +438,12 @@ static void write_records(struct load *l)
 
 /* ---- the whole ---- */
 
+/* Then no key is in the cluster, and there is nothing to resume. */
+static bool keyspace_is_missing(const struct load *l)
+{
+    return l->cli->keyspace && l->failed == COAT_NO_KEYSPACE;
+}
+
 static void report_incomplete(const struct load *l, enum exit_code code)
 {
     char name[RDB_NAME_SIZE];
@@ -461,6 +469,12 @@ static int report_stop(struct load *l)
 
     if (l->library_code)
         return l->library_code;
+    if (keyspace_is_missing(l)) {
+        snprintf(what, sizeof what, "load: keyspace %s", l->cli->keyspace);
+        return cli_fail_advising(l->cli, what, l->failed, l->detail,
+                                 "create it with `coatcheck keyspace create`, "
+                                 "or omit -k");
+    }
     if (l->failed) {
         snprintf(what, sizeof what, "load: %s", l->what);
         return cli_fail_advising(l->cli, what, l->failed, l->detail,
@@ -486,6 +500,10 @@ static int write_all(struct load *l)
         create_keyspaces(l);
     write_records(l);
     progress_end(&l->progress, l->written);
+    if (l->libraries)
+        fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " function %s "
+                "loaded\n", l->libraries,
+                l->libraries == 1 ? "library was" : "libraries were");
     if (l->expired)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
                 "and were not written\n", l->expired);
@@ -493,11 +511,12 @@ static int write_all(struct load *l)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " unsupported records "
                 "were skipped\n", l->skipped);
     code = report_stop(l);
-    if (code)
+    if (code && !keyspace_is_missing(l)) {
         checkpoint_save(l);
-    else if (has_checkpoint(l))
+        report_incomplete(l, (enum exit_code)code);
+    } else if (has_checkpoint(l)) {
         beside_drop(l->args->path, "loaded");
-    report_incomplete(l, (enum exit_code)code);
+    }
     return code;
 }
 
@@ -549,6 +568,15 @@ static int second_pass(struct load *l)
     rdb_writer_release(&l->writer);
     buf_release(&l->payload);
     return code;
+}
+
+bool rdb_is_cut_short(const char *path, const struct text_in *text)
+{
+    struct slice bytes = text_in_text(text);
+
+    return text->ended && rdb_file_may_start_with(bytes) &&
+           (bytes.size >= strlen("REDI") || !fnmatch("*.rdb", path, 0) ||
+            !fnmatch("*.rdb.gz", path, 0));
 }
 
 int rdb_load(struct cli *cli, const struct load_args *args,

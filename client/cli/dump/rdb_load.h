@@ -14,4 +14,8 @@
 int rdb_load(struct cli *cli, const struct load_args *args,
              struct text_in *text);
 
+/* Is this an RDB file that ends within its header? If it is empty or nearly so,
+ * only its name can tell. */
+bool rdb_is_cut_short(const char *path, const struct text_in *text);
+
 #endif

@@ -2,6 +2,7 @@
 #include "client/cli/file/text_in.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,6 +38,42 @@ void text_in_close(struct text_in *t)
 
 /* ---- which encoding ---- */
 
+static bool has_at(struct slice s, size_t at, const char *bytes, size_t n)
+{
+    return s.size >= at + n && !memcmp(s.data + at, bytes, n);
+}
+
+static bool begins_like(struct slice s, const char *pattern)
+{
+    char start[300] = "";
+
+    if (s.size)
+        memcpy(start, s.data, MIN_OF(s.size, sizeof start - 1));
+    return !fnmatch(pattern, start, 0);
+}
+
+/* Files of servers and backups, which no fixed prefix tells from text. */
+static const char *server_kind(struct slice s)
+{
+    static const char backup[] = "coatcheck backup";
+    enum { TAR_MAGIC_AT = 257, NAME = sizeof backup - 1 };
+
+    if (has_at(s, TAR_MAGIC_AT, "ustar", sizeof "ustar") ||
+        has_at(s, TAR_MAGIC_AT, "ustar  ", sizeof "ustar  "))
+        return "it is a tar archive: unpack it first";
+    if (has_at(s, 0, backup, NAME) && memchr(s.data, 0, s.size))
+        return "it is the manifest of a backup: give its directory to "
+               "`coatcheck restore`";
+    if (begins_like(s, "[*][1-9]\r\n$[0-9]*") ||
+        begins_like(s, "#TS:[0-9]*\r\n[*]*"))
+        return "it is an append-only file of Redis: run SAVE on a server that "
+               "has read it, and load its dump.rdb";
+    if (begins_like(s, "file * seq [0-9]* type [bhi]*"))
+        return "it is the manifest of an append-only file of Redis: run SAVE "
+               "on a server that has read it, and load its dump.rdb";
+    return NULL;
+}
+
 /* How a file begins that is no text at all, and what it is. */
 static const char *other_kind(struct slice s)
 {
@@ -51,12 +88,10 @@ static const char *other_kind(struct slice s)
         {"SQLite format 3", "it is a database: export its table as CSV"},
     };
 
-    for (unsigned i = 0; i < ARRAY_LEN(kinds); i++) {
-        size_t n = strlen(kinds[i].begins);
-        if (s.size >= n && !memcmp(s.data, kinds[i].begins, n))
+    for (unsigned i = 0; i < ARRAY_LEN(kinds); i++)
+        if (has_at(s, 0, kinds[i].begins, strlen(kinds[i].begins)))
             return kinds[i].why;
-    }
-    return NULL;
+    return rdb_file_may_start_with(s) ? NULL : server_kind(s);
 }
 
 /* By its byte-order mark, of *mark bytes, or by where the zeros are: both
