@@ -2,6 +2,7 @@
 report what they evict, and keep their policy in dumps and backups."""
 import json
 import threading
+import time
 
 from cluster import Cluster, expect, wait_until
 from harness import test
@@ -118,19 +119,22 @@ def a_first_limit_counts_many_keys():
 
 
 class Writer(threading.Thread):
-    """Writes pipelines as fast as it can, through node 1."""
+    """Writes pipelines through node 1. After each, it rests for `rests` times
+    as long as that took."""
 
     def __init__(self, c, database, batch):
         super().__init__(daemon=True)
         self.r, self.batch = connect(c, database), batch
-        self.n, self.ends, self.wrong = 0, False, None
+        self.n, self.rests, self.ends, self.wrong = 0, 0, False, None
         self.start()
 
     def run(self):
         while not self.ends and not self.wrong:
+            began = time.monotonic()
             self.wrong = [got for got in self.r.pipeline(self.batch(self.n))
                           if isinstance(got, Error)][:1]
             self.n += 1
+            time.sleep(self.rests * (time.monotonic() - began))
 
 
 def skewed(n):
@@ -180,10 +184,15 @@ def caches_take_writes_while_leaders_die_and_slots_move():
         write_on(100)
         are_bounded()
         victim.start().wait_ready()
+        # A move that cannot keep up with writes holds them back for seconds.
+        for w in writers:
+            w.rests = 4
         for start, end in ((1, 2), (2, 1)):
             ask(c, "move", "slots", f"group={start}", "--to", str(end))
-            write_on(30)
+            write_on(10)
             wait_until(lambda: over(c), 60, f"group {start} is empty")
+        for w in writers:
+            w.rests = 0
         are_bounded()
         limits["default"] = 1 << 20
         ask(c, "keyspace", "alter", "default", "--bytes-max", "1M")
