@@ -94,13 +94,15 @@ static unsigned group_of(const struct coat_client *c, const struct request *r)
 }
 
 /* A leader that is cut off from the others may go on naming itself, and others
- * on its side may name it: who has been sent on in vain asks all in turn. */
+ * on its side may name it: who has been sent on in vain asks all in turn. So
+ * does a request whose leader was made blank and refuses the login. */
 static bool doubts_leader(const struct request *r)
 {
     enum { PAUSES = 3 };
 
     return r->pauses >= PAUSES && (r->refusal == STATUS_UNAVAILABLE ||
-                                   r->refusal == STATUS_NOT_LEADER);
+                                   r->refusal == STATUS_NOT_LEADER ||
+                                   r->refusal == STATUS_UNAUTHENTICATED);
 }
 
 /* Is it another cluster's? Only a map can say that this has changed. */

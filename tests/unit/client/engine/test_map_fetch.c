@@ -514,6 +514,26 @@ static void a_request_that_is_turned_away_pauses(void **state)
     stop(t);
 }
 
+/* Broken: where each pause outlasts the suspicion, a request would go to a
+ * blank leader until its time is over. */
+static void a_blank_leader_is_not_asked_forever(void **state)
+{
+    struct fixture *t = begin_login(6, STATUS_OK);
+    struct answer a;
+
+    (void)state;
+    fake_lead(&t->f, "k", t->f.nodes[1].id);
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    set_start(t, "k", "w", &a);
+    while (!a.done) {
+        t->c->node_peers[1]->suspect_until = (instant){0};
+        assert_true(t->f.nodes[1].logins < 12);
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    assert_int_equal(a.status, COAT_OK);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -536,6 +556,7 @@ int main(void)
         cmocka_unit_test(a_wrong_password_is_tried_once),
         cmocka_unit_test(who_is_turned_away_by_all_is_told_why),
         cmocka_unit_test(a_request_that_is_turned_away_pauses),
+        cmocka_unit_test(a_blank_leader_is_not_asked_forever),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
