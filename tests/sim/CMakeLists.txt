@@ -42,7 +42,7 @@ endforeach()
 add_library(coat_planted STATIC EXCLUDE_FROM_ALL ${again_sources})
 target_compile_definitions(coat_planted PUBLIC COAT_PLANT=1)
 target_compile_options(coat_planted PUBLIC -O2)
-target_link_libraries(coat_planted PUBLIC coat_checker coat_proto
+target_link_libraries(coat_planted PUBLIC coat_checker coat_proto m
   PkgConfig::RAFT)
 add_executable(sim_planted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
 target_link_libraries(sim_planted PRIVATE coat_planted)
@@ -99,7 +99,7 @@ if(COAT_RAFT_ASSERTED)
   target_link_options(coat_sim_asserted PUBLIC -fsanitize=address,undefined)
   target_include_directories(coat_sim_asserted BEFORE PUBLIC
     ${COAT_RAFT_ASSERTED}/include)
-  target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_proto
+  target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_proto m
     ${COAT_RAFT_ASSERTED}/lib/libraft.a)
   add_executable(sim_run_asserted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
   target_link_libraries(sim_run_asserted PRIVATE coat_sim_asserted)
