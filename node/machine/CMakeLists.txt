@@ -26,11 +26,11 @@ add_library(coat_machine STATIC
   state/tree_owner.c state/written.c
   txn/lock_read.c txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
-  types/stream.c types/stream_consume.c types/stream_export.c
-  types/stream_group.c types/stream_info.c
-  types/dump.c types/restore.c
-  types/bitmap.c types/geo.c types/geo_search.c types/geohash.c
-  types/hyperloglog.c types/trig.c
+  types/stream/stream.c types/stream/stream_consume.c types/stream/stream_export.c
+  types/stream/stream_group.c types/stream/stream_info.c
+  types/dump/dump.c types/dump/restore.c
+  types/bitmap.c types/geo/geo.c types/geo/geo_search.c types/geo/geohash.c
+  types/hyperloglog.c types/geo/trig.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
   types/hash_fields.c types/type_hash_expiry.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
@@ -38,5 +38,5 @@ add_library(coat_machine STATIC
 target_link_libraries(coat_machine PUBLIC coat_proto m)
 # A fused multiply-add rounds differently, and only some CPUs have one.
 set_source_files_properties(
-  types/geo.c types/geo_search.c types/geohash.c types/hyperloglog.c
-  types/trig.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
+  types/geo/geo.c types/geo/geo_search.c types/geo/geohash.c types/hyperloglog.c
+  types/geo/trig.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)

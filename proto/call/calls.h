@@ -27,7 +27,7 @@ enum {
     LEVEL_OF_CALLS = 5,      /* limits.h */
     CALL_WORDS_MAX = 1 << 20, /* with the name */
     CALL_NEW_OPTION = 1 << 30, /* in `argument`: call_level.h */
-    /* A RESTORE of more elements needs the coordinator: types/restore.c */
+    /* A RESTORE of more elements needs the coordinator: types/dump/restore.c */
     CALL_RESTORE_STEP_ITEMS = 32768,
 };
 

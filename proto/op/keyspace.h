@@ -17,7 +17,7 @@
  *
  * The EVICTION POLICY is given by one of the bits EVICT_*. With a policy, a
  * keyspace that is over a limit loses keys instead of refusing writes
- * (node/core/jobs/evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION.
+ * (see evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION.
  * INVALID: the keyspace would have a policy and no limit.
  *
  * An answer is given when it holds at every node and in every group; UNKNOWN:

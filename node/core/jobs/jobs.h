@@ -7,7 +7,7 @@
 #define NODE_CORE_JOBS_JOBS_H
 
 #include "node/core/control/controller.h"
-#include "node/core/jobs/evictor.h"
+#include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/members.h"
 #include "node/core/jobs/reaper.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/jobs/evictor.h"
+#include "node/core/jobs/eviction/evictor.h"
 #include "node/core/move/mover.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"

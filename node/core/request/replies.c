@@ -3,7 +3,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/control/controller.h"
-#include "node/core/jobs/evictor.h"
+#include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/reclaimer.h"
 #include "node/core/jobs/spread.h"

@@ -2,7 +2,7 @@
 #ifndef NODE_MACHINE_TYPES_TYPE_STREAM_H
 #define NODE_MACHINE_TYPES_TYPE_STREAM_H
 
-#include "node/machine/types/stream.h"
+#include "node/machine/types/stream/stream.h"
 
 /* An argument for "%.*s" in an error. */
 #define STREAM_QUOTE(word)                                                     \

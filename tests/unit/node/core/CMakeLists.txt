@@ -7,7 +7,7 @@ coat_unit_tests(
   control/admit control/controller control/group_life control/reports
   jobs/leader_transfer jobs/leaving jobs/members jobs/quota jobs/reaper
   jobs/reclaimer jobs/recover jobs/spread jobs/tenancy jobs/users jobs/verify
-  jobs/evictor
+  jobs/eviction/evictor
   move/mover move/restore
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot
@@ -27,7 +27,7 @@ coat_unit_tests(
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check
   control/space
-  jobs/eviction_plan jobs/members_next
+  jobs/eviction/eviction_plan jobs/members_next
   move/move_message move/move_pages
   order/chains order/deferred
   peer/hello peer/lineage peer/peer_item

@@ -20,14 +20,15 @@ coat_unit_tests(
   collection/pager collection/tree
   collection/deadline_index collection/field_deadlines
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
-  types/bitmap types/geo types/geo_search types/geohash types/hyperloglog
-  types/trig
-  types/stream types/stream_consume types/stream_export types/stream_group
-  types/stream_info
+  types/bitmap types/geo/geo types/geo/geo_search types/geo/geohash types/hyperloglog
+  types/geo/trig
+  types/stream/stream types/stream/stream_consume
+  types/stream/stream_export types/stream/stream_group
+  types/stream/stream_info
   types/type_hash types/type_key types/type_list types/type_members
   types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
-  types/restore
+  types/dump/restore
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(

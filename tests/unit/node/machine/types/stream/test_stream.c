@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/machine/types/stream.h"
+#include "node/machine/types/stream/stream.h"
 #include "tests/unit/node/machine/calls/shelf.h"
 
 enum { MANY = 20000, FEW_PAGES = 40, FEW_ROUNDS = 40 };

@@ -8,7 +8,7 @@
 
 #include <math.h>
 
-#include "node/machine/types/trig.h"
+#include "node/machine/types/geo/trig.h"
 #include "proto/base/bytes.h"
 
 static void assert_close(double ours, double exact)

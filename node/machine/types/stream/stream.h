@@ -27,8 +27,8 @@
  * Every step costs O(log n). The rules of collection.h hold: slices in results
  * are lent until the stream changes, and after the call has stopped nothing is
  * found and cursors end early. */
-#ifndef NODE_MACHINE_TYPES_STREAM_H
-#define NODE_MACHINE_TYPES_STREAM_H
+#ifndef NODE_MACHINE_TYPES_STREAM_STREAM_H
+#define NODE_MACHINE_TYPES_STREAM_STREAM_H
 
 #include "node/machine/collection/collection.h"
 #include "node/machine/types/stream_id.h"

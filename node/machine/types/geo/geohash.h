@@ -5,8 +5,8 @@
  * ranges of scores. The earth is a sphere.
  *
  * Pure, and equal on every machine (trig.h). */
-#ifndef NODE_MACHINE_TYPES_GEOHASH_H
-#define NODE_MACHINE_TYPES_GEOHASH_H
+#ifndef NODE_MACHINE_TYPES_GEO_GEOHASH_H
+#define NODE_MACHINE_TYPES_GEO_GEOHASH_H
 
 #include "proto/base/bytes.h"
 

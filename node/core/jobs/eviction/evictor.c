@@ -1,9 +1,9 @@
 /* evictor.c - see evictor.h. */
-#include "node/core/jobs/evictor.h"
+#include "node/core/jobs/eviction/evictor.h"
 
 #include <stdlib.h>
 
-#include "node/core/jobs/eviction_plan.h"
+#include "node/core/jobs/eviction/eviction_plan.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/request/propose.h"

@@ -12,7 +12,7 @@
 #include "node/machine/calls/assign.h"
 #include "node/machine/calls/functions.h"
 #include "node/machine/types/hash_fields.h"
-#include "node/machine/types/stream.h"
+#include "node/machine/types/stream/stream.h"
 #include "proto/rdb/rdb_value.h"
 
 struct restoring {

@@ -1,5 +1,5 @@
 /* stream.c - see stream.h. */
-#include "node/machine/types/stream.h"
+#include "node/machine/types/stream/stream.h"
 
 #include <assert.h>
 

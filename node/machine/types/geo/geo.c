@@ -1,5 +1,5 @@
 /* geo.c - GEOADD, GEOPOS, GEOHASH and GEODIST; see geo.h. */
-#include "node/machine/types/geo.h"
+#include "node/machine/types/geo/geo.h"
 
 #include <stdio.h>
 

@@ -9,8 +9,8 @@
  * Groups do not refuse writes to such a keyspace. Instead, writes wait at the
  * leader while it is too full (order/wait_slot.h). Only if the policy is TTL
  * and no key has a deadline, the groups are told to refuse them (tenancy.c). */
-#ifndef NODE_CORE_JOBS_EVICTOR_H
-#define NODE_CORE_JOBS_EVICTOR_H
+#ifndef NODE_CORE_JOBS_EVICTION_EVICTOR_H
+#define NODE_CORE_JOBS_EVICTION_EVICTOR_H
 
 #include "node/core/jobs/quota.h"
 

@@ -18,8 +18,8 @@
  * The others evict in place of a group that has been silent for
  * EVICTION_SILENT_MS. Its usage may be outdated, so the silent groups count for
  * no more of the limit than their part of the slots. Pure. */
-#ifndef NODE_CORE_JOBS_EVICTION_PLAN_H
-#define NODE_CORE_JOBS_EVICTION_PLAN_H
+#ifndef NODE_CORE_JOBS_EVICTION_EVICTION_PLAN_H
+#define NODE_CORE_JOBS_EVICTION_EVICTION_PLAN_H
 
 #include "node/core/jobs/quota.h"
 

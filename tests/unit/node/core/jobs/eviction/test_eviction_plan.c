@@ -1,7 +1,7 @@
 /* test_eviction_plan.c - which groups evict, how much, and when writes wait. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "node/core/jobs/eviction_plan.h"
+#include "node/core/jobs/eviction/eviction_plan.h"
 #include "proto/limits.h"
 
 enum { NOW = 50000, CLOCK = 1000000, OLD = CLOCK - 10000 };

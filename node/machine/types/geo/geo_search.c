@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/machine/types/geo.h"
+#include "node/machine/types/geo/geo.h"
 
 enum origin { FROM_NOWHERE, FROM_POINT, FROM_MEMBER };
 enum { WITH_DIST = 1, WITH_HASH = 2, WITH_COORD = 4 };

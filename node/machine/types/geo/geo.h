@@ -1,9 +1,9 @@
 /* geo.h - what the GEO calls have in common. */
-#ifndef NODE_MACHINE_TYPES_GEO_H
-#define NODE_MACHINE_TYPES_GEO_H
+#ifndef NODE_MACHINE_TYPES_GEO_GEO_H
+#define NODE_MACHINE_TYPES_GEO_GEO_H
 
 #include "node/machine/collection/collection.h"
-#include "node/machine/types/geohash.h"
+#include "node/machine/types/geo/geohash.h"
 
 /* Parse the arguments from `i` on. False: the call has failed. */
 bool geo_parse_point(struct call *c, uint32_t i, struct geo_point *out);

@@ -1,9 +1,9 @@
 /* geohash.c - see geohash.h. */
-#include "node/machine/types/geohash.h"
+#include "node/machine/types/geo/geohash.h"
 
 #include <math.h>
 
-#include "node/machine/types/trig.h"
+#include "node/machine/types/geo/trig.h"
 
 /* A grid of DEPTH d has 2^d columns and rows. The points with the largest
  * longitude or latitude lie in one more column or row, as they do in Redis. */

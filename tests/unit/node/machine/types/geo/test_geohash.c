@@ -8,7 +8,7 @@
 
 #include <math.h>
 
-#include "node/machine/types/geohash.h"
+#include "node/machine/types/geo/geohash.h"
 #include "proto/base/rng.h"
 
 static double between(struct rng *r, double low, double high)

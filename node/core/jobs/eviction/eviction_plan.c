@@ -1,5 +1,5 @@
 /* eviction_plan.c - see eviction_plan.h. */
-#include "node/core/jobs/eviction_plan.h"
+#include "node/core/jobs/eviction/eviction_plan.h"
 
 #include "proto/limits.h"
 

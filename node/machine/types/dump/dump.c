@@ -1,7 +1,7 @@
 /* dump.c - DUMP: a key's value in the format of Redis (proto/rdb/). */
 #include "node/machine/calls/functions.h"
 #include "node/machine/types/hash_fields.h"
-#include "node/machine/types/stream.h"
+#include "node/machine/types/stream/stream.h"
 #include "proto/rdb/rdb_writer.h"
 
 struct dumping {

@@ -6,8 +6,8 @@
  * results, so any change needs a feature level.
  *
  * Angles are in radians. Pure. */
-#ifndef NODE_MACHINE_TYPES_TRIG_H
-#define NODE_MACHINE_TYPES_TRIG_H
+#ifndef NODE_MACHINE_TYPES_GEO_TRIG_H
+#define NODE_MACHINE_TYPES_GEO_TRIG_H
 
 /* Of an angle from -2 pi to 2 pi. */
 double trig_sin(double angle);

@@ -1,6 +1,6 @@
 /* trig.c - see trig.h. Each function reduces its argument, and then sums a
  * Taylor series. */
-#include "node/machine/types/trig.h"
+#include "node/machine/types/geo/trig.h"
 
 #include <assert.h>
 #include <float.h>
