@@ -92,7 +92,7 @@ add_library(coat_front STATIC
   front/redis/pubsub/slow_peers.c)
 target_link_libraries(coat_front PUBLIC coat_shell)
 
-add_executable(coatcheckd main.c config.c config_file.c)
+add_executable(coatcheckd main.c config.c config_file.c settings.c)
 target_compile_definitions(coatcheckd PRIVATE
   COAT_LIBRAFT="${RAFT_VERSION}" COAT_ROCKSDB="${ROCKSDB_VERSION}")
 target_link_libraries(coatcheckd PRIVATE coat_front PkgConfig::YAML)
@@ -107,7 +107,8 @@ install(TARGETS coatcheckd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR}
 # shell has any: its objects take the place of those in coat_shell.
 if(COAT_TESTS)
   get_target_property(shell coat_shell SOURCES)
-  add_executable(coatcheckd_failpoints main.c config.c config_file.c ${shell})
+  add_executable(coatcheckd_failpoints main.c config.c config_file.c settings.c
+    ${shell})
   target_compile_definitions(coatcheckd_failpoints PRIVATE COAT_FAILPOINTS
     $<TARGET_PROPERTY:coat_shell,COMPILE_DEFINITIONS>
     $<TARGET_PROPERTY:coatcheckd,COMPILE_DEFINITIONS>)

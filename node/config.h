@@ -1,4 +1,4 @@
-/* config.h - the daemon's settings: command line over file over defaults. */
+/* config.h - the daemon's settings (settings.h), checked and converted. */
 #ifndef NODE_CONFIG_H
 #define NODE_CONFIG_H
 
@@ -8,11 +8,12 @@
 struct config {
     struct node_options node;
     enum log_level log_level;
+    bool log_json;
     bool check_only; /* --check-config */
 };
 
-/* Read the command line and the file it names. 0: go on; another number: exit
- * with it (--help and the like, or an error that was written to stderr: 2). */
+/* Read all settings. 0: go on; another number: exit with it
+ * (--help and the like, or an error that was written to stderr: 2). */
 int config_read(int argc, char **argv, struct config *c);
 
 #endif

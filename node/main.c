@@ -8,6 +8,7 @@
 
 #include "node/config.h"
 #include "node/front/doors.h"
+#include "node/settings.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/log_writer.h"
 #include "node/shell/loop.h"
@@ -59,6 +60,7 @@ int main(int argc, char **argv)
     log_writer_open(STDERR_FILENO);
     log_set(log_writer_line, c.log_level);
     log_versions();
+    settings_warn_of_unknown();
     systemd_starting(SYSTEMD_PATIENCE);
     node_clock_shift();
     c.node.doors = doors_all;

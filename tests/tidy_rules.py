@@ -197,5 +197,6 @@ TESTED_BY = {
     "node/core/watch/watch_filter.c": "watches",
     "node/machine/types/dump/dump.c": "restore",
     "node/machine/state/eviction.c": "machine_evict",
+    "node/settings.c": "config",
     "node/shell/store/view_job.c": "scans",
 }

@@ -87,6 +87,13 @@ struct node_options {
     uint64_t disk_quota_bytes;    /* of the data directory; 0: the disk's */
     char join[4000];              /* members to ask while it is blank; "": it
                                      waits for cluster init or an invitation */
+    char founders[4000];          /* they form the cluster; "": cluster init */
+    uint32_t initial_groups;      /* 0: two per founder */
+    uint32_t initial_replicas;    /* 0: min(3, founders) */
+    char initial_admin_password_file[CERTIFICATES_PATH_SIZE]; /* "": none */
+    bool auto_replace;            /* when blank, replace the member that has
+                                     this node's name */
+    bool name_given;              /* security.name is not the default */
     char zone[ZONE_NAME_MAX + 1]; /* of a node that joins ... */
     uint32_t weight;              /* ... too; 0: the usual one */
     uint64_t snapshot_rate;       /* bytes a second, to and from other nodes;

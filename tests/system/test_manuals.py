@@ -27,7 +27,7 @@ def the_daemons_manual_explains_each_option_and_key():
     page = text_of(cluster.build_folder(), "deploy/man/coatcheckd.8")
     usage = output_of(cluster.program("coatcheckd"), "--usage")
     keys = re.findall(r'X\(\w+, \w+, "([a-z-]+)"',
-                      text_of(ROOT, "node/config.c"))
+                      text_of(ROOT, "node/settings.h"))
     expect("data" in keys, "the keys were not found")
     for name in {*keys, *re.findall(r"\[--([a-z-]+)", usage)}:
         expect(re.search(rf"^\.TP\n\\fB(-., )?--{name}(=\S+)?\\fR\n[^.]", page,

@@ -1,0 +1,277 @@
+/* settings.c - see settings.h. */
+#include "node/settings.h"
+
+#include <argp.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/config_file.h"
+#include "proto/base/log.h"
+
+#define PREFIX "COATCHECKD_"
+
+enum {
+    OPT_CHECK = 256,
+#define X(option, member, name, list) OPT_##option,
+    SETTINGS(X)
+#undef X
+};
+
+static const struct argp_option options[] = {
+    {"config", 'c', "FILE", 0, "YAML file with any of the settings below", 0},
+    {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
+    {"listen", OPT_LISTEN, "HOST:PORT", 0,
+     "address for clients (default: 127.0.0.1:7410)", 0},
+    {"peer-listen", OPT_PEER_LISTEN, "HOST:PORT", 0,
+     "address for other nodes (default: 127.0.0.1:7411)", 0},
+    {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
+     "address for Redis clients (default: off)", 0},
+    {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
+     "address for Redis Cluster clients; reports only this node's slots "
+     "(default: off)", 0},
+    {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
+     "address for the probes and /metrics (default: off)", 0},
+    {"http-names", OPT_HTTP_NAMES, "NAME,...", 0,
+     "host names that the HTTP port accepts, in addition to IP addresses, "
+     "localhost and the advertised hosts", 0},
+    {"metrics-open", OPT_METRICS_OPEN, NULL, 0,
+     "serve /metrics to all hosts, not only to loopback", 0},
+    {"advertise-client", OPT_ADVERTISE_CLIENT, "HOST:PORT", 0,
+     "address advertised to clients (default: --listen)", 0},
+    {"advertise-peer", OPT_ADVERTISE_PEER, "HOST:PORT", 0,
+     "address advertised to other nodes (default: --peer-listen)", 0},
+    {"advertise-redis", OPT_ADVERTISE_REDIS, "HOST:PORT", 0,
+     "address advertised to Redis clients (default: --redis-listen)", 0},
+    {"advertise-redis-cluster", OPT_ADVERTISE_REDIS_CLUSTER, "HOST:PORT", 0,
+     "address advertised to Redis Cluster clients (default: "
+     "--redis-cluster-listen)", 0},
+    {"tls-cert", OPT_TLS_CERT, "FILE", 0,
+     "this node's certificate (PEM); enables TLS on all ports", 0},
+    {"tls-key", OPT_TLS_KEY, "FILE", 0, "private key of --tls-cert", 0},
+    {"tls-ca", OPT_TLS_CA, "FILE", 0,
+     "trusted certificate authorities, and their CRLs", 0},
+    {"tls-peer-ca", OPT_TLS_PEER_CA, "FILE", 0,
+     "authorities that sign only node certificates; if set, no other authority "
+     "may sign them (default: none)", 0},
+    {"http-cert", OPT_HTTP_CERT, "FILE", 0,
+     "separate certificate for the HTTP port, from any authority (default: "
+     "--tls-cert)", 0},
+    {"http-key", OPT_HTTP_KEY, "FILE", 0, "private key of --http-cert", 0},
+    {"tls-mode", OPT_TLS_MODE, "HOW", 0,
+     "require (the default), or allow: also accept plain connections while a "
+     "cluster switches to TLS", 0},
+    {"name", OPT_NAME, "NAME", 0,
+     "the name in this node's certificate that other nodes verify (default: "
+     "host of --advertise-peer)", 0},
+    {"insecure", OPT_INSECURE, NULL, 0,
+     "serve addresses beyond loopback without TLS", 0},
+    {"admin-socket", OPT_ADMIN_SOCKET, "PATH", 0,
+     "Unix socket on which root and the daemon's user have admin rights "
+     "(default: off)", 0},
+    {"log-level", OPT_LOG_LEVEL, "LEVEL", 0, "debug, info, warn or error", 0},
+    {"log-format", OPT_LOG_FORMAT, "FORMAT", 0,
+     "text (the default), or json: one object per line", 0},
+    {"slow-ms", OPT_SLOW_MS, "N", 0,
+     "add requests that take at least this long to the slow log, in "
+     "milliseconds, or off (default: 100)", 0},
+    {"slow-keys", OPT_SLOW_KEYS, NULL, 0,
+     "keep keys and the beginnings of values in the slow log", 0},
+    {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
+     "accept a file system on which fsync does not make data durable", 0},
+    {"refused-data", OPT_REFUSED_DATA, "HOW", 0,
+     "what to do with a data directory that the other nodes have refused as an "
+     "older copy: refuse (the default), catch-up (the node votes once it has "
+     "caught up with a leader), lose-writes (it votes at once; writes that "
+     "only it had acknowledged are lost)", 0},
+    {"skip-entry", OPT_SKIP_ENTRY, "GROUP:INDEX,...", 0,
+     "skip log entries that no replica of their group can apply, as reported "
+     "by status; give the same list to all nodes", 0},
+    {"segment-mib", OPT_SEGMENT_MIB, "N", 0,
+     "size of a log segment, in MiB (default: 64)", 0},
+    {"segment-fill-mib", OPT_SEGMENT_FILL_MIB, "N", 0,
+     "how much of a new segment is filled with zeros in advance, in MiB "
+     "(default: all)", 0},
+    {"memory-mib", OPT_MEMORY_MIB, "N", 0,
+     "memory for caches and unflushed data, in MiB (default: one eighth of the "
+     "machine's memory)", 0},
+    {"cache-mib", OPT_CACHE_MIB, "N", 0,
+     "size of the block cache, in MiB; does not resize the other caches "
+     "(default: a share of --memory-mib)", 0},
+    {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
+     "maximum number of client connections (default: 10000)", 0},
+    {"election-ms", OPT_ELECTION_MS, "N", 0,
+     "election timeout, in milliseconds (default: 500)", 0},
+    {"disk-reserve-mib", OPT_DISK_RESERVE_MIB, "N", 0,
+     "reject writes that add data when less disk space than this is free, in "
+     "MiB (default: 256)", 0},
+    {"disk-quota-mib", OPT_DISK_QUOTA_MIB, "N", 0,
+     "maximum size of the data directory, in MiB (default: the whole disk)", 0},
+    {"snapshot-mib", OPT_SNAPSHOT_MIB, "N", 0,
+     "maximum rate for sending and receiving snapshots, in MiB/s (default: "
+     "128)", 0},
+    {"threads", OPT_THREADS, "N", 0,
+     "number of event loop threads; each serves a share of the groups "
+     "(default: 1)", 0},
+    {"founders", OPT_FOUNDERS, "HOST:PORT,...", 0,
+     "client addresses of the nodes that form the cluster once all of them are "
+     "running and empty; give the same list to all nodes", 0},
+    {"initial-groups", OPT_INITIAL_GROUPS, "N", 0,
+     "number of data groups that the founders create (default: two per "
+     "founder)", 0},
+    {"initial-replicas", OPT_INITIAL_REPLICAS, "N", 0,
+     "replicas of each group that the founders create (default: 3, or as many "
+     "as there are founders)", 0},
+    {"initial-admin-password-file", OPT_INITIAL_ADMIN_PASSWORD_FILE, "FILE", 0,
+     "create the cluster with the user admin, whose password is in this file",
+     0},
+    {"auto-replace", OPT_AUTO_REPLACE, NULL, 0,
+     "if the data directory is empty, replace the member that has this node's "
+     "--name", 0},
+    {"join", OPT_JOIN, "HOST:PORT,...", 0,
+     "client addresses of other nodes: an empty node joins their cluster, and "
+     "a member looks for its peers there (default: --founders)", 0},
+    {"zone", OPT_ZONE, "NAME", 0,
+     "for a new node: its failure domain, such as a rack (default: none)", 0},
+    {"weight", OPT_WEIGHT, "N", 0,
+     "for a new node: its relative share of the replicas (default: 100)", 0},
+    {"check-config", OPT_CHECK, NULL, 0, "check the settings, then exit", 0},
+    {NULL, 'h', NULL, 0, "same as --help", -1}, /* argp's own letter is '?' */
+    {0},
+};
+
+static const struct {
+    const char *name, *variable;
+    bool takes_list;
+    size_t offset;
+} table[] = {
+#define X(option, member, name, list)                                          \
+    {name, PREFIX #option, list, offsetof(struct settings, member)},
+    SETTINGS(X)
+#undef X
+};
+
+enum { COUNT = ARRAY_LEN(table) };
+
+/* Where the values are from, for errors. */
+static struct {
+    const char *path;
+    struct config_key keys[COUNT];
+    enum { FROM_OPTION, FROM_VARIABLE, FROM_FILE } from[COUNT];
+} source;
+
+static const char **value_of(struct settings *s, unsigned i)
+{
+    return (const char **)((char *)s + table[i].offset);
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct settings *s = state->input;
+
+    switch (key) {
+    case 'c': s->config = arg; break;
+    case 'h':
+        argp_state_help(state, state->out_stream, ARGP_HELP_STD_HELP);
+        break;
+    case OPT_CHECK: s->check = true; break;
+    case ARGP_KEY_ARG:
+        argp_failure(state, 2, 0, "unexpected argument '%s'", arg);
+        break;
+    default:
+        if (key <= OPT_CHECK || key > OPT_CHECK + COUNT)
+            return ARGP_ERR_UNKNOWN;
+        *value_of(s, (unsigned)(key - OPT_CHECK - 1)) = arg ? arg : "true";
+    }
+    return 0;
+}
+
+/* Templates produce empty variables for values that are not set. */
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value && *value ? value : NULL;
+}
+
+static bool read_file(const char *path)
+{
+    char error[CONFIG_ERROR_SIZE];
+
+    source.path = path;
+    for (unsigned i = 0; i < COUNT; i++)
+        source.keys[i] =
+            (struct config_key){table[i].name, table[i].takes_list};
+    if (config_file_read(path, source.keys, COUNT, error))
+        return true;
+    fprintf(stderr, "coatcheckd: %s: %s\n", path, error);
+    return false;
+}
+
+const char *argp_program_version = "coatcheckd " COAT_VERSION;
+
+bool settings_read(int argc, char **argv, struct settings *s)
+{
+    static const struct argp argp = {
+        options, parse, NULL,
+        "The Coatcheck daemon: one node of a replicated key-value cluster.\v"
+        "Each setting is also an environment variable, such as " PREFIX
+        "PEER_LISTEN. Options override variables, and variables override the "
+        "file.", NULL, NULL, NULL};
+
+    *s = (struct settings){.config = variable(PREFIX "CONFIG")};
+    argp_err_exit_status = 2;
+    if (argp_parse(&argp, argc, argv, 0, NULL, s) ||
+        (s->config && !read_file(s->config)))
+        return false;
+    for (unsigned i = 0; i < COUNT; i++) {
+        const char **value = value_of(s, i);
+        if (*value)
+            continue;
+        if ((*value = variable(table[i].variable)))
+            source.from[i] = FROM_VARIABLE;
+        else if ((*value = source.keys[i].value))
+            source.from[i] = FROM_FILE;
+    }
+    return true;
+}
+
+void settings_release(void)
+{
+    for (unsigned i = 0; i < COUNT; i++)
+        free(source.keys[i].value);
+    memset(&source, 0, sizeof source);
+}
+
+void settings_report(const char *name, const char *why)
+{
+    fputs("coatcheckd: ", stderr);
+    for (unsigned i = 0; i < COUNT; i++) {
+        if (strcmp(table[i].name, name) != 0)
+            continue;
+        if (source.from[i] == FROM_VARIABLE)
+            fprintf(stderr, "%s: ", table[i].variable);
+        else if (source.from[i] == FROM_FILE)
+            fprintf(stderr, "%s: line %u: ", source.path, source.keys[i].line);
+    }
+    fprintf(stderr, "%s: %s\n", name, why);
+}
+
+static bool assigns(const char *entry, const char *name)
+{
+    return !strncmp(entry, name, strlen(name)) && entry[strlen(name)] == '=';
+}
+
+void settings_warn_of_unknown(void)
+{
+    for (char **entry = environ; *entry; entry++) {
+        bool known = assigns(*entry, PREFIX "CONFIG");
+        for (unsigned i = 0; i < COUNT; i++)
+            known |= assigns(*entry, table[i].variable);
+        if (!known && !strncmp(*entry, PREFIX, strlen(PREFIX)))
+            log_warn("variable_ignored", "name=%.*s why=\"no such setting\"",
+                     (int)strcspn(*entry, "= \n"), *entry);
+    }
+}

@@ -1,0 +1,85 @@
+/* settings.h - the daemon's settings as text, gathered from the command line,
+ * the environment and the YAML file, in that order of precedence. */
+#ifndef NODE_SETTINGS_H
+#define NODE_SETTINGS_H
+
+#include <stdbool.h>
+
+#include "proto/base/macros.h"
+
+/* Every setting is an option, an environment variable and a key of the file.
+ *    option, member, name, whether the file may have a list for it */
+#define SETTINGS(X)                                                            \
+    X(DATA, data, "data", false)                                               \
+    X(LISTEN, listen, "listen", false)                                         \
+    X(PEER_LISTEN, peer_listen, "peer-listen", false)                          \
+    X(REDIS_LISTEN, redis_listen, "redis-listen", false)                       \
+    X(REDIS_CLUSTER_LISTEN, redis_cluster_listen, "redis-cluster-listen",      \
+      false)                                                                   \
+    X(HTTP_LISTEN, http_listen, "http-listen", false)                          \
+    X(ADMIN_SOCKET, admin_socket, "admin-socket", false)                       \
+    X(HTTP_NAMES, http_names, "http-names", true)                              \
+    X(HTTP_CERT, http_cert, "http-cert", false)                                \
+    X(HTTP_KEY, http_key, "http-key", false)                                   \
+    X(METRICS_OPEN, metrics_open, "metrics-open", false)                       \
+    X(ADVERTISE_CLIENT, advertise_client, "advertise-client", false)           \
+    X(ADVERTISE_PEER, advertise_peer, "advertise-peer", false)                 \
+    X(ADVERTISE_REDIS, advertise_redis, "advertise-redis", false)              \
+    X(ADVERTISE_REDIS_CLUSTER, advertise_redis_cluster,                        \
+      "advertise-redis-cluster", false)                                        \
+    X(TLS_CERT, tls_cert, "tls-cert", false)                                   \
+    X(TLS_KEY, tls_key, "tls-key", false)                                      \
+    X(TLS_CA, tls_ca, "tls-ca", false)                                         \
+    X(TLS_PEER_CA, tls_peer_ca, "tls-peer-ca", false)                          \
+    X(TLS_MODE, tls_mode, "tls-mode", false)                                   \
+    X(NAME, name, "name", false)                                               \
+    X(INSECURE, insecure, "insecure", false)                                   \
+    X(LOG_LEVEL, log_level, "log-level", false)                                \
+    X(LOG_FORMAT, log_format, "log-format", false)                             \
+    X(SLOW_MS, slow_ms, "slow-ms", false)                                      \
+    X(SLOW_KEYS, slow_keys, "slow-keys", false)                                \
+    X(UNSAFE_DISK, unsafe_disk, "unsafe-disk", false)                          \
+    X(REFUSED_DATA, refused_data, "refused-data", false)                       \
+    X(SKIP_ENTRY, skip_entry, "skip-entry", true)                              \
+    X(SEGMENT_MIB, segment_mib, "segment-mib", false)                          \
+    X(SEGMENT_FILL_MIB, segment_fill_mib, "segment-fill-mib", false)           \
+    X(MEMORY_MIB, memory_mib, "memory-mib", false)                             \
+    X(CACHE_MIB, cache_mib, "cache-mib", false)                                \
+    X(CONNECTIONS_MAX, connections_max, "connections-max", false)              \
+    X(ELECTION_MS, election_ms, "election-ms", false)                          \
+    X(DISK_RESERVE_MIB, disk_reserve_mib, "disk-reserve-mib", false)           \
+    X(DISK_QUOTA_MIB, disk_quota_mib, "disk-quota-mib", false)                 \
+    X(SNAPSHOT_MIB, snapshot_mib, "snapshot-mib", false)                       \
+    X(THREADS, threads, "threads", false)                                      \
+    X(FOUNDERS, founders, "founders", true)                                    \
+    X(INITIAL_GROUPS, initial_groups, "initial-groups", false)                 \
+    X(INITIAL_REPLICAS, initial_replicas, "initial-replicas", false)           \
+    X(INITIAL_ADMIN_PASSWORD_FILE, initial_admin_password_file,                \
+      "initial-admin-password-file", false)                                    \
+    X(AUTO_REPLACE, auto_replace, "auto-replace", false)                       \
+    X(JOIN, join, "join", true)                                                \
+    X(ZONE, zone, "zone", false)                                               \
+    X(WEIGHT, weight, "weight", false)
+
+/* NULL means "not given". */
+struct settings {
+#define X(option, member, name, list) const char *member;
+    SETTINGS(X)
+#undef X
+    const char *config; /* the file's path */
+    bool check;         /* --check-config */
+};
+
+/* The texts are valid until settings_release(), which is needed after a failure
+ * too. False: an error was written to stderr. Exits for --help and the like. */
+MUST_CHECK bool settings_read(int argc, char **argv, struct settings *s);
+void settings_release(void);
+
+/* Write an error about a setting to stderr, with the place that it is from. */
+void settings_report(const char *name, const char *why);
+
+/* Log a warning for each COATCHECKD_ variable that names no setting. This is
+ * not an error, because Kubernetes sets such variables for a Service. */
+void settings_warn_of_unknown(void);
+
+#endif
