@@ -256,9 +256,9 @@ struct map_plan {
 };
 
 /* The initial map of a cluster: epoch 1, the keyspace "default", group 0 with
- * min(nodes, 3) replicas (5 from five nodes on), groups 1..data_groups with
- * their replicas and preferred leaders spread evenly over the nodes, slots
- * given by ring_assign(), all replicas CREATING. Equal plans give equal maps.
+ * up to map_meta_voters() replicas, groups 1..data_groups, replicas and
+ * preferred leaders spread over the nodes by zone and weight, slots given by
+ * ring_assign(), all replicas CREATING. Equal plans give equal maps.
  *
  * INVALID  the plan breaks a limit or two nodes share an id, a directory or an
  *          address; `*why` (may be NULL) says what, static text. */

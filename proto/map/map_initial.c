@@ -4,12 +4,18 @@
  * round each node is preferred leader once and holds each further place once,
  * so that load is even; from round to round the distance between a group's
  * replicas changes, so that the groups of a dead node do not all lean on the
- * same neighbour. */
+ * same neighbour.
+ *
+ * If zones or weights differ, that order only breaks ties. Each replica goes to
+ * a zone that has the fewest replicas of its group, and to the node there with
+ * the lowest load for its weight. */
 #include <assert.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/map/map.h"
+#include "proto/map/map_zones.h"
 #include "proto/slot.h"
 
 enum { REPLICAS_DEFAULT = 3 };
@@ -39,25 +45,88 @@ static unsigned stride(unsigned n, unsigned round)
             return s;
 }
 
-/* Deal the replicas of group `id` to nodes, the first to place `start`. */
-static void deal(struct cluster_map *m, struct map_group *g, uint32_t id,
-                 unsigned wanted, unsigned start, unsigned step)
-{
-    unsigned replicas = MIN_OF(wanted, m->n_nodes);
+/* What each node has been dealt so far, by its place in the map. */
+struct dealer {
+    struct cluster_map *map;
+    bool uniform; /* all nodes have the same zone and weight */
+    unsigned replicas[NODE_COUNT_MAX], leads[NODE_COUNT_MAX];
+};
 
+/* The planner's measure (node/core/control/balance.h). */
+static bool has_less(const struct cluster_map *m, const unsigned *counts,
+                     unsigned a, unsigned b)
+{
+    return (2 * (uint64_t)counts[a] + 1) * m->nodes[b].weight <
+           (2 * (uint64_t)counts[b] + 1) * m->nodes[a].weight;
+}
+
+/* The place for a group's next replica, after the `n` in `chosen`. */
+static unsigned choose(const struct dealer *d, const unsigned *chosen,
+                       unsigned n, unsigned start, unsigned step)
+{
+    const struct cluster_map *m = d->map;
+    unsigned best = 0, fewest = UINT_MAX;
+
+    if (d->uniform)
+        return (start + n * step) % m->n_nodes;
+    for (unsigned i = 0; i < m->n_nodes; i++) {
+        unsigned at = (start + i * step) % m->n_nodes, in_zone = 0;
+        bool taken = false;
+        for (unsigned k = 0; k < n; k++) {
+            taken |= chosen[k] == at;
+            in_zone += !strcmp(m->nodes[chosen[k]].zone, m->nodes[at].zone);
+        }
+        if (taken || in_zone > fewest ||
+            (in_zone == fewest && !has_less(m, d->replicas, at, best)))
+            continue;
+        best = at;
+        fewest = in_zone;
+    }
+    return best;
+}
+
+/* Deal the replicas of group `id` to nodes, beginning at place `start`. */
+static void deal(struct dealer *d, uint32_t id, unsigned wanted, unsigned start,
+                 unsigned step)
+{
+    struct cluster_map *m = d->map;
+    struct map_group *g = &m->groups[id];
+    unsigned replicas = MIN_OF(wanted, m->n_nodes);
+    unsigned chosen[REPLICA_COUNT_MAX] = {0}, leader = 0;
 
     assert(replicas <= m->n_nodes && replicas <= REPLICA_COUNT_MAX);
     *g = (struct map_group){
         .id = id, .weight = MAP_WEIGHT_USUAL, .wanted = wanted};
     for (unsigned k = 0; k < replicas; k++) {
+        chosen[k] = choose(d, chosen, k, start, step);
+        d->replicas[chosen[k]]++;
+        if (!d->uniform && has_less(m, d->leads, chosen[k], chosen[leader]))
+            leader = k;
+    }
+    d->leads[chosen[leader]]++;
+    for (unsigned k = 0; k < replicas; k++) {
         const struct map_node *node =
-            &m->nodes[(start + k * step) % m->n_nodes];
+            &m->nodes[chosen[(leader + k) % replicas]];
         struct map_replica *r = &g->replicas[g->n_replicas++];
         r->id = m->next_replica++;
         r->node = node->id;
         memcpy(r->directory, node->directory, ID_BYTES);
         r->state = REPLICA_CREATING;
     }
+}
+
+static void deal_all(struct cluster_map *m, unsigned replicas)
+{
+    struct dealer d = {.map = m, .uniform = !map_has_zones(m)};
+    unsigned n = m->n_nodes;
+
+    assert(n);
+    for (unsigned i = 1; i < n; i++)
+        d.uniform &= m->nodes[i].weight == m->nodes[0].weight;
+    /* The meta group is led by the node whose turn it is after the others. */
+    deal(&d, 0, map_meta_voters(m), (m->n_groups - 1) % n, 1);
+    for (unsigned g = 1; g < m->n_groups; g++)
+        deal(&d, g, replicas, (g - 1) % n, stride(n, (g - 1) / n));
 }
 
 static int compare_nodes(const void *x, const void *y)
@@ -125,11 +194,7 @@ static struct cluster_map *build(const struct map_plan *p)
     m->move_rate = MOVE_RATE_USUAL;
     m->n_groups = p->data_groups + 1;
     m->groups = xcalloc(m->n_groups, sizeof *m->groups);
-    /* The meta group is led by the node whose turn it is after the others. */
-    deal(m, &m->groups[0], 0, n >= 5 ? 5 : 3, p->data_groups % n, 1);
-    for (unsigned g = 1; g < m->n_groups; g++)
-        deal(m, &m->groups[g], g, replicas, (g - 1) % n,
-             stride(n, (g - 1) / n));
+    deal_all(m, replicas);
     /* The first release's programs know no difference. */
     for (unsigned g = 0; m->level < 2 && g < m->n_groups; g++)
         m->groups[g].wanted = m->groups[g].n_replicas;

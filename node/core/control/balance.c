@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/sorted.h"
+#include "proto/map/map_zones.h"
 
 /* Stores that are smaller are not moved to even out disks. */
 #define BYTES_MATTER (UINT64_C(1) << 30)
@@ -32,13 +33,7 @@ static const struct group_facts *facts_of(const struct balance *p,
 unsigned balance_wanted(const struct cluster_map *map,
                         const struct map_group *g)
 {
-    unsigned nodes = 0;
-
-    if (g->id)
-        return g->wanted;
-    for (unsigned i = 0; i < map->n_nodes; i++)
-        nodes += map->nodes[i].state != NODE_LEAVING;
-    return nodes >= 5 ? 5 : 3;
+    return g->id ? g->wanted : map_meta_voters(map);
 }
 
 unsigned balance_staying(const struct map_group *g)

@@ -27,8 +27,8 @@ struct balance {
 void balance_count(struct balance *p, const struct cluster_map *map,
                    const struct facts *facts, uint64_t clock_ms);
 
-/* How many voters the group shall have: of the meta group 5 from five nodes on,
- * else 3; of others what the map says. */
+/* How many voters the group shall have: map_meta_voters() for the meta group,
+ * and what the map says for the others. */
 unsigned balance_wanted(const struct cluster_map *map,
                         const struct map_group *g);
 
