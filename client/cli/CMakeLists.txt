@@ -23,7 +23,7 @@ add_library(coat_cli STATIC
   cluster/cmd_plan.c cluster/cmd_recover.c cluster/cmd_replica.c
   cluster/cmd_settings.c cluster/cmd_status.c cluster/cmd_upgrade.c
   cluster/cmd_slow.c cluster/cmd_top.c
-  cluster/recover_force.c cluster/recover_read.c
+  cluster/node_operand.c cluster/recover_force.c cluster/recover_read.c
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/collection_rows_dump.c dump/collection_rows_load.c dump/hash_rows.c
   dump/jsonl.c dump/keyspace_rows.c dump/library_rows.c

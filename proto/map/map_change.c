@@ -118,6 +118,21 @@ static enum status node_remove(struct cluster_map *map, struct map_node *n,
     return STATUS_OK;
 }
 
+static enum status node_keep(struct map_node *n, struct outcome *o)
+{
+    o->same = n->state != NODE_LEAVING;
+    if (o->same)
+        return STATUS_OK;
+    if (n->lost)
+        return refuse(o, STATUS_INVALID, "the node was declared lost, and can "
+                      "join again only with an empty data directory");
+    if (n->heir || !strncmp(n->client_address, "gone/", strlen("gone/")))
+        return refuse(o, STATUS_INVALID, "another node is replacing it, and a "
+                      "replacement cannot be cancelled");
+    n->state = NODE_SERVING;
+    return STATUS_OK;
+}
+
 static enum status node_change(struct cluster_map *map,
                                const struct map_change *c, struct outcome *o)
 {
@@ -147,6 +162,8 @@ static enum status node_change(struct cluster_map *map,
         n->state = (enum node_state)c->value;
         n->heir = c->heir;
         return STATUS_OK;
+    case MAP_NODE_KEEP:
+        return node_keep(n, o);
     case MAP_NODE_SILENT:
         o->same = n->silent_since == c->value;
         n->silent_since = c->value;
@@ -381,6 +398,8 @@ static bool moves_slots(enum map_change_kind kind)
 
 unsigned map_change_level(enum map_change_kind kind)
 {
+    if (kind == MAP_NODE_KEEP)
+        return 6;
     if (kind == MAP_NOTIFY)
         return 5;
     return kind == MAP_LEVEL ? 1 : kind >= MAP_MOVE_BEGIN ? 3 : 2;
@@ -402,7 +421,7 @@ enum status map_change_apply(struct cluster_map *map,
     else if (map->restoring && moves_slots(c->kind))
         rv = refuse(&o, STATUS_INVALID,
                     "this new cluster is waiting for `coatcheck restore`");
-    else if (c->kind <= MAP_NODE_REMOVE)
+    else if (c->kind <= MAP_NODE_REMOVE || c->kind == MAP_NODE_KEEP)
         rv = node_change(map, c, &o);
     else if (c->kind >= MAP_MOVE_BEGIN && c->kind <= MAP_MOVE_END)
         rv = map_move_change(map, c, &o.id, &o.same, &o.why);

@@ -79,7 +79,10 @@ enum map_change_kind {
     MAP_RESTORED,
     MAP_MOVE_RATE,     /* `value` bytes a second. INVALID: see below */
     MAP_NOTIFY,        /* `value`. INVALID: more than 32 bits */
-    MAP_CHANGE_LAST = MAP_NOTIFY,
+    /* Cancel the removal of `node`; replica moves that have begun still finish.
+     * INVALID: it was declared lost, or is being replaced. Level 6 */
+    MAP_NODE_KEEP,
+    MAP_CHANGE_LAST = MAP_NODE_KEEP,
 };
 /* Groups that have lost their majority: map_recover.h. */
 enum {

@@ -203,6 +203,8 @@ int survey_endpoints(struct cli *cli, struct survey *s)
     arena_init(&s->arena, NULL, 0, SIZE_MAX);
     if (!cli_endpoints(cli, addresses, &n))
         return EXIT_USAGE;
+    if (address_is_path(addresses))
+        s->socket = addresses[0];
     s->nodes = xcalloc(n, sizeof *s->nodes);
     for (unsigned i = 0; i < n; i++) {
         address_format(&addresses[i], text);

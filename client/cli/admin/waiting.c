@@ -237,7 +237,8 @@ static bool look(struct cli *cli, struct cli *quiet, const struct waiting *w,
         if (st->plans && !plan_of(&s, st->turn, ANSWER_MS, &plan))
             l.plan = &plan;
         st->turn += st->plans && !l.plan; /* who knows it is asked again */
-        over = s.map->epoch >= w->epoch && w->done(&l, w->user, &st->left);
+        over = (s.map->epoch >= w->epoch || w->sees_old_maps) &&
+               w->done(&l, w->user, &st->left);
         st->most = MAX_OF(st->most, st->left);
         copy_progress_look(&st->copies, &s, meta_request_now());
         if (l.plan && w->by_plan)

@@ -23,6 +23,7 @@ struct waiting {
                           is copied */
     uint64_t ms;       /* at most; 0: as long as it takes */
     uint64_t epoch;    /* of the change: older maps are not judged by */
+    bool sees_old_maps; /* `done` gets them anyway, and checks the epoch */
     /* The cluster does it by itself: ask for its plan, which says what is in
      * the way. This is what waits if it is paused: "its replicas will move";
      * NULL: the plan does not matter. */

@@ -4,11 +4,12 @@
 #include <string.h>
 
 #include "client/cli/cluster/cmd_node.h"
+#include "client/cli/cluster/node_operand.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
 #include "proto/codec/join.h"
 
-enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH, KEY_FORCE };
+enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH, KEY_FORCE, KEY_CANCEL };
 
 static const struct argp_option options[] = {
     {"zone", KEY_ZONE, "NAME", 0,
@@ -24,6 +25,8 @@ static const struct argp_option options[] = {
      "With drain, remove, replace: proceed even if a group has no majority or "
      "would have none while the node is stopped, or if the --with node is "
      "unsuitable", 0},
+    {"cancel", KEY_CANCEL, 0, 0,
+     "With remove: keep a node whose removal has not finished", 0},
     {0},
 };
 
@@ -72,11 +75,11 @@ static void check(struct node_args *a, struct argp_state *state)
     if (v->run && !a->whom)
         argp_error(state, v->run == node_add
                               ? "missing HOST:PORT, the node's client address"
-                              : "missing node number: see `coatcheck node "
-                                "list`");
+                              : "missing node number or name: see `coatcheck "
+                                "node list`");
     if ((a->zone || a->weight) && !v->zone)
         argp_error(state, "--zone and --weight apply only to add");
-    if (a->with && !v->with)
+    if (a->with_text && !v->with)
         argp_error(state, "--with applies only to replace");
     if (a->force && !v->force)
         argp_error(state, "--force applies only to drain, remove and replace");
@@ -84,11 +87,10 @@ static void check(struct node_args *a, struct argp_state *state)
         argp_error(state, "--wait does not apply to list and undrain");
     if (a->how.dry_run && !v->later)
         argp_error(state, "--dry-run does not apply to list and undrain");
-    if (v->run && v->run != node_add)
-        a->node = number(a->whom, UINT32_MAX, "NODE must be a number from "
-                         "`coatcheck node list`", state);
-    if (a->with && a->with == a->node)
-        argp_error(state, "a node cannot replace itself");
+    if (a->cancel && strcmp(v->name, "remove") != 0)
+        argp_error(state, "--cancel applies only to remove");
+    if (a->cancel && (a->force || a->how.wait))
+        argp_error(state, "--force and --wait do not apply to --cancel");
 }
 
 static error_t take(int key, char *arg, struct argp_state *state)
@@ -110,8 +112,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
                            state);
         return 0;
     case KEY_WITH:
-        a->with = number(arg, UINT32_MAX, "--with must be a node number",
-                         state);
+        a->with_text = arg;
+        return 0;
+    case KEY_CANCEL:
+        a->cancel = true;
         return 0;
     case KEY_FORCE:
         a->force = true;
@@ -137,6 +141,7 @@ static const struct argp argp = {
     "interrupting clients; it lasts until that restart or undrain. remove "
     "moves a node's replicas to other nodes, and then the node exits. replace "
     "does the same, and also works for a node that has lost its data.\v"
+    NODE_OPERAND_HELP "\n\n"
     "You can also remove or replace a node that does not answer. All of these "
     "commands are safe to repeat. A change that cannot be completed safely is "
     "refused before anything is changed: exit code 4.",
@@ -162,13 +167,32 @@ void node_say(struct cli *cli, uint32_t node, const char *state,
     fflush(cli->out); /* --wait may go on for long */
 }
 
+static int find_nodes(struct cli *cli, struct node_args *a)
+{
+    char what[32];
+    int code;
+
+    snprintf(what, sizeof what, "node %s", a->verb);
+    code = node_operand(cli, what, a->whom, &a->node);
+    if (!code && a->with_text)
+        code = node_operand(cli, what, a->with_text, &a->with);
+    if (!code && a->with == a->node)
+        code = cli_error(cli, EXIT_USAGE, "%s: a node cannot replace itself",
+                         what);
+    return code;
+}
+
 int cmd_node(struct cli *cli, int argc, char **argv)
 {
     struct node_args a = {0};
     const struct verb *v;
+    int code;
 
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
     v = verb_of(a.verb);
-    return v->run ? v->run(cli, &a) : node_list(cli);
+    if (!v->run)
+        return node_list(cli);
+    code = v->run == node_add ? 0 : find_nodes(cli, &a);
+    return code ? code : v->run(cli, &a);
 }

@@ -9,6 +9,8 @@ struct node_args {
     const char *verb, *whom; /* "add", "db4:7410" */
     uint32_t node;           /* of all verbs but add and list */
     uint32_t with;           /* replace: the heir; 0: any */
+    const char *with_text;   /* ... as it was given */
+    bool cancel;             /* remove --cancel */
     const char *zone;        /* NULL: not given */
     uint32_t weight;         /* 0: not given */
     bool force;              /* although a group lacks its majority */
@@ -35,8 +37,9 @@ void node_say(struct cli *cli, uint32_t node, const char *state,
  * begins what is said. */
 int node_wait_drained(struct cli *cli, const struct node_args *a,
                       uint64_t epoch, const char *what);
-int node_wait_gone(struct cli *cli, const struct node_args *a,
-                   uint64_t epoch, const char *what);
+/* `cancellable`: fail if such a map does not show the node as leaving. */
+int node_wait_gone(struct cli *cli, const struct node_args *a, uint64_t epoch,
+                   bool cancellable, const char *what);
 /* Until a new node has its replicas, and nothing else is under way. */
 int node_wait_filled(struct cli *cli, const struct node_args *a,
                      uint32_t node, const char *what);

@@ -362,7 +362,7 @@ int node_replace(struct cli *cli, const struct node_args *a)
         return code;
     if (!wiped)
         return node_change(cli, a);
-    code = node_wait_gone(cli, a, epoch, g.what);
+    code = node_wait_gone(cli, a, epoch, false, g.what);
     if (!code)
         node_say(cli, g.node, "joined", "node %u (%s) replaces node %u",
                  g.node, g.text, a->node);

@@ -72,6 +72,10 @@ static int plan(const struct cluster_map *map, struct map_change *c,
     struct wish *w = user;
     const struct map_node *n = map_node_find(map, w->a->node);
 
+    if (!n && w->a->node < map->next_node && w->a->cancel)
+        return cli_error(w->cli, EXIT_REFUSED,
+                         "%s: refused: too late, the node has been removed: "
+                         "add it again with an empty data directory", w->what);
     /* Who asks again, or waits again, is not refused for being late. */
     if (!n && w->a->node < map->next_node && is_to_go(w->a))
         return CHANGED_ALREADY;
@@ -83,6 +87,10 @@ static int plan(const struct cluster_map *map, struct map_change *c,
                                "list`");
     w->before = n->state;
     c->node = n->id;
+    if (w->a->cancel) {
+        c->kind = MAP_NODE_KEEP;
+        return 0;
+    }
     if (!strcmp(w->a->verb, "drain"))
         return plan_drain(map, w, n, c);
     if (is_to_go(w->a)) {
@@ -93,8 +101,9 @@ static int plan(const struct cluster_map *map, struct map_change *c,
             c->heir = 0; /* it has gone since */
     } else if (n->state == NODE_LEAVING) {
         return cli_error(w->cli, EXIT_REFUSED,
-                         "%s: refused: the node is being removed, and that "
-                         "cannot be undone", w->what);
+                         "%s: refused: the node is being removed: run "
+                         "`coatcheck node remove %u --cancel` to keep it",
+                         w->what, n->id);
     } else {
         c->value = NODE_SERVING;
     }
@@ -123,7 +132,7 @@ static int finish(struct cli *cli, const struct node_args *a, uint64_t epoch,
                      a->node);
         return code;
     }
-    code = node_wait_gone(cli, a, epoch, what);
+    code = node_wait_gone(cli, a, epoch, true, what);
     if (!code)
         node_say(cli, a->node, waits ? "removed" : "leaving",
                  waits ? GONE_TEXT
@@ -143,11 +152,21 @@ int node_change(struct cli *cli, const struct node_args *a)
                                       .forced = a->force}};
     int code;
 
-    snprintf(what, sizeof what, "node %s %u", a->verb, a->node);
+    snprintf(what, sizeof what, "node %s %u%s", a->verb, a->node,
+             a->cancel ? " --cancel" : "");
     code = change_map(cli, &m);
     if (code == CHANGED_ALREADY) {
         node_say(cli, a->node, "removed", GONE_TEXT, a->node);
         return EXIT_DONE;
     }
-    return code || a->how.dry_run ? code : finish(cli, a, m.epoch, what);
+    if (code || a->how.dry_run)
+        return code;
+    if (!a->cancel)
+        return finish(cli, a, m.epoch, what);
+    node_say(cli, a->node, w.before == NODE_DRAINING ? "draining" : "serving",
+             m.same && !m.doubted
+                 ? "node %u is not being removed; nothing was changed"
+                 : "node %u stays in the cluster: its removal is cancelled",
+             a->node);
+    return EXIT_DONE;
 }

@@ -38,10 +38,13 @@ static void print_table(struct cli *cli, const struct survey *s)
     static const struct report_column columns[] = {
         {"NODE", true}, {"ADDRESS", false}, {"ZONE", false}, {"WEIGHT", true},
         {"STATE", false}, {"REPLICAS", true}, {"LEADS", true},
-        {"SILENT FOR", false}};
+        {"SILENT FOR", false}, {"NAME", false}};
     struct report r;
+    bool named = false;
 
-    report_init(&r, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < s->map->n_nodes; i++)
+        named |= s->map->nodes[i].name[0] != 0;
+    report_init(&r, columns, (unsigned)ARRAY_LEN(columns) - !named);
     for (unsigned i = 0; i < s->map->n_nodes; i++) {
         const struct map_node *n = &s->map->nodes[i];
         char id[16], weight[16], replicas[16], leads[16], silent[32];
@@ -52,7 +55,8 @@ static void print_table(struct cli *cli, const struct survey *s)
         silence(s, n, silent, sizeof silent);
         report_row(&r, (const char *const[]){
                            id, n->client_address, n->zone, weight,
-                           state_name(n->state), replicas, leads, silent});
+                           state_name(n->state), replicas, leads, silent,
+                           n->name});
     }
     report_print(&r, cli->out);
     report_release(&r);

@@ -53,7 +53,8 @@ static const char *illness(const struct survey *s, uint32_t node,
             n = &s->nodes[i].status;
     if (!n)
         return "does not answer";
-    if (slice_equal(n->state, slice_str("stopping")))
+    if (slice_equal(n->state, slice_str("stopping")) ||
+        slice_equal(n->state, slice_str("removed")))
         return "is stopping";
     if (!r || (!slice_equal(r->role, slice_str("leader")) &&
                !slice_equal(r->role, slice_str("follower")) &&
@@ -121,24 +122,46 @@ int node_wait_drained(struct cli *cli, const struct node_args *a,
     return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
 }
 
+struct removal {
+    uint32_t node;
+    uint64_t epoch;
+    bool cancellable; /* the map of `epoch` shows the node as leaving */
+    bool cancelled;
+};
+
 static bool has_gone(const struct waiting_look *l, void *user, unsigned *left)
 {
-    const uint32_t *node = user;
+    struct removal *r = user;
+    const struct map_node *n = map_node_find(l->s->map, r->node);
 
-    *left = node_replicas(l->s, *node);
-    return !map_node_find(l->s->map, *node);
+    /* A removed node may never get the map that lacks it. */
+    for (unsigned i = 0; i < l->s->n_nodes; i++) {
+        const struct node_status *status = &l->s->nodes[i].status;
+        if (status->node == r->node &&
+            slice_equal(status->state, slice_str("removed")))
+            return true;
+    }
+    if (l->s->map->epoch < r->epoch)
+        return false;
+    *left = node_replicas(l->s, r->node);
+    r->cancelled = r->cancellable && n && n->state != NODE_LEAVING;
+    return !n || r->cancelled;
 }
 
-int node_wait_gone(struct cli *cli, const struct node_args *a,
-                   uint64_t epoch, const char *what)
+int node_wait_gone(struct cli *cli, const struct node_args *a, uint64_t epoch,
+                   bool cancellable, const char *what)
 {
-    uint32_t node = a->node;
+    struct removal r = {a->node, epoch, cancellable, false};
     const struct waiting w = {.what = what, .unit = "replicas",
                               .ms = a->how.ms, .by_plan =
                                   "its replicas will move",
-                              .done = has_gone, .epoch = epoch, .user = &node};
+                              .done = has_gone, .epoch = epoch,
+                              .sees_old_maps = true, .user = &r};
+    int code = a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
 
-    return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
+    return r.cancelled ? cli_error(cli, EXIT_REFUSED, "%s: the removal was "
+                                   "cancelled, and the node stays", what)
+                       : code;
 }
 
 struct filling {

@@ -8,13 +8,15 @@
 #include "client/cli/admin/plan.h"
 #include "client/cli/admin/wait_options.h"
 #include "client/cli/admin/waiting.h"
+#include "client/cli/cluster/node_operand.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
 
 struct replica_args {
     const char *verb;
     unsigned n;           /* of operands, the verb left out */
-    uint32_t operand[3];  /* group, node, node */
+    uint32_t group;
+    const char *nodes[2];
     struct wait_options how;
 };
 
@@ -46,10 +48,14 @@ static error_t take(int key, char *arg, struct argp_state *state,
         }
         if (a->n == n)
             return ARGP_ERR_UNKNOWN;
+        if (a->n++) {
+            a->nodes[a->n - 2] = arg;
+            return 0;
+        }
         if (!parse_u64(arg, &number) || number > UINT32_MAX)
-            argp_error(state, "%s must be a number, not '%.100s'", names[a->n],
+            argp_error(state, "%s must be a number, not '%.100s'", names[0],
                        arg);
-        a->operand[a->n++] = (uint32_t)number;
+        a->group = (uint32_t)number;
         return 0;
     case ARGP_KEY_END:
         if (!a->verb)
@@ -209,6 +215,7 @@ static const struct argp move_argp = {
     "Move a group's replica from node FROM to node TO. The new replica "
     "receives all data and becomes a voter before the old one is removed; "
     "`coatcheck plan` shows the progress. Safe to repeat.\v"
+    NODE_OPERAND_HELP "\n\n"
     "The cluster balances replicas automatically and may move this one again; "
     "`coatcheck pause` prevents that.",
 };
@@ -239,12 +246,16 @@ int cmd_replica(struct cli *cli, int argc, char **argv)
     struct wish w = {.cli = cli, .what = what};
     struct change_map m = {.plan = plan_move, .undoable = true,
                            .change = {.kind = MAP_REPLICA_LEAVE}};
+    int code;
 
     if (cli_parse(cli, &move_argp, argc, argv, &a))
         return EXIT_USAGE;
-    w.group = a.operand[0];
-    w.from = a.operand[1];
-    w.to = a.operand[2];
+    w.group = a.group;
+    code = node_operand(cli, "replica move", a.nodes[0], &w.from);
+    if (!code)
+        code = node_operand(cli, "replica move", a.nodes[1], &w.to);
+    if (code)
+        return code;
     snprintf(what, sizeof what, "replica move %u %u %u", w.group, w.from, w.to);
     if (w.from == w.to)
         return cli_error(cli, EXIT_USAGE, "%s: FROM and TO are the same node",
@@ -260,6 +271,7 @@ static const struct argp transfer_argp = {
     "Transfer a group's leadership to NODE and make it the group's preferred "
     "leader. Takes a few seconds, after any snapshot that the group's leader "
     "is sending; writes pause for a few milliseconds.\v"
+    NODE_OPERAND_HELP "\n\n"
     "The node must have a replica of the group. The cluster balances leaders "
     "automatically and may move this one again; `coatcheck pause` prevents "
     "that.",
@@ -289,11 +301,14 @@ int cmd_leader(struct cli *cli, int argc, char **argv)
     struct wish w = {.cli = cli, .what = what};
     struct change_map m = {.plan = plan_transfer,
                            .change = {.kind = MAP_REPLICA_FIRST}};
+    int code;
 
     if (cli_parse(cli, &transfer_argp, argc, argv, &a))
         return EXIT_USAGE;
-    w.group = a.operand[0];
-    w.to = a.operand[1];
+    w.group = a.group;
+    code = node_operand(cli, "leader transfer", a.nodes[0], &w.to);
+    if (code)
+        return code;
     snprintf(what, sizeof what, "leader transfer %u %u", w.group, w.to);
     return ask(cli, &w, &m, &a.how, &task);
 }

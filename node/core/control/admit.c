@@ -111,16 +111,17 @@ static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
                   why.silent ? ", not counting those that do not answer" : "");
 }
 
-/* A removal is not taken back. map_change_apply() allows that, as logs of
- * earlier releases may have it. One that is proposed is not in the map yet: a
- * change that names its epoch fails behind it, any other has to wait. */
+/* Only MAP_NODE_KEEP cancels a removal. map_change_apply() lets MAP_NODE_STATE
+ * do it too, as logs of earlier releases may have that. A proposed removal is
+ * not in the map yet: a change that names its epoch fails after it, and any
+ * other has to wait. */
 static enum status admit_staying(struct shard *s, const struct replica *r,
                                  const struct map_change *c)
 {
     if (map_node_find(r->machine.map, c->node)->state == NODE_LEAVING)
         return refuse(s, STATUS_DENIED,
-                      "node %u is being removed, and a removal cannot be "
-                      "cancelled", c->node);
+                      "node %u is being removed: run `coatcheck node remove "
+                      "%u --cancel` to keep it", c->node, c->node);
     if (!c->epoch &&
         (r->applied < r->lead_floor || proposals_in_flight(&r->proposals) ||
          !proposals_open_empty(&r->proposals)))

@@ -424,6 +424,32 @@ static void the_cluster_port_waits_for_its_level(void **state UNUSED)
     map_free(m);
 }
 
+/* Would break: a node without data would count as a member again. */
+static void lost_and_replaced_nodes_cannot_be_kept(void **state)
+{
+    struct cluster_map *m = sample_map(4, 1, 3);
+    struct map_change add = {.kind = MAP_NODE_ADD, .node = 2,
+                             .row = sample_node(2)};
+
+    (void)state;
+    add.row.directory[7]++;
+    m->nodes[0].lost = true;
+    m->nodes[0].state = NODE_LEAVING;
+    assert_int_equal(apply(m, add), STATUS_OK);
+    m->nodes[1].heir = 0; /* its replacement was removed, too */
+    add.node = 3;
+    add.row = sample_node(9);
+    assert_int_equal(apply(m, add), STATUS_OK);
+    m->nodes[3].state = NODE_LEAVING;
+    for (uint32_t n = 1; n <= 4; n++) {
+        assert_int_equal(apply(m, about(MAP_NODE_KEEP, n, 0, 0, 0)),
+                         n < 4 ? STATUS_INVALID : STATUS_OK);
+        assert_int_equal(m->nodes[n - 1].state,
+                         n < 4 ? NODE_LEAVING : NODE_SERVING);
+    }
+    map_free(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +467,7 @@ int main(void)
         cmocka_unit_test(one_backup_comes_and_no_slot_moves_meanwhile),
         cmocka_unit_test(whatever_is_asked_the_map_stays_right),
         cmocka_unit_test(who_was_to_go_stays_when_its_heir_goes),
+        cmocka_unit_test(lost_and_replaced_nodes_cannot_be_kept),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,6 +43,8 @@ static void what_makes_no_sense_is_refused_by_name(void **state)
         {{"node", "kill", "3"}, "not 'kill'"},
         {{"node", "drain"}, "missing node number"},
         {{"node", "drain", "db4:7410"}, "not 'db4:7410'"},
+        {{"node", "drain", "0"}, "not '0'"},
+        {{"node", "drain", "3", "--cancel"}, "applies only to remove"},
         {{"node", "list", "3"}, "takes no node"},
         {{"node", "add"}, "HOST:PORT"},
         {{"node", "add", "a:1", "--zone=rack 7"}, "a zone name must be"},
@@ -223,6 +225,47 @@ static void a_drain_waits_for_a_majority_of_the_others(void **state)
     }
 }
 
+/* Would break: a command would act on another node than the one meant. */
+static void nodes_are_found_by_name_and_as_self(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+    char third[ADDRESS_MAX + 1];
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        memcpy(t->f.map->nodes[i].name, i == 1 ? "db2" : "db1", 4);
+    memcpy(third, t->f.map->nodes[2].client_address, sizeof third);
+    fake_thread_start(&t->f);
+    EXPECT(0, "node 2 can lead groups again\n", "node", "undrain", "db2");
+    EXPECT(4, "", "node", "remove", "db1");
+    EXPECT(1, "", "node", "remove", "db");
+    EXPECT(2, "", "node", "replace", "2", "--with", "db2");
+    EXPECT(2, "", "node", "drain", "self");
+    e = third;
+    EXPECT(0, "node 3 can lead groups again\n", "node", "undrain", "self");
+    nodes_stop(t);
+}
+
+/* Would break: a cancellation that came too late would look successful. */
+static void cancel_says_what_became_of_the_node(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    t->f.map->next_node = 9;
+    t->f.map->nodes[2].state = NODE_LEAVING;
+    fake_thread_start(&t->f);
+    EXPECT(0, "node 3 stays in the cluster: its removal is cancelled\n", "node",
+           "remove", "3", "--cancel");
+    EXPECT(0, "node 3 is not being removed; nothing was changed\n", "node",
+           "remove", "3", "--cancel");
+    EXPECT(4, "", "node", "remove", "7", "--cancel");
+    EXPECT(1, "", "node", "remove", "9", "--cancel");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +277,8 @@ int main(void)
         cmocka_unit_test(a_replacement_that_was_interrupted_is_finished),
         cmocka_unit_test(a_blank_node_is_not_invited_if_that_is_refused),
         cmocka_unit_test(a_drain_waits_for_a_majority_of_the_others),
+        cmocka_unit_test(nodes_are_found_by_name_and_as_self),
+        cmocka_unit_test(cancel_says_what_became_of_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

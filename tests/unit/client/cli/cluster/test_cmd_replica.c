@@ -42,7 +42,8 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "replica", "move", "1", "2");
     EXPECT(2, "", "replica", "move", "1", "2", "2");
     EXPECT(2, "", "replica", "remove", "1", "2", "3");
-    EXPECT(2, "", "leader", "transfer", "1", "x");
+    EXPECT(2, "", "leader", "transfer", "x", "1");
+    EXPECT(2, "", "leader", "transfer", "1", "x:7410");
     EXPECT(2, "", "leader", "transfer", "1", "2", "3");
 }
 

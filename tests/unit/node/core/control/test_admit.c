@@ -110,7 +110,7 @@ static void a_node_that_is_needed_stays(void **state)
 }
 
 /* Broken: who may only drain nodes undoes what an admin has ordered. */
-static void a_removal_is_not_taken_back(void **state)
+static void undrain_does_not_cancel_a_removal(void **state)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .node = 4,
                            .value = NODE_LEAVING};
@@ -358,12 +358,22 @@ static void a_replica_moves_only_where_it_can_arrive(void **state)
     end();
 }
 
+/* Broken: a node of the previous release gets an entry that it cannot apply. */
+static void cancelling_a_removal_needs_level_6(void **state)
+{
+    (void)state;
+    start(3, 5);
+    assert_refused((struct map_change){.kind = MAP_NODE_KEEP, .node = 3},
+                   STATUS_DENIED, "coatcheck upgrade");
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_node_takes_a_change),
         cmocka_unit_test(a_node_that_is_needed_stays),
-        cmocka_unit_test(a_removal_is_not_taken_back),
+        cmocka_unit_test(undrain_does_not_cancel_a_removal),
         cmocka_unit_test(nor_is_one_that_is_under_way),
         cmocka_unit_test(what_fits_nowhere_stays),
         cmocka_unit_test(what_the_cluster_finds_out_nobody_says),
@@ -372,6 +382,7 @@ int main(void)
         cmocka_unit_test(who_makes_the_majority_is_not_drained),
         cmocka_unit_test(a_replica_moves_only_where_it_can_arrive),
         cmocka_unit_test(an_heir_without_majority_is_refused_when_rehearsed),
+        cmocka_unit_test(cancelling_a_removal_needs_level_6),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
