@@ -84,7 +84,10 @@
       "check the program that reads this node's standard error")               \
     X(SLOTS_LOCKED, slots_locked, critical,                                    \
       "a transaction has kept slots locked for more than 30 s",                \
-      "restore the coordinating group's majority, or see `coatcheck recover`")
+      "restore the coordinating group's majority, or see `coatcheck recover`") \
+    X(ZONE_RISK, zone_risk, warning,                                           \
+      "this node leads a group that the loss of one zone would stop",          \
+      "see `coatcheck plan`; if nothing is planned, add nodes in other zones")
 
 enum alarm {
 #define X(constant, name, severity, meaning, advice) ALARM_##constant,

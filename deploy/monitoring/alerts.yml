@@ -166,9 +166,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a transaction has kept slots locked for more than 30 s"
           description: "restore the coordinating group's majority, or see `coatcheck recover`"
+      - alert: CoatcheckZoneRisk
+        expr: coatcheck_alarm{alarm="zone_risk"} == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node leads a group that the loss of one zone would stop"
+          description: "see `coatcheck plan`; if nothing is planned, add nodes in other zones"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|log_dropped|slots_locked"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|log_dropped|slots_locked|zone_risk"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -31,6 +31,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="not_a_member"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="log_dropped"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="zone_risk"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
     promql_expr_test:
@@ -68,6 +69,7 @@ tests:
           - {labels: '{alertname="CoatcheckNotAMember", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckZoneRisk", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 67m

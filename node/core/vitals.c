@@ -6,6 +6,8 @@
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/shard_state.h"
+#include "proto/base/sorted.h"
+#include "proto/map/map_zones.h"
 #include "raft/message.h"
 
 /* ---- counting ---- */
@@ -223,13 +225,26 @@ static void add_leader(const struct shard *s, const struct map_group *g,
     uint64_t now_ms = shard_clock(s);
     uint64_t clock_ms = clock_peek(&r->clock, s->now, INT64_MIN / 2);
     uint64_t ahead_ms = clock_ms - MIN_OF(clock_ms, now_ms);
+    const char *zone = map_critical_zone(s->map, g);
 
+    if (zone && note(&sum->zone_risk, g->id))
+        snprintf(sum->risky_zone, sizeof sum->risky_zone, "%s", zone);
     if (is_thin(s->map, g))
         note(&sum->thin, g->id);
     if (ahead_ms > VITALS_CLOCK_MS)
         note(&sum->ahead, g->id);
     sum->ahead_ms = MAX_OF(sum->ahead_ms, ahead_ms);
     add_locks(s, r, sum);
+}
+
+/* Is this node to take over a replica from a node that it replaces? */
+static bool inherits(const struct shard *s, const struct map_group *g)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (g->replicas[i].state != REPLICA_LEAVING &&
+            map_node_find(s->map, g->replicas[i].node)->heir == s->o.node)
+            return true;
+    return false;
 }
 
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
@@ -246,7 +261,11 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
         const struct map_replica *row = map_replica_on(g, s->o.node);
         const struct replica *r;
         const char *why;
-        if (!row || g->id % s->o.shards != s->o.shard)
+        if (g->id % s->o.shards != s->o.shard)
+            continue;
+        if (!row && inherits(s, g) && note(&sum->unready, g->id))
+            sum->unready_why = "has not moved here from the replaced node yet";
+        if (!row)
             continue;
         r = shard_find(s, g->id);
         if (r && r->mode != REPLICA_DROPPED)
@@ -279,6 +298,37 @@ unsigned vitals_peers(const struct shard *s, struct peer_vitals *out)
                                               MAX_OF(p->level, 1u)};
     }
     return n;
+}
+
+/* The map does not say whether a leaving replica still votes, so a majority
+ * with or without such replicas counts. */
+static bool reaches_group(const struct shard *s, const struct map_group *g,
+                          const struct peer_vitals *peers, unsigned n_peers)
+{
+    int active = 0, leaving = 0; /* reachable minus unreachable */
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        const struct peer_vitals *p =
+            SORTED_FIND(peers, n_peers, node, r->node);
+        int vote = r->node == s->o.node || (p && p->up) ? 1 : -1;
+        active += r->state == REPLICA_ACTIVE ? vote : 0;
+        leaving += r->state == REPLICA_LEAVING ? vote : 0;
+    }
+    return active > 0 || active + leaving > 0;
+}
+
+bool vitals_reaches_majority(const struct shard *s)
+{
+    struct peer_vitals peers[NODE_COUNT_MAX];
+    unsigned n = vitals_peers(s, peers);
+
+    for (unsigned i = 1; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        if (g->state != GROUP_BORN && reaches_group(s, g, peers, n))
+            return true;
+    }
+    return false;
 }
 
 int64_t vitals_clock_skew(const struct shard *s)

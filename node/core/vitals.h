@@ -74,6 +74,8 @@ struct shard_vitals {
     struct troubled bad_block, unflushed;
     struct troubled disputed; /* led here; no majority of its replicas agrees */
     struct troubled thin;     /* led here; it has fewer replicas than wanted */
+    struct troubled zone_risk; /* led here; the loss of one zone stops it */
+    char risky_zone[ZONE_NAME_MAX + 1]; /* that zone, for zone_risk.group */
     struct troubled ahead;    /* led here; its clock is ahead, */
     uint64_t ahead_ms;        /* ... the furthest by so much */
     /* In groups that are led here: */
@@ -110,6 +112,10 @@ struct peer_vitals {
 };
 /* All other nodes of the map, into out[NODE_COUNT_MAX]; gives how many. */
 unsigned vitals_peers(const struct shard *s, struct peer_vitals *out);
+
+/* Do this node and the peers that are up hold a majority of at least one data
+ * group? Leaders are ignored, so an election does not change the result. */
+bool vitals_reaches_majority(const struct shard *s);
 
 /* How far this node's wall clock is ahead of the others', in ms; behind: less
  * than 0. Of two others or more the nearer middle one counts, so that one wrong

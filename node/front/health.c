@@ -46,6 +46,29 @@ static void judge_ready(const struct vitals *v, struct health *h)
         say_groups(h->unready, v->shards.unready, v->shards.unready_why);
 }
 
+/* A node forwards what it cannot answer, so its own replicas do not matter. */
+static void judge_serving(const struct vitals *v, struct health *h)
+{
+    if (v->condition != CONDITION_SERVING)
+        memcpy(h->not_serving, h->unready, sizeof h->not_serving);
+    else if (v->cut_off)
+        say(h->not_serving, "it cannot reach a majority of any data group");
+    else if (v->restoring)
+        say(h->not_serving, "the cluster is waiting for a restore");
+    else if (v->users_unknown)
+        say(h->not_serving, "it has not received the cluster's users yet");
+}
+
+static void judge_zones(const struct shard_vitals *s, struct health *h)
+{
+    char what[ZONE_NAME_MAX + 64];
+
+    snprintf(what, sizeof what, "would stop if %s%s failed",
+             s->risky_zone[0] ? "zone " : "the nodes without a zone",
+             s->risky_zone);
+    say_groups(h->alarms[ALARM_ZONE_RISK], s->zone_risk, what);
+}
+
 static void judge_replicas(const struct shard_vitals *s, struct health *h)
 {
     say_groups(h->alarms[ALARM_NO_LEADER], s->leaderless, "has no leader");
@@ -194,6 +217,8 @@ void health_judge(const struct vitals *v, struct health *out)
 {
     *out = (struct health){0};
     judge_ready(v, out);
+    judge_serving(v, out);
+    judge_zones(&v->shards, out);
     judge_replicas(&v->shards, out);
     judge_locks(&v->shards, out);
     judge_peers(v, out);

@@ -1,6 +1,6 @@
 /* health.h - what a node's vitals mean: is it ready, and which alarms are on?
  *
- * Pure. Every door tells the same by it: /readyz, metrics and status. */
+ * Pure. Every door tells the same by it: probes, metrics and status. */
 #ifndef NODE_FRONT_HEALTH_H
 #define NODE_FRONT_HEALTH_H
 
@@ -14,6 +14,8 @@ struct health {
      * replicas votes and follows a leader closely. Then the next node may be
      * restarted. */
     char unready[HEALTH_TEXT_SIZE];
+    /* Why a load balancer should send it no clients; "": it serves them. */
+    char not_serving[HEALTH_TEXT_SIZE];
     /* Of each alarm what exactly is wrong; "": it is off. */
     char alarms[ALARMS][HEALTH_TEXT_SIZE];
 };

@@ -40,6 +40,7 @@
 enum {
     STOP_MS = 15000,
     ANSWERS_MS = 3000,
+    REMOVED_ANSWERS_MS = 6000, /* its admin socket stays open for up to 5 s */
     REPLIES_MS = 2000,
     WORKERS_MS = 2000,
 };
@@ -127,16 +128,19 @@ static unsigned owing(struct loop *l)
 
 static void answer_clients(struct node *n)
 {
+    unsigned ms =
+        n->dir.init == INIT_STATE_REMOVED ? REMOVED_ANSWERS_MS : ANSWERS_MS;
+
     atomic_store(&n->owing, n->n_loops);
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct post *p = xcalloc(1, sizeof *p);
         p->run = run_close;
         post_to(&n->loops[0], &n->loops[i], p);
     }
-    run_until_none(&n->loops[0], owing, ANSWERS_MS);
+    run_until_none(&n->loops[0], owing, ms);
     if (owing(&n->loops[0]))
-        log_warn("clients_not_answered", "after_ms=%d why=\"the outcome of "
-                 "their requests is still unknown\"", ANSWERS_MS);
+        log_warn("clients_not_answered", "after_ms=%u why=\"the outcome of "
+                 "their requests is still unknown\"", ms);
 }
 
 void stop_loop(struct loop *l)

@@ -49,6 +49,7 @@ void status_request_encode(const struct status_request *m, struct buf *out)
     q.has_claims = q.claims = m->claims;
     q.inspect = (uint32_t *)(uintptr_t)m->inspect;
     q.n_inspect = m->n_inspect;
+    q.has_probe = q.probe = m->probe;
     size = coat__wire__status_request__get_packed_size(&q);
     if (size)
         coat__wire__status_request__pack(&q, buf_grow(out, size));
@@ -65,7 +66,8 @@ enum status status_request_decode(struct slice bytes, struct arena *arena,
         return STATUS_BAD_MESSAGE;
     if (q->n_inspect > GROUP_COUNT_MAX + 1)
         return STATUS_INVALID;
-    *m = (struct status_request){q->claims, q->inspect, (unsigned)q->n_inspect};
+    *m = (struct status_request){q->claims, q->inspect, (unsigned)q->n_inspect,
+                                 q->probe};
     return STATUS_OK;
 }
 
@@ -200,6 +202,7 @@ static Coat__Wire__NodeHealth *health_fill(struct arena *a,
 
     coat__wire__node_health__init(to);
     to->unready = from->unready.size ? text(a, from->unready) : NULL;
+    to->not_serving = from->has_serving ? text(a, from->not_serving) : NULL;
     to->n_alarms = from->n_alarms;
     to->alarms = take(a, from->n_alarms, sizeof(void *));
     for (unsigned i = 0; i < from->n_alarms; i++) {
@@ -362,7 +365,9 @@ static bool health_read(const Coat__Wire__NodeHealth *from, struct arena *arena,
                                           of_text(a->advice)};
     }
     *to = (struct node_health){of_text(from->unready), alarms,
-                               (unsigned)from->n_alarms};
+                               (unsigned)from->n_alarms,
+                               from->not_serving != NULL,
+                               of_text(from->not_serving)};
     return true;
 }
 

@@ -123,6 +123,7 @@ struct status_request {
     bool claims;
     const uint32_t *inspect; /* groups */
     unsigned n_inspect;
+    bool probe;
 };
 
 /* What has come of reading a store through. These numbers are on the wire. */
@@ -182,6 +183,8 @@ struct node_health {
     struct slice unready; /* why it is not ready; empty: it is */
     const struct alarm_status *alarms;
     unsigned n_alarms;
+    bool has_serving;         /* false: an earlier release */
+    struct slice not_serving; /* why it cannot serve clients; empty: it can */
 };
 
 enum { STATUS_LOCKS_MAX = 256 };

@@ -250,3 +250,19 @@ def a_cluster_of_the_second_release_is_upgraded_under_load():
         expect(got == [e.encode() for e in pushed], f"the list: {got}")
         level_6_works(c)
         c.wait_healthy()
+
+
+@test(slow=True, plain="it makes its own users")
+def health_checks_a_node_of_the_second_release():
+    """Breaks if a newer command line takes an older node for dead."""
+    build_release(2)
+    with Cluster(1, groups=1, start=False) as c:
+        c.nodes[1].daemon = SECOND
+        c.start()
+        expect(c.cli("health", "--serving").code == 0, "it serves")
+        done = c.cli("user", "add", "root", "--role", "admin",
+                     "--new-password-file", "-", stdin=b"password1234")
+        expect(done.code == 0, done.err)
+        expect(c.cli("health").code == 0, "it is alive")
+        done = c.cli("health", "--serving")
+        expect(done.code == 4 and "without a login" in done.err, done.err)

@@ -74,6 +74,11 @@ void alarms_set_json(json_t *node, const struct node_status *s)
                                       : json_null());
     if (h->unready.size)
         json_set_bytes(node, "unready", h->unready);
+    json_object_set_new(node, "serving",
+                        h->has_serving ? json_boolean(!h->not_serving.size)
+                                       : json_null());
+    if (h->not_serving.size)
+        json_set_bytes(node, "not_serving", h->not_serving);
     for (unsigned i = 0; i < h->n_alarms; i++) {
         json_t *j = json_object();
         json_set_bytes(j, "name", h->alarms[i].name);

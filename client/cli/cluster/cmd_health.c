@@ -1,76 +1,153 @@
-/* cmd_health.c - the command health: /livez and /readyz without HTTP.
+/* cmd_health.c - the command health: the HTTP probes without HTTP.
  *
  * A node's status is gathered from all its loops: who tells it is alive. */
 #include <argp.h>
 
 #include "client/cli/admin/alarms.h"
 #include "client/cli/report.h"
+#include "proto/codec/codec.h"
+#include "rpc/types.h"
 
-enum { KEY_READY = 300 };
+enum check { CHECK_ALIVE, CHECK_READY = 300, CHECK_SERVING };
 
 static const struct argp_option options[] = {
-    {"ready", KEY_READY, NULL, 0,
+    {"ready", CHECK_READY, NULL, 0,
      "Check whether the node is ready: it has joined, is not stopping, and "
      "each of its replicas is up to date with a leader", 0},
+    {"serving", CHECK_SERVING, NULL, 0,
+     "Check whether the node can serve clients: it has joined, is not "
+     "stopping, and is not cut off from the cluster", 0},
     {0},
 };
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
-    bool *ready = state->input;
+    enum check *check = state->input;
 
-    if (key == KEY_READY)
-        *ready = true;
-    else if (key == ARGP_KEY_ARG)
+    if (key == ARGP_KEY_ARG)
         argp_error(state,
                    "unexpected argument '%s': list the nodes to check with -e",
                    arg);
-    else
+    if (key != CHECK_READY && key != CHECK_SERVING)
         return ARGP_ERR_UNKNOWN;
+    if (*check && *check != (enum check)key)
+        argp_error(state, "use either --ready or --serving");
+    *check = (enum check)key;
     return 0;
 }
 
 static const struct argp argp = {
     options, take, "",
-    "Check whether each endpoint is alive. No other node is contacted.\v"
+    "Check whether each endpoint is alive. No other node is contacted, and no "
+    "login is needed.\v"
     "Exits with 0 if all endpoints pass the check, otherwise with 3. Exits "
-    "with 4 if a node's release is too old to report readiness.",
+    "with 4 if a node's release is too old for the check.",
     cli_common, NULL, NULL};
 
-/* The exit code for this node; unless that is 0, why. */
-static enum exit_code judge(const struct survey_node *n, bool ready, char *why,
-                            size_t size)
+static const char *name_of(enum check check)
 {
-    struct slice unready = n->status.health.unready;
+    return !check ? "alive" : check == CHECK_READY ? "ready" : "serving";
+}
 
-    if (!n->answered) {
+struct probe {
+    char address[ADDRESS_MAX + 1];
+    bool alive, answered;
+    struct node_status status; /* if answered */
+    const char *trouble;       /* if not */
+};
+
+static bool is_refused(const struct ask *a)
+{
+    return a->status == STATUS_UNAUTHENTICATED || a->status == STATUS_DENIED;
+}
+
+/* A login only adds the alarms, so a rejected one does not fail the check. */
+static void ask_probes(struct cli *cli, const struct address *addresses,
+                       struct ask *asks, unsigned n)
+{
+    struct buf question = {0};
+
+    status_request_encode(&(struct status_request){.probe = true}, &question);
+    for (unsigned i = 0; i < n; i++)
+        asks[i] = (struct ask){.address = addresses[i], .tls = cli->secure,
+                               .type = MESSAGE_STATUS,
+                               .payload = buf_slice(&question)};
+    ask_all(asks, n, MS(cli->timeout));
+    for (struct ask *a = asks; a < asks + n; a++) {
+        a->anonymous = cli->login.user[0] && !a->sent &&
+                       a->status != STATUS_CONNECTION &&
+                       a->status != STATUS_TIMEOUT;
+        if (a->anonymous)
+            ask_all(a, 1, MS(cli->timeout));
+    }
+    buf_release(&question);
+}
+
+/* `out` borrows from `a` and `arena`. */
+static void read_probe(const struct ask *a, struct arena *arena,
+                       struct probe *out)
+{
+    struct status_reply m;
+
+    address_format(&a->address, out->address);
+    out->answered = !a->status &&
+                    !status_reply_decode(buf_slice(&a->reply), arena, &m) &&
+                    !m.status && m.has_node;
+    if (out->answered)
+        out->status = m.node;
+    /* An earlier release refuses a probe without a login, so it is running. */
+    out->alive = out->answered || is_refused(a);
+    out->trouble = !a->status     ? "unreadable status"
+                   : a->detail[0] ? a->detail
+                                  : status_text(a->status);
+}
+
+/* The exit code for this node; unless that is 0, why. */
+static enum exit_code judge(const struct probe *n, enum check check,
+                            char *why, size_t size)
+{
+    const struct node_health *h = &n->status.health;
+    /* For an earlier release, the stricter check stands in. */
+    struct slice reason =
+        check == CHECK_SERVING && h->has_serving ? h->not_serving : h->unready;
+
+    if (!n->alive) {
         snprintf(why, size, "does not answer: %s", n->trouble);
         return EXIT_UNAVAILABLE;
     }
-    if (ready && !n->status.has_health) {
+    if (check == CHECK_ALIVE)
+        return EXIT_DONE;
+    if (!n->answered) {
+        snprintf(why, size, "is too old to report readiness without a login: "
+                            "log in with the right `operate`, or use /readyz");
+        return EXIT_REFUSED;
+    }
+    if (!n->status.has_health) {
         snprintf(why, size, "is too old to report readiness: see `healthy` in "
                             "`coatcheck -o json status`");
         return EXIT_REFUSED;
     }
-    if (!ready || !unready.size)
+    if (!reason.size)
         return EXIT_DONE;
-    snprintf(why, size, "is not ready: %.*s", (int)unready.size,
-             (const char *)unready.data);
+    snprintf(why, size, "is not %s: %.*s", name_of(check), (int)reason.size,
+             (const char *)reason.data);
     return EXIT_UNAVAILABLE;
 }
 
-static void print_json(struct cli *cli, const struct survey *s)
+static void print_json(struct cli *cli, const struct probe *all, unsigned count)
 {
     json_t *j = json_object(), *nodes = json_array();
 
-    for (unsigned i = 0; i < s->n_nodes; i++) {
-        const struct survey_node *n = &s->nodes[i];
+    for (unsigned i = 0; i < count; i++) {
+        const struct probe *n = &all[i];
         json_t *one = json_object();
-        json_object_set_new(one, "address", json_string(n->text));
-        json_object_set_new(one, "live", json_boolean(n->answered));
+        json_object_set_new(one, "address", json_string(n->address));
+        json_object_set_new(one, "live", json_boolean(n->alive));
         if (!n->answered)
             json_set_bytes(one, "error", slice_str(n->trouble));
         alarms_set_json(one, &n->status);
+        if (!n->status.version.size) /* only the probes were reported */
+            json_object_set_new(one, "alarms", json_null());
         json_array_append_new(nodes, one);
     }
     json_object_set_new(j, "nodes", nodes);
@@ -79,28 +156,32 @@ static void print_json(struct cli *cli, const struct survey *s)
 
 int cmd_health(struct cli *cli, int argc, char **argv)
 {
-    struct survey s;
-    bool ready = false;
-    int code;
+    struct address addresses[CLI_NODES_MAX];
+    struct ask asks[CLI_NODES_MAX];
+    struct probe all[CLI_NODES_MAX] = {0};
+    enum check check = CHECK_ALIVE;
+    struct arena arena;
+    unsigned n;
+    int code = EXIT_DONE;
 
-    if (cli_parse(cli, &argp, argc, argv, &ready))
+    if (cli_parse(cli, &argp, argc, argv, &check) ||
+        !cli_endpoints(cli, addresses, &n))
         return EXIT_USAGE;
-    code = survey_endpoints(cli, &s);
-    if (code)
-        goto out;
-    survey_nodes(cli, &s);
+    arena_init(&arena, NULL, 0, SIZE_MAX);
+    ask_probes(cli, addresses, asks, n);
+    for (unsigned i = 0; i < n; i++)
+        read_probe(&asks[i], &arena, &all[i]);
     if (cli->output == OUTPUT_JSON)
-        print_json(cli, &s);
-    for (unsigned i = 0; i < s.n_nodes; i++) {
-        char why[sizeof s.nodes[i].trouble + 40];
-        enum exit_code its = judge(&s.nodes[i], ready, why, sizeof why);
+        print_json(cli, all, n);
+    for (unsigned i = 0; i < n; i++) {
+        char why[sizeof asks[i].detail + 40];
+        enum exit_code its = judge(&all[i], check, why, sizeof why);
         if (its)
-            code = cli_error(cli, its, "health: %s %s", s.nodes[i].text, why);
+            code = cli_error(cli, its, "health: %s %s", all[i].address, why);
         else if (cli->output != OUTPUT_JSON)
-            fprintf(cli->out, "%s is %s\n", s.nodes[i].text,
-                    ready ? "ready" : "alive");
+            fprintf(cli->out, "%s is %s\n", all[i].address, name_of(check));
     }
-out:
-    survey_release(&s);
+    ask_release(asks, n);
+    arena_release(&arena);
     return code;
 }

@@ -198,9 +198,10 @@ static void say_gathered(struct visitor *c, void *arg)
     struct buf *text = &g->texts[c->page == PAGE_GROUPS];
     struct process_figures process;
 
-    if (c->page == PAGE_READY) {
-        bool ready = !g->health.unready[0];
-        say(c, ready ? 200 : 503, ready ? "ok" : g->health.unready);
+    if (c->page == PAGE_READY || c->page == PAGE_SERVING) {
+        const char *why =
+            c->page == PAGE_READY ? g->health.unready : g->health.not_serving;
+        say(c, why[0] ? 503 : 200, why[0] ? why : "ok");
         return;
     }
     if (!text->size) {
@@ -343,7 +344,7 @@ static void take(struct visitor *c, const struct http_request *r)
         respond_line(c, refusal);
     } else if (c->page == PAGE_LIVE) {
         say_live(c);
-    } else if (c->page != PAGE_READY && by_login) {
+    } else if (c->page != PAGE_READY && c->page != PAGE_SERVING && by_login) {
         log_in(c, r);
     } else {
         wait_for_vitals(c);

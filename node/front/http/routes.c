@@ -9,6 +9,7 @@ static const struct {
 } pages[] = {
     {"/livez", PAGE_LIVE},
     {"/readyz", PAGE_READY},
+    {"/servingz", PAGE_SERVING},
     {"/metrics", PAGE_METRICS},
 };
 
@@ -52,8 +53,8 @@ enum page routes_find(const struct node_options *o, const char *peer,
         if (!strcmp(r->path, pages[i].path))
             page = pages[i].page;
     if (page == PAGE_NONE)
-        return refuse(refusal, 404,
-                      "no such page: use /livez, /readyz or /metrics");
+        return refuse(refusal, 404, "no such page: use /livez, /readyz, "
+                                    "/servingz or /metrics");
     if (r->method == HTTP_POST)
         return refuse(refusal, 405, "this page supports only GET and HEAD");
     return page == PAGE_METRICS ? find_metrics(o, peer, r, refusal) : page;

@@ -10,6 +10,7 @@ enum page {
     PAGE_NONE,
     PAGE_LIVE,
     PAGE_READY,
+    PAGE_SERVING,
     PAGE_METRICS,
     PAGE_GROUPS, /* the metrics, and those of each group */
 };

@@ -25,6 +25,8 @@ enum {
     DEADLINE_MAX_MS = 300000,
     VALUE_SMALL = 64,     /* has room wherever its reply has */
     LOCAL_MAX = 16,       /* connections by the admin socket */
+    LINGER_MS = 5000,     /* see lingers() */
+    LAST_POLL_MS = 1500,
 };
 
 static const char dismissal[] = "the rights of this connection have changed";
@@ -158,7 +160,7 @@ static void on_watch(struct client *c, const struct frame_header *h,
 }
 
 /* What a question to the node itself needs: what is not named here is for
- * admins. AUTH and JOIN look for themselves. */
+ * admins. AUTH, JOIN and STATUS look for themselves. */
 static enum status may_ask_node(struct client *c, uint16_t type,
                                 const char **why)
 {
@@ -168,16 +170,33 @@ static enum status may_ask_node(struct client *c, uint16_t type,
     *why = dismissal;
     if (c->dismissed)
         return STATUS_CLOSED;
-    if (type == MESSAGE_AUTH || type == MESSAGE_JOIN)
+    if (type == MESSAGE_AUTH || type == MESSAGE_JOIN || type == MESSAGE_STATUS)
         return STATUS_OK;
     if (type == MESSAGE_MAP)
         return authorize_allows(&c->pass, 0, name, why);
-    if (type == MESSAGE_STATUS || type == MESSAGE_ACTIVITY)
+    if (type == MESSAGE_ACTIVITY)
         return authorize_allows(&c->pass, RIGHT_OPERATE, name, why);
     st = authorize_allows(&c->pass, RIGHT_ADMIN, name, why);
     if (st == STATUS_OK && (type == MESSAGE_INIT || type == MESSAGE_INVITE))
         audit_told(pass_name(&c->pass), c->pass.from, name);
     return st;
+}
+
+/* `node remove self --wait` polls the admin socket and can ask no other node.
+ * So a removed node keeps the socket open for one more poll. */
+static bool lingers(const struct native *d)
+{
+    return d->socket && d->l->node->dir.init == INIT_STATE_REMOVED &&
+           !instant_reached(node_now(), d->polled_until);
+}
+
+static void note_poll(struct native *d)
+{
+    uint64_t now = node_now().ms;
+
+    d->polled_until.ms = d->l->closing
+                             ? MIN_OF(d->polled_until.ms, now + LAST_POLL_MS)
+                             : now + LINGER_MS;
 }
 
 /* To the node itself: answered by native_send(), once each. */
@@ -205,10 +224,12 @@ static void on_asked(struct client *c, const struct frame_header *h,
         auth_asked(c, h->id, payload);
         break;
     case MESSAGE_MAP:
+        if (c->local)
+            note_poll(c->native);
         admin_map(l, conn, h->id, payload);
         break;
     case MESSAGE_STATUS:
-        status_ask(l, conn, h->id, payload);
+        status_ask(c, h->id, payload);
         break;
     case MESSAGE_ACTIVITY:
         native_activity_ask(l, conn, h->id, payload);
@@ -575,13 +596,15 @@ static bool owes(const struct loop *l)
     for (uint32_t i = 0; i < d->count; i++)
         if (d->v[i]->conn && is_owed(d->v[i]) && !conn_closing(d->v[i]->conn))
             return true;
-    return false;
+    return lingers(d);
 }
 
 static void stop(struct loop *l)
 {
     listener_free(native_of(l)->listener);
     native_of(l)->listener = NULL;
+    if (lingers(native_of(l)))
+        return; /* stop_loop() calls this again */
     pipe_listener_free(native_of(l)->socket);
     native_of(l)->socket = NULL;
 }

@@ -57,6 +57,7 @@ struct native {
     struct listener *listener;
     struct pipe_listener *socket; /* the admin socket, on the main loop */
     unsigned n_local;             /* came by it; not among the `open` */
+    instant polled_until;         /* see lingers() in native.c */
     struct client **v;
     uint32_t count, cap;
     uint32_t free_head;  /* index + 1 */
@@ -156,8 +157,8 @@ void admin_init(struct loop *l, uint64_t conn, uint64_t id,
                 struct slice payload);
 void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
                  const char *detail);
-void status_ask(struct loop *l, uint64_t conn, uint64_t id,
-                struct slice payload);
+/* Checks the client's rights itself. */
+void status_ask(struct client *c, uint64_t id, struct slice payload);
 
 /* ---- activity.c ---- */
 
@@ -166,7 +167,7 @@ void native_note_request(struct client *c, struct request *q);
 void native_note_reply(struct client *c, const struct effect *e);
 /* The client has gone. */
 void native_forget_keys(struct client *c);
-/* As status_ask(). */
+/* As admin_map(). */
 void native_activity_ask(struct loop *l, uint64_t conn, uint64_t id,
                          struct slice payload);
 

@@ -42,6 +42,7 @@ struct status_post {
     struct loop *asked;
     unsigned next;         /* the loop to ask */
     uint64_t conn, id;
+    bool probe_only;       /* reveal only what the HTTP probes do */
     bool claims;           /* groups shall say which slots they have */
     uint32_t *inspect;     /* groups whose stores are to be read through */
     unsigned n_inspect;
@@ -171,6 +172,27 @@ static int by_group(const void *x, const void *y)
     return a->group < b->group ? -1 : a->group > b->group;
 }
 
+static struct node_health probes_of(const struct health *h)
+{
+    return (struct node_health){.unready = slice_str(h->unready),
+                                .has_serving = true,
+                                .not_serving = slice_str(h->not_serving)};
+}
+
+/* The fields that the message requires are zero or empty. */
+static void encode_probes(const struct status_post *x, struct buf *out)
+{
+    static const uint8_t no_id[ID_BYTES];
+    struct status_reply m = {
+        .has_node = true,
+        .node = {.directory = slice_of(no_id, ID_BYTES), .has_health = true}};
+    struct health health;
+
+    health_judge(&x->vitals, &health);
+    m.node.health = probes_of(&health);
+    status_reply_encode(&m, out);
+}
+
 static void encode(struct loop *l, struct status_post *x, struct buf *out)
 {
     const struct node *n = l->node;
@@ -220,17 +242,19 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->memory = x->memory;
     s->peers_up = x->peers;
     s->n_peers_up = x->n_peers;
-    s->state = slice_str(x->stopping  ? "stopping"
-                         : x->refused ? "refused"
-                         : x->mapless ? "without a map"
-                                      : init_state_name(x->init));
+    s->state = slice_str(x->init == INIT_STATE_REMOVED ? "removed"
+                         : x->stopping ? "stopping"
+                         : x->refused  ? "refused"
+                         : x->mapless  ? "without a map"
+                                       : init_state_name(x->init));
     s->notes = notes;
     s->locks = (void *)x->locks.data;
     s->n_locks = (unsigned)(x->locks.size / sizeof *s->locks);
     health_judge(&x->vitals, &health);
     s->has_health = true;
-    s->health = (struct node_health){slice_str(health.unready), alarms,
-                                     health_alarms(&health, alarms)};
+    s->health = probes_of(&health);
+    s->health.alarms = alarms;
+    s->health.n_alarms = health_alarms(&health, alarms);
     status_reply_encode(&m, out);
     free(all);
 }
@@ -240,7 +264,10 @@ static void finish(struct loop *l, struct status_post *x)
     struct buf out = {0};
 
     l->statuses--;
-    encode(l, x, &out);
+    if (x->probe_only)
+        encode_probes(x, &out);
+    else
+        encode(l, x, &out);
     native_send(l, x->conn, x->id, MESSAGE_STATUS_REPLY, buf_slice(&out));
     buf_release(&out);
     for (unsigned i = 0; i < l->node->n_loops; i++) {
@@ -277,7 +304,7 @@ static void run_ask(struct loop *to, struct post *p)
     if (x->n_inspect)
         inspect(to, x);
     vitals_of_loop(to, &x->vitals);
-    if (to->shard) {
+    if (to->shard && !x->probe_only) {
         add_replicas(to, &x->parts[to->index], x->refused);
         shard_add_memory(to->shard, &x->memory);
         vitals_list_locks(to->shard, &x->locks);
@@ -292,7 +319,7 @@ static void run_ask(struct loop *to, struct post *p)
 }
 
 static void begin(struct loop *l, uint64_t conn, uint64_t id,
-                  const struct status_request *q)
+                  const struct status_request *q, bool probe_only)
 {
     struct status_post *x;
     size_t list = q->n_inspect * sizeof *q->inspect;
@@ -316,24 +343,31 @@ static void begin(struct loop *l, uint64_t conn, uint64_t id,
     x->n_inspect = q->n_inspect;
     if (list)
         x->inspect = memcpy(xmalloc(list), q->inspect, list);
+    x->probe_only = probe_only;
     x->conn = conn;
     x->id = id;
     post_to(l, &l->node->loops[0], &x->post);
 }
 
-void status_ask(struct loop *l, uint64_t conn, uint64_t id,
-                struct slice payload)
+void status_ask(struct client *c, uint64_t id, struct slice payload)
 {
+    const char *why = "not a valid StatusRequest, or it names too many groups";
+    bool may_operate = c->pass.who && !rights_lack(c->pass.who, RIGHT_OPERATE);
     struct status_request q;
     struct arena arena;
     enum status st;
 
     arena_init(&arena, NULL, 0, ARENA_STATUS_REQUEST_MAX);
     st = status_request_decode(payload, &arena, &q);
+    if (!may_operate && (st || !q.probe || q.claims || q.n_inspect)) {
+        st = authorize_allows(&c->pass, RIGHT_OPERATE, "STATUS", &why);
+    } else if (!may_operate && c->asked > 1) { /* leave room for operators */
+        st = STATUS_BUSY;
+        why = "send one probe at a time";
+    }
     if (st == STATUS_OK)
-        begin(l, conn, id, &q);
+        begin(c->native->l, native_number(c), id, &q, !may_operate);
     else
-        admin_error(l, conn, id, st,
-                    "not a valid StatusRequest, or it names too many groups");
+        admin_error(c->native->l, native_number(c), id, st, why);
     arena_release(&arena);
 }

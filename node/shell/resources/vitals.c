@@ -68,6 +68,9 @@ static void add_node(const struct loop *main, struct vitals *v)
     if (!main->shard)
         return;
     v->n_peers = vitals_peers(main->shard, v->peers);
+    v->cut_off = !vitals_reaches_majority(main->shard);
+    v->restoring = shard_map(main->shard)->restoring;
+    v->users_unknown = main->rights_unknown;
     v->clock_skew_ms = vitals_clock_skew(main->shard);
     v->clock_note = shard_clock_note(main->shard);
 }

@@ -46,6 +46,9 @@ struct vitals {
     struct shard_vitals shards;
     struct peer_vitals peers[NODE_COUNT_MAX];
     unsigned n_peers;
+    bool cut_off;       /* not vitals_reaches_majority() */
+    bool restoring;     /* the cluster waits for a restore */
+    bool users_unknown; /* loop.rights_unknown */
     struct door_vitals doors[DOORS_MAX];
 
     bool disk_low;

@@ -56,13 +56,17 @@ static void who_is_cut_off_knows_no_leader_and_is_not_ready(void **state)
 
     (void)state;
     trial_isolate(&t, was, true);
-    trial_run(&t, 8000);
+    for (unsigned i = 0; i < 80; i++) { /* also during the election */
+        trial_run(&t, 100);
+        assert_true(vitals_reaches_majority(other->loops[0].shard));
+    }
     v = vitals_of(was);
     assert_int_equal(v.leaderless.n, 2);
     assert_int_equal(v.unready.n, 2);
     assert_int_equal(v.unready.group, 0);
     assert_string_equal(v.unready_why, "has no leader");
     assert_int_equal(peers_up(was), 0);
+    assert_false(vitals_reaches_majority(was->loops[0].shard));
     v = vitals_of(other);
     assert_int_equal(v.unready.n + v.leaderless.n, 0);
     assert_true(v.counts.leader_changes > changes);

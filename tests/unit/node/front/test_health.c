@@ -60,6 +60,13 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     must_raise(ALARM_STORE_DAMAGED, "group 4 cannot flush its store here");
     v.shards.disputed = (struct troubled){1, 4};
     must_raise(ALARM_REPLICAS_DIFFER, "group 4 has no majority that agrees");
+    v.shards.zone_risk = (struct troubled){2, 0};
+    v.shards.risky_zone[0] = 'a';
+    must_raise(ALARM_ZONE_RISK,
+               "group 0 would stop if zone a failed (and 1 more)");
+    v.shards.zone_risk = (struct troubled){1, 4};
+    must_raise(ALARM_ZONE_RISK,
+               "group 4 would stop if the nodes without a zone failed");
     v.shards.stuck_locks = 3;
     v.shards.oldest_lock = (struct lock_vitals){2, 5, "carts", 7, 4711, 31900};
     must_raise(ALARM_SLOTS_LOCKED,
@@ -197,6 +204,35 @@ static void dangerous_states_raise_alarms(void **state UNUSED)
     assert_string_equal(h.alarms[ALARM_LOG_DROPPED], "");
 }
 
+static bool serves(void)
+{
+    health_judge(&v, &h);
+    be_well();
+    return !h.not_serving[0];
+}
+
+/* Would break: an election would take all nodes out of a load balancer, or a
+ * node that can answer nothing would stay in. */
+static void serving_does_not_depend_on_local_replicas(void **state)
+{
+    (void)state;
+    be_well();
+    v.shards.unready = v.shards.leaderless = (struct troubled){3, 0};
+    v.shards.unready_why = "has no leader";
+    v.peers[0].up = false;
+    assert_true(serves());
+    for (enum node_condition c = 0; c < CONDITIONS; c++) {
+        v.condition = c;
+        assert_int_equal(serves(), c == CONDITION_SERVING);
+    }
+    v.cut_off = true;
+    assert_false(serves());
+    v.restoring = true;
+    assert_false(serves());
+    v.users_unknown = true;
+    assert_false(serves());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -206,6 +242,7 @@ int main(void)
         cmocka_unit_test(alarms_of_security_come_in_time),
         cmocka_unit_test(only_who_serves_and_follows_is_ready),
         cmocka_unit_test(dangerous_states_raise_alarms),
+        cmocka_unit_test(serving_does_not_depend_on_local_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,10 +46,35 @@ static void only_the_endpoints_are_judged(void **state)
     nodes_stop(t);
 }
 
+/* Would break: --serving would fail for a lagging replica, or always pass for
+ * an earlier release. */
+static void serving_falls_back_to_readiness(void **state)
+{
+    const struct node_health health[] = {
+        {slice_str("behind"), .has_serving = true},
+        {.has_serving = true, .not_serving = slice_str("cut off")},
+        {slice_str("behind")}};
+    struct nodes *t = nodes_prepare(3);
+    const struct map_node *n = t->f.map->nodes;
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        t->f.nodes[i].health = &health[i];
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", n[0].client_address, "health", "--serving");
+    must_fail(RUN("-e", n[1].client_address, "health", "--serving"), 3,
+              "is not serving: cut off");
+    must_fail(RUN("-e", n[2].client_address, "health", "--serving"), 3,
+              "is not serving: behind");
+    RUN_CODE(2, "-e", t->f.endpoints, "health", "--serving", "--ready");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_endpoints_are_judged),
+        cmocka_unit_test(serving_falls_back_to_readiness),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

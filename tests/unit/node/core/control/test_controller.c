@@ -3,6 +3,7 @@
 #include "tests/unit/node/core/asking.h"
 
 #include "node/core/control/controller.h"
+#include "node/core/vitals.h"
 #include "proto/codec/plan_reply.h"
 #include "proto/map/map_change.h"
 
@@ -444,6 +445,110 @@ static void whose_heir_fails_goes_on_voting(void **state)
     end();
 }
 
+static bool has_epoch(struct trial *of UNUSED, void *epoch)
+{
+    return trial_leader(&t, 0) && newest()->epoch >= *(uint64_t *)epoch;
+}
+
+static bool has_replicas(uint32_t node)
+{
+    for (unsigned i = 0; i < newest()->n_groups; i++)
+        if (map_replica_on(&newest()->groups[i], node))
+            return true;
+    return false;
+}
+
+/* Broken: a removal that is cancelled at some step goes on, or leaves a group
+ * half changed, also if the meta group's leader then fails. */
+static void a_removal_is_cancelled_after_each_step(void **state)
+{
+    bool last = false;
+
+    (void)state;
+    for (unsigned steps = 0; !last; steps++) {
+        struct sim_node *leader;
+        uint64_t epoch;
+        start(5);
+        assert_int_equal(trial_answer(&t, t.c.nodes, OP_SET, 1)->status,
+                         STATUS_OK);
+        change_map((struct map_change){.kind = MAP_NODE_STATE, .node = 2,
+                                       .value = NODE_LEAVING});
+        epoch = newest()->epoch + steps;
+        trial_wait(&t, 60000, has_epoch, &epoch, "the removal goes on");
+        last = !has_replicas(2);
+        leader = trial_elect(&t, 0);
+        change_map((struct map_change){.kind = MAP_NODE_KEEP, .node = 2});
+        if (steps % 2) {
+            start_crash(&t.c, leader);
+            trial_run(&t, 3000);
+            start_node(&t.c, leader);
+        }
+        trial_run(&t, 40000);
+        assert_int_equal(map_node_find(newest(), 2)->state, NODE_SERVING);
+        for (unsigned i = 0; i < newest()->n_groups; i++) {
+            const struct map_group *g = &newest()->groups[i];
+            assert_int_equal(g->n_replicas, i ? 3 : 5);
+            for (unsigned k = 0; k < g->n_replicas; k++)
+                assert_int_equal(g->replicas[k].state, REPLICA_ACTIVE);
+        }
+        assert_int_equal(trial_answer(&t, &t.c.nodes[1], OP_GET, 1)->status,
+                         STATUS_OK);
+        end();
+    }
+}
+
+static struct shard_vitals all_vitals(void)
+{
+    struct shard_vitals v = {0};
+
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        vitals_add(t.c.nodes[i].loops[0].shard, &v);
+    return v;
+}
+
+/* Broken: with zones a, a, a, b and c, the meta group stops with zone a. */
+static void all_groups_survive_the_largest_zone(void **state)
+{
+    (void)state;
+    start(5);
+    change_map((struct map_change){.kind = MAP_PAUSE, .value = 1});
+    assert_int_equal(all_vitals().zone_risk.n, 0);
+    for (uint32_t i = 0; i < 5; i++)
+        change_map((struct map_change){
+            .kind = MAP_NODE_PLACE, .node = i + 1,
+            .row = {.zone = {"aaabc"[i]}, .weight = MAP_WEIGHT_USUAL}});
+    trial_run(&t, 3000);
+    assert_int_equal(all_vitals().zone_risk.n, 3);
+    change_map((struct map_change){.kind = MAP_PAUSE});
+    trial_run(&t, 60000);
+    assert_int_equal(all_vitals().zone_risk.n, 0);
+    for (unsigned i = 0; i < 3; i++)
+        start_crash(&t.c, &t.c.nodes[i]);
+    for (uint32_t group = 0; group < 3; group++)
+        trial_elect(&t, group);
+    replace_after(500000);
+    assert_true(vitals_reaches_majority(t.c.nodes[3].loops[0].shard));
+    for (unsigned i = 0; i < 3; i++)
+        start_node(&t.c, &t.c.nodes[i]);
+    trial_run(&t, 5000);
+    end();
+}
+
+/* Broken: a rolling restart goes on while a replacement is still empty. */
+static void a_replacement_is_ready_with_its_replicas(void **state)
+{
+    (void)state;
+    start(4);
+    change_map((struct map_change){.kind = MAP_PAUSE, .value = 1});
+    assert_null(map_replica_on(&newest()->groups[1], 4));
+    change_map((struct map_change){.kind = MAP_NODE_STATE, .node = 1, .heir = 4,
+                                   .value = NODE_LEAVING});
+    trial_run(&t, 5000);
+    assert_int_equal(all_vitals().unready.n, 1);
+    assert_non_null(strstr(all_vitals().unready_why, "has not moved here"));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -458,6 +563,9 @@ int main(void)
         cmocka_unit_test(a_plan_for_a_change_that_is_refused_tells_why),
         cmocka_unit_test(a_clock_that_jumps_has_nobody_replaced_early),
         cmocka_unit_test(whose_heir_fails_goes_on_voting),
+        cmocka_unit_test(a_removal_is_cancelled_after_each_step),
+        cmocka_unit_test(all_groups_survive_the_largest_zone),
+        cmocka_unit_test(a_replacement_is_ready_with_its_replicas),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
