@@ -16,6 +16,8 @@ add_library(coat_shell STATIC
   shell/datadir/files.c shell/datadir/orphan_stores.c shell/datadir/removed.c
   shell/datadir/replica_create.c shell/datadir/replica_id.c
   shell/datadir/replicas.c
+  shell/bootstrap/admin_request.c shell/bootstrap/bootstrap.c
+  shell/bootstrap/init_step.c
   shell/peer/greet.c shell/peer/heal.c shell/peer/items.c shell/peer/join.c
   shell/peer/join_probe.c shell/peer/links.c
   shell/resources/activity.c shell/resources/keyspace_meter.c
@@ -23,6 +25,7 @@ add_library(coat_shell STATIC
   shell/resources/memory_share.c shell/resources/meter.c
   shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c
   shell/security/cert_reload.c shell/security/certificates.c
+  shell/security/initial_admin.c
   shell/security/password_worker.c shell/security/plaintext_check.c
   shell/security/users.c
   shell/snapshot/adaptive_rate.c shell/snapshot/checkpoints.c

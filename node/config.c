@@ -300,6 +300,7 @@ static bool take_security(const struct settings *f, struct node_options *o)
         return bad("name", "use a host name or an IP address, without a port");
     if (!take_address("advertise-peer", o->peer_advertise, &peer))
         return false;
+    s->name_given = f->name != NULL;
     snprintf(s->name, sizeof s->name, "%s", f->name ? f->name : peer.host);
     return take_path("tls-cert", f->tls_cert, s->cert) &&
            take_path("tls-key", f->tls_key, s->key) &&
@@ -362,7 +363,6 @@ static bool take_joining(const struct settings *f, struct node_options *o)
         return false;
     if (o->auto_replace && !n)
         return bad("auto-replace", "requires founders or join to be set");
-    o->name_given = f->name != NULL;
     if (f->zone && !zone_name_fits(slice_str(f->zone)))
         return bad("zone", "use up to 32 characters from A-Z a-z 0-9 . _ -");
     snprintf(o->zone, sizeof o->zone, "%s", f->zone ? f->zone : "");

@@ -12,6 +12,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/log_writer.h"
 #include "node/shell/loop.h"
+#include "node/shell/security/initial_admin.h"
 #include "node/shell/security/plaintext_check.h"
 #include "node/shell/systemd.h"
 
@@ -30,6 +31,17 @@ static void log_versions(void)
              protobuf_c_version());
 }
 
+static bool check_password(const char *path)
+{
+    char password[INITIAL_PASSWORD_SIZE];
+    const char *fault = path[0] ? initial_admin_password(path, password) : NULL;
+
+    if (fault)
+        fprintf(stderr, "coatcheckd: initial-admin-password-file: %s: %s\n",
+                path, fault);
+    return !fault;
+}
+
 int main(int argc, char **argv)
 {
     char error[CERTIFICATES_ERROR_SIZE];
@@ -45,6 +57,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "coatcheckd: %s\n", error);
         return 2;
     }
+    if (c.check_only && !check_password(c.node.initial_admin_password_file))
+        return 2;
     if (c.check_only) {
         printf("the settings are valid\n");
         return 0;

@@ -36,7 +36,8 @@ add_library(coat_proto STATIC
   codec/codec.c codec/codec_fast.c codec/codec_operate.c
   codec/codec_plan.c codec/codec_stream.c codec/envelope.c codec/join.c
   codec/map_codec.c
-  map/claims.c map/map.c map/map_change.c map/map_group.c map/map_initial.c
+  map/claims.c map/founding.c
+  map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
   map/map_zones.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c

@@ -44,7 +44,10 @@ static void on_up(struct dialer *d, struct conn *c)
 static void on_frame(struct dialer *d, const struct frame_header *h,
                      struct slice payload)
 {
-    end(dialer_user(d), STATUS_OK, "", h, payload);
+    struct oneshot *e = dialer_user(d);
+
+    if (!e->how.skip || !e->how.skip(e->how.arg, h, payload))
+        end(e, STATUS_OK, "", h, payload);
 }
 
 static void on_failed(struct dialer *d, enum status why, const char *detail)

@@ -18,6 +18,8 @@ struct oneshot_how {
     struct tls_dialling tls;
     /* Connected: send one request. */
     void (*say)(struct conn *c, void *arg);
+    /* Optional. True: this frame is not the reply, so wait for the next. */
+    bool (*skip)(void *arg, const struct frame_header *h, struct slice payload);
     /* Called exactly once, from the loop; the request is gone by then.
      *   OK          the first frame received, borrowed
      *   CONNECTION  no server is there, or it hung up; `detail` names the

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
+#include "node/shell/bootstrap/bootstrap.h"
 #include "node/shell/datadir/damaged_data.h"
 #include "node/shell/datadir/doubt.h"
 #include "node/shell/datadir/orphan_stores.h"
@@ -159,6 +160,7 @@ static void on_tick(uv_timer_t *t)
     doubt_tick(n);
     certificates_tick(n);
     join_tick(n);
+    bootstrap_tick(n);
     users_tick(n);
     if (!n->journal.wal)
         return;

@@ -93,7 +93,6 @@ struct node_options {
     char initial_admin_password_file[CERTIFICATES_PATH_SIZE]; /* "": none */
     bool auto_replace;            /* when blank, replace the member that has
                                      this node's name */
-    bool name_given;              /* security.name is not the default */
     char zone[ZONE_NAME_MAX + 1]; /* of a node that joins ... */
     uint32_t weight;              /* ... too; 0: the usual one */
     uint64_t snapshot_rate;       /* bytes a second, to and from other nodes;
@@ -143,6 +142,7 @@ struct node {
     struct usage usage;
     struct recent_syncs recent_syncs;
     bool doubts_asked;       /* doubt.c: a question is on its way */
+    struct bootstrap *bootstrap; /* NULL: no founders, or it is a member */
     struct joining *joining; /* join.c; NULL: it does not */
     char expected_by[ADDRESS_MAX + 8]; /* it is blank, and has heard from this
                                 member of a running cluster; "": it has not */

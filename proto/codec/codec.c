@@ -233,6 +233,9 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->map_epoch = from->map_epoch;
     to->redis_address =
         from->redis_address.size ? text(a, from->redis_address) : NULL;
+    to->has_founding = from->founding.size != 0;
+    to->founding = (ProtobufCBinaryData){
+        from->founding.size, (uint8_t *)(uintptr_t)from->founding.data};
     if (from->redis_cluster_address.size)
         to->redis_cluster_address = text(a, from->redis_cluster_address);
     to->has_map_unsaved = to->map_unsaved = from->map_unsaved;
@@ -411,6 +414,7 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
         .map_epoch = from->map_epoch,
         .redis_address = of_text(from->redis_address),
         .redis_cluster_address = of_text(from->redis_cluster_address),
+        .founding = slice_of(from->founding.data, from->founding.len),
         .map_unsaved = from->map_unsaved,
         .wal_bytes = from->wal_bytes,
         .wal_syncs = from->wal_syncs,

@@ -1,5 +1,5 @@
 /* envelope.c - the rare messages of envelope.proto, through protobuf-c. They
- * are declared in codec.h, join.h and proto/auth/login.h. */
+ * are declared in codec.h, join.h, founding.h and login.h. */
 #include <stdlib.h>
 
 #include "proto/auth/login.h"
@@ -7,6 +7,7 @@
 #include "proto/codec/codec_arena.h"
 #include "proto/codec/join.h"
 #include "proto/envelope.pb-c.h"
+#include "proto/map/founding.h"
 
 #define TYPE(name) Coat__Wire__Envelope__##name
 #define INIT(name) COAT__WIRE__ENVELOPE__##name##__INIT
@@ -137,6 +138,37 @@ enum status map_reply_decode(struct slice bytes, struct arena *arena,
     return finish(&a, true);
 }
 
+/* ---- a founder's status ---- */
+
+void founding_status_encode(const struct founding_status *m, struct buf *out)
+{
+    Coat__Wire__Founding f = COAT__WIRE__FOUNDING__INIT;
+
+    SET_BYTES(f, zone, m->zone);
+    SET_NUMBER(f, weight, m->weight);
+    SET_BYTES(f, map, m->map);
+    SET_NUMBER(f, has_admin, m->has_admin);
+    SET_BYTES(f, plan, m->plan);
+    SET_NUMBER(f, ready, m->ready);
+    pack(&f.base, out);
+}
+
+enum status founding_status_decode(struct slice bytes,
+                                   struct founding_status *m)
+{
+    struct arena a;
+    const Coat__Wire__Founding *f =
+        unpack(&coat__wire__founding__descriptor, bytes, &a);
+
+    *m = (struct founding_status){0};
+    if (f)
+        *m = (struct founding_status){
+            .zone = borrow(bytes, f->zone), .weight = f->weight,
+            .map = borrow(bytes, f->map), .has_admin = f->has_admin,
+            .plan = borrow(bytes, f->plan), .ready = f->ready};
+    return finish(&a, f);
+}
+
 /* ---- the replies to init, join and login ---- */
 
 struct simple_reply {
@@ -233,7 +265,7 @@ enum status init_request_decode(struct slice bytes, struct init_request *m)
     struct arena a;
     const TYPE(InitRequest) *q =
         unpack(&coat__wire__envelope__init_request__descriptor, bytes, &a);
-    bool unknown = q && q->step > INIT_RECOVER;
+    bool unknown = q && q->step > INIT_DISCARD;
     enum status st;
 
     *m = (struct init_request){0};
@@ -299,6 +331,8 @@ void join_request_encode(const struct join_request *m, struct buf *out)
     map_node_encode(&m->row, &row);
     q.node = binary(buf_slice(&row));
     q.knows = m->knows;
+    SET_NUMBER(q, by_name, m->by_name);
+    SET_NUMBER(q, replace, m->replace);
     SET_NUMBER(q, place_of, m->place_of);
     SET_BYTES(q, cluster, slice_of(m->cluster, m->only ? ID_BYTES : 0));
     SET_BYTES(q, ticket, ticket_of(&m->ticket));
@@ -320,6 +354,8 @@ enum status join_request_decode(struct slice bytes, struct join_request *m)
         !m->row.client_address[0] || !m->row.peer_address[0])
         return finish(&a, false);
     m->knows = q->knows;
+    m->by_name = q->by_name;
+    m->replace = q->replace;
     m->place_of = q->place_of;
     m->only = q->has_cluster;
     arena_release(&a);

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/map/founding.h"
+
 enum { LEVEL_OF_JOINING = 2 };
 
 bool zone_name_fits(struct slice name)
@@ -29,6 +31,33 @@ const struct map_node *join_known(const struct cluster_map *map,
                : NULL;
 }
 
+const struct map_node *join_former_self(const struct cluster_map *map,
+                                        const struct join_request *q)
+{
+    const struct map_node *namesake = NULL;
+    unsigned namesakes = 0;
+
+    if (q->place_of || map_node_of_directory(map, q->row.directory))
+        return NULL;
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        if (q->by_name && n->name[0] && !strcmp(n->name, q->row.name) &&
+            n->state != NODE_LEAVING && !n->lost) {
+            namesake = n;
+            namesakes++;
+        }
+    }
+    if (namesakes == 1)
+        return namesake;
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        if (!strcmp(n->peer_address, q->row.peer_address) &&
+            (!q->by_name || !n->name[0] || !strcmp(n->name, q->row.name)))
+            return n;
+    }
+    return NULL;
+}
+
 /* An address that the map has for another directory: its data is gone, or
  * somebody has made a mistake. */
 static enum status taken(const struct map_node *n, const char *address,
@@ -42,11 +71,27 @@ static enum status taken(const struct map_node *n, const char *address,
     return STATUS_EXISTS;
 }
 
+static enum status needs_operator(const struct map_node *former,
+                                  const struct join_request *q, char *why)
+{
+    bool moved = strcmp(former->client_address, q->row.client_address) != 0;
+
+    snprintf(why, JOIN_WHY_SIZE,
+             "it was node %u, but its data directory is empty: if the data is "
+             "lost, %s or run %s`coatcheck node replace %u%s`", former->id,
+             q->replace ? "enable auto-replace with `coatcheck upgrade`"
+                        : "set auto-replace",
+             moved ? "`coatcheck node add` and " : "", former->id,
+             moved ? " --with NEW" : "");
+    return q->replace ? STATUS_WRONG_VERSION : STATUS_EXISTS;
+}
+
 enum status join_check(const struct cluster_map *map,
                        const struct join_request *q, bool outgrown, char *why)
 {
     const struct map_node *known =
         map_node_of_directory(map, q->row.directory);
+    const struct map_node *former = join_former_self(map, q);
 
     *why = 0;
     if (q->only && memcmp(q->cluster, map->cluster, ID_BYTES)) {
@@ -72,9 +117,11 @@ enum status join_check(const struct cluster_map *map,
                  known->id, known->client_address);
         return STATUS_EXISTS;
     }
+    if (former && (q->replace ? map->level < LEVEL_OF_BOOTSTRAP : q->by_name))
+        return needs_operator(former, q, why);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *n = &map->nodes[i];
-        if (n == known || (q->place_of && n->id == q->place_of))
+        if (n == known || n->id == q->place_of || (q->replace && n == former))
             continue;
         if (!strcmp(n->client_address, q->row.client_address))
             return taken(n, n->client_address, why);

@@ -37,6 +37,8 @@ struct join_request {
     struct map_node row;       /* id 0 */
     uint32_t knows;            /* of node/core/peer/hello.h */
     uint32_t place_of;
+    bool by_name;              /* a member with its name is its former self */
+    bool replace;              /* auto-replace */
     bool only;                 /* it was told to join `cluster` */
     uint8_t cluster[ID_BYTES];
     struct join_ticket ticket;
@@ -64,13 +66,19 @@ MUST_CHECK enum status join_reply_decode(struct slice bytes,
 /* Is this a name for a zone: up to 32 of A-Z a-z 0-9 . _ -, or none? */
 bool zone_name_fits(struct slice name);
 
+/* The member that this node was before it lost its data, or NULL. That is the
+ * only one with its name that is not being removed; otherwise the one at its
+ * address, unless their names differ. Names count only with `by_name`. */
+const struct map_node *join_former_self(const struct cluster_map *map,
+                                        const struct join_request *q);
+
 /* Would `map` take the node in? Unless OK, why[JOIN_WHY_SIZE] names the cause
  * and what would help.
  *
  * WRONG_CLUSTER  it was told to join another one
  * WRONG_VERSION  the cluster's level is too low; or the node is `outgrown`: it
  *                does not know what the cluster's data needs
- * EXISTS         an address, or the directory, is another node's */
+ * EXISTS         an address, the name or the directory is another node's */
 MUST_CHECK enum status join_check(const struct cluster_map *map,
                                   const struct join_request *q, bool outgrown,
                                   char *why);

@@ -209,6 +209,7 @@ struct node_status {
     struct slice name; /* that its certificate has; empty: no TLS */
     struct slice redis_address; /* empty: none, or an earlier program */
     struct slice redis_cluster_address; /* the same */
+    struct slice founding; /* encoded: proto/map/founding.h; may be empty */
     uint64_t map_epoch;
     bool map_unsaved; /* that map is not on its disk; earlier programs do not
                          tell it */
@@ -240,6 +241,15 @@ struct status_reply {
     struct slice detail;
 };
 
+/* How far `cluster init` has come on a node. Stored: never renumber. */
+enum init_state {
+    INIT_STATE_BLANK,     /* belongs to no cluster */
+    INIT_STATE_ACCEPTED,  /* cluster id and initial map are durable */
+    INIT_STATE_CREATED,   /* its replicas exist, and have never spoken */
+    INIT_STATE_ACTIVE,    /* they may vote: never create them again */
+    INIT_STATE_REMOVED,   /* the cluster has removed the node */
+};
+
 /* The steps of cluster init; see client.proto, InitStep. */
 enum init_step {
     INIT_ACCEPT = 0,
@@ -248,6 +258,8 @@ enum init_step {
     INIT_CHECK = 3,
     INIT_RECOVER = 4, /* `map` is made of the youngest one that is left of this
                          cluster: map_recover.h */
+    INIT_WITHDRAW = 5,
+    INIT_DISCARD = 6,
 };
 
 struct init_request {

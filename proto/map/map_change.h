@@ -18,7 +18,8 @@ enum map_change_kind {
     /* `row` is a new node; its id is given here. A directory that the map has
      * gets its own id again, and its addresses are taken over: OK. With `node`
      * it comes for that one, whose data is gone: that leaves, has it as its
-     * heir, and makes way for it at its address.
+     * heir, and makes way for it at its address. `value` 1 marks an automatic
+     * replacement, for node/core/control/safety_check.h.
      * EXISTS: an address is another node's. TOO_LARGE: too many nodes */
     MAP_NODE_ADD = 1,
     /* `node` gets the zone and weight of `row`. */

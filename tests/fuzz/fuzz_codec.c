@@ -4,6 +4,8 @@
  * The hot messages are compared with protobuf-c; a map that is accepted has to
  * be valid and to read back as itself. */
 #include "proto/codec/activity.h"
+#include "proto/codec/join.h"
+#include "proto/map/founding.h"
 #include "proto/map/map.h"
 #include "tests/unit/proto/codec_differential.h"
 
@@ -59,6 +61,38 @@ static void rare_messages(struct slice bytes)
     arena_release(&arena);
 }
 
+/* The input is one founder's whole status, and the Founding part of another. */
+static void founding_messages(struct slice bytes)
+{
+    static const uint8_t id[ID_BYTES];
+    const struct status_reply wrapped = {
+        .has_node = true,
+        .node = {.directory = {id, ID_BYTES}, .cluster = {id, ID_BYTES},
+                 .client_address = slice_str("a:1"), .level = FEATURE_LEVEL,
+                 .peer_address = slice_str("a:2"),
+                 .state = slice_str("accepted"), .founding = bytes}};
+    struct founder v[2] = {0};
+    struct founding_action action;
+    struct join_request join;
+    struct buf b = {0};
+
+    status_reply_encode(&wrapped, &b);
+    (void)!founder_read(&v[0], buf_slice(&b));
+    action = founding_next(v, founder_read(&v[1], bytes) ? 1 : 2, true);
+    for (unsigned i = 0; i < 2; i++) {
+        if (action.targets[i] && action.step != INIT_ACCEPT && !v[i].map)
+            abort();
+        founder_clear(&v[i]);
+    }
+    buf_clear(&b);
+    if (!join_request_decode(bytes, &join)) {
+        join_request_encode(&join, &b);
+        if (join_request_decode(buf_slice(&b), &join))
+            abort();
+    }
+    buf_release(&b);
+}
+
 static void activity_messages(struct slice bytes)
 {
     struct slow_request slow;
@@ -75,6 +109,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice bytes = slice_of(data, size);
 
+    founding_messages(bytes);
     activity_messages(bytes);
     codec_differential(data, size);
     map_round_trip(bytes);

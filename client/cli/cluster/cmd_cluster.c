@@ -1,9 +1,8 @@
 /* cmd_cluster.c - the command cluster init: blank nodes become a cluster.
  *
- * Three steps, each made durable on every node before the next begins: ACCEPT
- * the cluster id and the initial map, CREATE the replicas, ACTIVATE them. It
- * may be interrupted anywhere and repeated: a map that some node has accepted
- * is taken up again, and a node of another cluster is refused by name.
+ * It surveys the nodes and performs the step that proto/map/founding.h chooses,
+ * until all are active. It may be interrupted anywhere, repeated, and run at
+ * the same time as another init or a bootstrap.
  *
  * A node makes and opens a store for each replica, and does nothing else
  * meanwhile: it gets time for each group. */
@@ -19,6 +18,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/report.h"
 #include "proto/codec/codec.h"
+#include "proto/map/founding.h"
 #include "rpc/types.h"
 
 /* ---- arguments ---- */
@@ -85,25 +85,16 @@ static const struct argp init_argp = {
 
 /* ---- the nodes ---- */
 
-struct init_node {
-    struct address address;
-    char text[ADDRESS_MAX + 1]; /* as given */
-    struct map_node node;       /* what it says of itself */
-    unsigned level;             /* of features that its program knows */
-    bool has_cluster;
-    uint8_t cluster[ID_BYTES];
-    struct buf map; /* what to send it: the map it accepted, or the new one */
-};
-
 struct init {
     struct cli *cli;
     struct init_args args;
-    struct init_node nodes[CLI_NODES_MAX];
-    unsigned n;
+    struct address addresses[CLI_NODES_MAX];
+    struct founder nodes[CLI_NODES_MAX];
+    unsigned n, asked;
+    struct cluster_map *proposal; /* the latest from new_map() */
     unsigned groups; /* as far as known: of the map, else as asked for */
     const char *doing; /* told on a terminal */
     uint64_t began;    /* ms */
-    uint64_t least_uptime_ms;
     uint64_t shown;    /* what was told last, so that it is told once */
 };
 
@@ -143,7 +134,7 @@ static void tell_nodes(unsigned ended, void *user)
 {
     struct init *in = user;
 
-    tell(in, ended, in->n, "nodes");
+    tell(in, ended, in->asked, "nodes");
 }
 
 static void told(const struct init *in)
@@ -152,281 +143,119 @@ static void told(const struct init *in)
         fprintf(in->cli->err, "\r\033[K");
 }
 
-static bool copy_address(struct slice from, char *to)
+/* ---- the survey ---- */
+
+static void ask_nodes(struct init *in, struct ask *asks, unsigned n,
+                      const char *doing)
 {
-    if (!from.size || from.size > ADDRESS_MAX)
-        return false;
-    memcpy(to, from.data, from.size);
-    to[from.size] = 0;
-    return true;
+    in->doing = doing;
+    in->began = now_ms();
+    in->asked = n;
+    ask_all_telling(asks, n, patience(in), tell_nodes, in);
+    told(in);
 }
 
-static int read_status(struct init *in, unsigned i, const struct ask *a)
+static int read_status(struct init *in, struct founder *f, const struct ask *a)
 {
-    struct init_node *n = &in->nodes[i];
-    struct status_reply m;
-    struct arena arena;
-    int code = 0;
+    enum status st;
 
     if (a->status)
-        return cli_fail(in->cli, n->text, (enum coat_status)a->status,
+        return cli_fail(in->cli, f->address, (enum coat_status)a->status,
                         a->detail);
-    arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
-    if (status_reply_decode(buf_slice(&a->reply), &arena, &m) || m.status ||
-        !m.has_node ||
-        !copy_address(m.node.client_address, n->node.client_address) ||
-        !copy_address(m.node.peer_address, n->node.peer_address) ||
-        (m.node.redis_address.size &&
-         !copy_address(m.node.redis_address, n->node.redis_address)) ||
-        (m.node.redis_cluster_address.size &&
-         !copy_address(m.node.redis_cluster_address,
-                       n->node.redis_cluster_address)) ||
-        (m.node.name.size && !copy_address(m.node.name, n->node.name))) {
-        code = cli_error(in->cli, EXIT_REFUSED,
-                         "%s: cannot read its status; it may run a different "
-                         "release", n->text);
-    } else {
-        n->node.id = i + 1;
-        memcpy(n->node.directory, m.node.directory.data, ID_BYTES);
-        n->level = m.node.level;
-        in->least_uptime_ms = MIN_OF(in->least_uptime_ms, m.node.uptime_ms);
-        n->has_cluster = m.node.cluster.size == ID_BYTES;
-        if (n->has_cluster)
-            memcpy(n->cluster, m.node.cluster.data, ID_BYTES);
-    }
-    arena_release(&arena);
-    return code;
-}
-
-/* Every node has to answer: a cluster is made of all of them or of none. */
-static int ask_nodes(struct init *in)
-{
-    struct address addresses[CLI_NODES_MAX];
-    struct ask asks[CLI_NODES_MAX] = {0};
-    int code = 0;
-
-    if (!cli_endpoints(in->cli, addresses, &in->n))
-        return EXIT_USAGE;
-    for (unsigned i = 0; i < in->n; i++) {
-        in->nodes[i].address = asks[i].address = addresses[i];
-        address_format(&addresses[i], in->nodes[i].text);
-        asks[i].type = MESSAGE_STATUS;
-        asks[i].tls = in->cli->secure;
-    }
-    in->groups = in->args.groups ? in->args.groups : 2 * in->n;
-    in->doing = "contacting the nodes";
-    in->began = now_ms();
-    ask_all_telling(asks, in->n, patience(in), tell_nodes, in);
-    told(in);
-    in->least_uptime_ms = UINT64_MAX;
-    for (unsigned i = 0; i < in->n && !code; i++)
-        code = read_status(in, i, &asks[i]);
-    ask_release(asks, in->n);
-    if (!code)
-        (void)survey_await_callers(in->least_uptime_ms);
-    return code;
-}
-
-/* ---- the map ---- */
-
-static int refuse_twins(struct init *in, const struct init_node *a,
-                        const struct init_node *b)
-{
-    if (!strcmp(a->node.peer_address, b->node.peer_address))
-        return cli_error(in->cli, EXIT_USAGE,
-                         "%s and %s are the same node: list each node once",
-                         a->text,
-                         b->text);
-    return cli_error(in->cli, EXIT_REFUSED,
-                     "the data directory of %s is a copy of that of %s: "
-                     "restart one of them with an empty directory",
-                     b->text, a->text);
-}
-
-/* Two endpoints of one node, or nodes of two clusters? */
-static int check_nodes(struct init *in)
-{
-    const struct init_node *first = NULL;
-
-    for (unsigned i = 0; i < in->n; i++) {
-        const struct init_node *a = &in->nodes[i];
-        char x[33], y[33];
-        for (unsigned k = 0; k < i; k++)
-            if (!memcmp(a->node.directory, in->nodes[k].node.directory,
-                        ID_BYTES))
-                return refuse_twins(in, &in->nodes[k], a);
-        if (!a->has_cluster)
-            continue;
-        first = first ? first : a;
-        if (!memcmp(first->cluster, a->cluster, ID_BYTES))
-            continue;
-        id_format(first->cluster, x);
-        id_format(a->cluster, y);
+    st = founder_read(f, buf_slice(&a->reply));
+    if (st == STATUS_UNAVAILABLE)
+        return cli_error(in->cli, EXIT_UNAVAILABLE, "%s is stopping",
+                         f->address);
+    if (st != STATUS_OK)
         return cli_error(in->cli, EXIT_REFUSED,
-                         "%s belongs to cluster %s and %s to cluster %s: "
-                         "clusters cannot be merged",
-                         first->text, x, a->text, y);
-    }
+                         "%s: cannot read its status; it may run a different "
+                         "release", f->address);
+    if (in->args.for_restore && f->level < 3)
+        return cli_error(in->cli, EXIT_REFUSED,
+                         "cluster init: --for-restore: %s runs a release that "
+                         "is too old: upgrade it", f->address);
     return 0;
 }
 
-/* A new cluster of all nodes. */
-static int new_map(struct init *in, struct buf *out)
+static struct ask step_request(const struct init *in, unsigned node,
+                               enum init_step step,
+                               const struct cluster_map *map,
+                               struct buf *payload)
 {
-    struct map_node nodes[CLI_NODES_MAX];
-    struct map_plan plan = {
-        .nodes = nodes,
-        .n_nodes = in->n,
-        .data_groups = in->args.groups ? in->args.groups : 2 * in->n,
-        .replicas = in->args.replicas,
-        .level = FEATURE_LEVEL,
-        .restoring = in->args.for_restore,
-    };
-    struct cluster_map *map;
+    struct buf bytes = {0};
+
+    map_encode(map, &bytes);
+    init_request_encode(&(struct init_request){step, buf_slice(&bytes)},
+                        payload);
+    buf_release(&bytes);
+    return (struct ask){.address = in->addresses[node], .tls = in->cli->secure,
+                        .type = MESSAGE_INIT, .payload = buf_slice(payload),
+                        .user = &in->nodes[node]};
+}
+
+/* A map with a new cluster ID, of `n` nodes from `first` on. */
+static int new_map(struct init *in, const struct founder *first, unsigned n,
+                   struct map_plan plan)
+{
     const char *why;
 
-    for (unsigned i = 0; i < in->n; i++) {
-        nodes[i] = in->nodes[i].node;
-        plan.level = MIN_OF(plan.level, in->nodes[i].level);
-        if (plan.restoring && plan.level < 3)
-            return cli_error(in->cli, EXIT_REFUSED,
-                             "cluster init: --for-restore: %s runs a release "
-                             "that is too old: upgrade it", in->nodes[i].text);
-    }
     if (getrandom(plan.cluster, ID_BYTES, 0) != ID_BYTES)
         return cli_error(in->cli, EXIT_REFUSED, "cannot get random bytes: %s",
                          strerror(errno));
-    if (map_initial(&plan, &map, &why))
+    map_free(in->proposal);
+    if (founding_map(first, n, plan, &in->proposal, &why))
         return cli_error(in->cli, EXIT_USAGE, "cluster init: %s", why);
-    map_encode(map, out);
-    map_free(map);
     return 0;
 }
 
-/* One step with one map per node; the answers are in `asks`. */
-static void ask_step(struct init *in, enum init_step step, struct ask *asks)
+/* Members and earlier releases have no map in their status. They return it when
+ * they refuse another one. */
+static int fetch_map(struct init *in, unsigned node)
 {
-    struct buf payloads[CLI_NODES_MAX] = {0};
-
-    for (unsigned i = 0; i < in->n; i++) {
-        struct init_request m = {step, buf_slice(&in->nodes[i].map)};
-        init_request_encode(&m, &payloads[i]);
-        asks[i] = (struct ask){.address = in->nodes[i].address,
-                               .tls = in->cli->secure,
-                               .type = MESSAGE_INIT,
-                               .payload = buf_slice(&payloads[i])};
-    }
-    ask_all_telling(asks, in->n, patience(in), tell_nodes, in);
-    told(in);
-    for (unsigned i = 0; i < in->n; i++)
-        buf_release(&payloads[i]);
-}
-
-/* Ask a node that is in a cluster already for the map it has accepted, by
- * proposing another one. */
-static int accepted_map(struct init *in, struct init_node *n,
-                        struct slice proposal)
-{
-    struct init_request m = {INIT_ACCEPT, proposal};
+    struct founder *f = &in->nodes[node];
     struct buf payload = {0};
-    struct ask a = {.address = n->address, .tls = in->cli->secure,
-                    .type = MESSAGE_INIT};
     struct init_reply reply;
-    int code = 0;
+    struct ask a;
+    int code = new_map(in, f, 1, (struct map_plan){0});
 
-    init_request_encode(&m, &payload);
-    a.payload = buf_slice(&payload);
+    if (code)
+        return code;
+    a = step_request(in, node, INIT_CREATE, in->proposal, &payload);
     ask_all(&a, 1, patience(in));
     if (a.status)
-        code = cli_fail(in->cli, n->text, (enum coat_status)a.status,
+        code = cli_fail(in->cli, f->address, (enum coat_status)a.status,
                         a.detail);
     else if (init_reply_decode(buf_slice(&a.reply), &reply) ||
-             !reply.map.size)
+             map_decode(reply.map, &f->map))
         code = cli_error(in->cli, EXIT_REFUSED,
                          "%s did not report which cluster map it has accepted",
-                         n->text);
-    else
-        buf_append(&n->map, reply.map.data, reply.map.size);
+                         f->address);
     ask_release(&a, 1);
     buf_release(&payload);
     return code;
 }
 
-static bool is_initial(const struct cluster_map *map)
+/* Every node has to answer: a cluster is made of all of them or of none. */
+static int survey_founders(struct init *in, bool with_members_maps)
 {
-    for (unsigned i = 0; i < map->n_groups; i++)
-        for (unsigned k = 0; k < map->groups[i].n_replicas; k++)
-            if (map->groups[i].replicas[k].state != REPLICA_CREATING)
-                return false;
-    return true;
-}
+    struct ask asks[CLI_NODES_MAX];
+    int code = 0;
 
-/* What the blank nodes get: the initial map that another one has accepted. */
-static int take_up(struct init *in, const struct buf *initial)
-{
-    for (unsigned i = 0; i < in->n; i++) {
-        struct init_node *n = &in->nodes[i];
-        if (n->has_cluster)
-            continue;
-        if (!initial->size)
-            return cli_error(in->cli, EXIT_REFUSED,
-                             "%s is uninitialized, but the other nodes already "
-                             "form a cluster: remove it from -e", n->text);
-        buf_append(&n->map, initial->data, initial->size);
-    }
-    return 0;
-}
-
-/* Does the accepted map consist of the nodes that were given? */
-static int check_members(struct init *in, const struct cluster_map *map)
-{
     for (unsigned i = 0; i < in->n; i++)
-        if (!map_node_of_directory(map, in->nodes[i].node.directory))
-            return cli_error(in->cli, EXIT_REFUSED,
-                             "%s is not part of the cluster that the other "
-                             "nodes began to form: remove it from -e",
-                             in->nodes[i].text);
-    for (unsigned k = 0; k < map->n_nodes; k++) {
-        unsigned i = 0;
-        while (i < in->n && memcmp(in->nodes[i].node.directory,
-                                   map->nodes[k].directory, ID_BYTES) != 0)
-            i++;
-        if (i == in->n)
-            return cli_error(in->cli, EXIT_USAGE,
-                             "%s also belongs to this cluster: add it to -e",
-                             map->nodes[k].client_address);
-    }
-    return 0;
-}
-
-static int choose_maps(struct init *in)
-{
-    struct buf fresh = {0}, initial = {0};
-    int code = new_map(in, &fresh);
-    unsigned old = 0;
-
+        asks[i] = (struct ask){.address = in->addresses[i],
+                               .type = MESSAGE_STATUS, .tls = in->cli->secure};
+    ask_nodes(in, asks, in->n, "contacting the nodes");
     for (unsigned i = 0; i < in->n && !code; i++) {
-        struct init_node *n = &in->nodes[i];
-        struct cluster_map *map = NULL;
-        if (!n->has_cluster)
-            continue;
-        old++;
-        code = accepted_map(in, n, buf_slice(&fresh));
-        if (!code && map_decode(buf_slice(&n->map), &map))
-            code = cli_error(in->cli, EXIT_REFUSED,
-                             "%s has an unreadable cluster map", n->text);
-        if (!code)
-            in->groups = map->n_groups;
-        if (!code)
-            code = check_members(in, map);
-        if (!code && !initial.size && is_initial(map))
-            buf_append(&initial, n->map.data, n->map.size);
-        map_free(map);
+        struct founder *f = &in->nodes[i];
+        address_format(&in->addresses[i], f->address);
+        code = read_status(in, f, &asks[i]);
+        if (!code && !f->map && f->state != INIT_STATE_BLANK &&
+            (with_members_maps || f->state != INIT_STATE_ACTIVE))
+            code = fetch_map(in, i);
+        if (f->map)
+            in->groups = f->map->n_groups;
     }
-    if (!code)
-        code = take_up(in, old ? &initial : &fresh);
-    buf_release(&fresh);
-    buf_release(&initial);
+    ask_release(asks, in->n);
     return code;
 }
 
@@ -447,22 +276,46 @@ static bool is_open(enum init_step step, enum status rv)
             rv == STATUS_UNKNOWN);
 }
 
-static int run_step(struct init *in, enum init_step step, const char *verb,
-                    const char *doing)
+/* Another init or a bootstrap came first: the next survey shows how. */
+static bool is_overtaken(enum status rv)
 {
+    return rv == STATUS_WRONG_CLUSTER || rv == STATUS_NOT_INITIALISED;
+}
+
+static const struct {
+    const char *verb, *doing;
+} steps[] = {
+    [INIT_CHECK] = {"have room for its replicas", "checking capacity"},
+    [INIT_ACCEPT] = {"accept the map", "sending the map"},
+    [INIT_CREATE] = {"create its replicas", "creating replicas"},
+    [INIT_ACTIVATE] = {"start its replicas", "starting replicas"},
+    [INIT_WITHDRAW] = {"give up an unfinished cluster", "starting over"},
+    [INIT_DISCARD] = {"give up an unfinished cluster", "starting over"},
+};
+
+/* `targets` NULL: all nodes. `map` is for those that have none. */
+static int run_step(struct init *in, enum init_step step, const bool *targets,
+                    const struct cluster_map *map)
+{
+    struct buf payloads[CLI_NODES_MAX] = {0};
     struct ask asks[CLI_NODES_MAX];
     char what[ADDRESS_MAX + 64];
+    unsigned n = 0;
     int code = 0;
 
-    in->doing = doing;
-    in->began = now_ms();
-    ask_step(in, step, asks);
-    for (unsigned i = 0; i < in->n && !code; i++) {
+    for (unsigned i = 0; i < in->n; i++)
+        if (!targets || targets[i])
+            asks[n++] = step_request(in, i, step,
+                                     in->nodes[i].map ? in->nodes[i].map : map,
+                                     &payloads[i]);
+    ask_nodes(in, asks, n, steps[step].doing);
+    for (unsigned i = 0; i < n && !code; i++) {
+        const struct founder *f = asks[i].user;
         struct init_reply m = {0};
         char detail[240] = "";
         enum status rv = asks[i].status;
         snprintf(what, sizeof what, "cluster init: %s did not %s",
-                 in->nodes[i].text, verb);
+                 f->address, steps[step].verb);
         if (!rv && (rv = init_reply_decode(buf_slice(&asks[i].reply), &m)))
             m = (struct init_reply){0};
         rv = rv ? rv : m.status;
@@ -471,7 +324,7 @@ static int run_step(struct init *in, enum init_step step, const char *verb,
                      (const char *)m.detail.data);
         if (rv == STATUS_EXISTS)
             code = cli_error(in->cli, EXIT_REFUSED, "cluster init: refused by "
-                             "%s: %s", in->nodes[i].text, detail);
+                             "%s: %s", f->address, detail);
         else if (rv == STATUS_DENIED && detail[0])
             code = cli_error(in->cli, EXIT_REFUSED, "%s: %s", what, detail);
         else if (is_open(step, rv))
@@ -480,12 +333,63 @@ static int run_step(struct init *in, enum init_step step, const char *verb,
                              "completed steps are kept: check its log, then "
                              "run the same command again to continue", what,
                              asks[i].detail);
-        else if (rv && !is_unknown(step, rv))
+        else if (rv && !is_unknown(step, rv) && !is_overtaken(rv))
             code = cli_fail(in->cli, what, (enum coat_status)rv,
                             detail[0] ? detail : asks[i].detail);
     }
-    ask_release(asks, in->n);
+    ask_release(asks, n);
+    for (unsigned i = 0; i < in->n; i++)
+        buf_release(&payloads[i]);
     return code;
+}
+
+/* All nodes are blank. None keeps the map unless all can. */
+static int propose(struct init *in, const struct founding_action *a)
+{
+    const struct map_plan plan = {.data_groups = in->args.groups,
+                                  .replicas = in->args.replicas,
+                                  .restoring = in->args.for_restore};
+    uint64_t uptime_ms = UINT64_MAX;
+    int code = new_map(in, in->nodes, in->n, plan);
+
+    if (code)
+        return code;
+    for (unsigned i = 0; i < in->n; i++)
+        uptime_ms = MIN_OF(uptime_ms, in->nodes[i].uptime_ms);
+    (void)survey_await_callers(uptime_ms);
+    code = run_step(in, INIT_CHECK, NULL, in->proposal);
+    return code ? code : run_step(in, INIT_ACCEPT, a->targets, in->proposal);
+}
+
+static int form_cluster(struct init *in)
+{
+    bool stepped = false, blocked = false;
+
+    in->groups = in->args.groups ? in->args.groups : 2 * in->n;
+    for (unsigned round = 0; round < 4 * (in->n + 4); round++) {
+        int code = survey_founders(in, !stepped);
+        struct founding_action a;
+        if (code)
+            return code;
+        a = founding_next(in->nodes, in->n, false);
+        if (a.verdict == FOUNDING_DONE)
+            return 0;
+        if (a.verdict == FOUNDING_NEW)
+            code = propose(in, &a);
+        else if (a.verdict == FOUNDING_STEP)
+            code = run_step(in, a.step, a.targets, a.map);
+        else if (blocked) /* twice, because a survey is not a snapshot */
+            code = cli_error(in->cli, a.verdict == FOUNDING_BAD_LIST
+                                          ? EXIT_USAGE : EXIT_REFUSED,
+                             "%s", a.why);
+        if (code)
+            return code;
+        blocked = a.why[0];
+        stepped |= !blocked;
+    }
+    return cli_error(in->cli, EXIT_UNAVAILABLE,
+                     "cluster init: another init keeps interfering: run the "
+                     "same command again");
 }
 
 /* Wait until every node knows a leader of every group, so that whoever comes
@@ -564,23 +468,9 @@ static int init_run(struct cli *cli, int argc, char **argv)
     int code = EXIT_USAGE;
 
     in->cli = cli;
-    if (!cli_parse(cli, &init_argp, argc, argv, &in->args))
-        code = ask_nodes(in);
-    if (!code)
-        code = check_nodes(in);
-    if (!code)
-        code = choose_maps(in);
-    if (!code)
-        code = run_step(in, INIT_CHECK, "have room for its replicas",
-                        "checking capacity");
-    if (!code)
-        code = run_step(in, INIT_ACCEPT, "accept the map", "sending the map");
-    if (!code)
-        code = run_step(in, INIT_CREATE, "create its replicas",
-                        "creating replicas");
-    if (!code)
-        code = run_step(in, INIT_ACTIVATE, "start its replicas",
-                        "starting replicas");
+    if (!cli_parse(cli, &init_argp, argc, argv, &in->args) &&
+        cli_endpoints(cli, in->addresses, &in->n))
+        code = form_cluster(in);
     if (!code)
         code = wait_for_leaders(in, &s);
     if (!code)
@@ -589,7 +479,8 @@ static int init_run(struct cli *cli, int argc, char **argv)
         announce(in, &s);
     survey_release(&s);
     for (unsigned i = 0; i < in->n; i++)
-        buf_release(&in->nodes[i].map);
+        founder_clear(&in->nodes[i]);
+    map_free(in->proposal);
     free(in);
     return code;
 }

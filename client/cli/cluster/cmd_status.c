@@ -330,6 +330,20 @@ static bool has_alarm(const struct survey *s, enum alarm alarm)
     return false;
 }
 
+static bool is_bootstrapping(const struct survey *s)
+{
+    const struct slice prefix = slice_str("bootstrap: ");
+
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct node_status *n = &s->nodes[i].status;
+        for (unsigned k = 0; s->nodes[i].answered && k < n->n_notes; k++)
+            if (n->notes[k].size >= prefix.size &&
+                !memcmp(n->notes[k].data, prefix.data, prefix.size))
+                return true;
+    }
+    return false;
+}
+
 static void print_tables(struct cli *cli, const struct survey *s, bool memory)
 {
     char cluster[33];
@@ -341,6 +355,8 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
     } else if (has_alarm(s, ALARM_NOT_A_MEMBER)) {
         fprintf(cli->out, "no endpoint is a member of the running cluster: "
                           "give one of its nodes with -e\n\n");
+    } else if (is_bootstrapping(s)) {
+        fprintf(cli->out, "no cluster yet: waiting for the founders\n\n");
     } else {
         fprintf(cli->out, "no cluster yet: run `coatcheck cluster init`\n\n");
     }

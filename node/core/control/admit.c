@@ -251,6 +251,8 @@ static enum status admit(struct shard *s, const struct replica *r,
         st = admit_by_facts(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value == NODE_LEAVING)
         st = admit_leaving(s, map, c.node);
+    if (st == STATUS_OK && c.kind == MAP_NODE_ADD && c.value)
+        st = admit_by_facts(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_ADD && rehearsed)
         st = admit_heir(s, map, &c);
     if (st == STATUS_OK && moves_slots(&c))

@@ -219,6 +219,31 @@ static struct safety_check to_drain(const struct view *v, uint32_t node)
     return (struct safety_check){0};
 }
 
+static struct safety_check to_auto_replace(const struct view *v, uint32_t node)
+{
+    const struct node_facts *f = of_node(v, node);
+    uint64_t heard = MAX_OF(f ? f->heard_ms : 0, v->facts->since_ms);
+    char name[NAME_SIZE];
+
+    if (heard + FACTS_OLD_MS >= v->clock_ms)
+        return object(STATUS_DENIED,
+                      "it would replace node %u, which may still be running: "
+                      "waiting until that node has been silent for %d s. If "
+                      "they are different nodes, give each its own `name`",
+                      node, FACTS_OLD_MS / 1000);
+    for (unsigned i = 0; i < v->map->n_groups; i++) {
+        const struct map_group *g = &v->map->groups[i];
+        struct voters n = voters_of(v, g, node);
+        if (g->state != GROUP_BORN && 2 * n.well <= n.all)
+            return object(STATUS_DENIED,
+                          "it would replace node %u, but %s has no majority "
+                          "without that node. Start the nodes that are down; "
+                          "if their data is permanently lost, see `coatcheck "
+                          "recover`", node, name_of(g, name));
+    }
+    return (struct safety_check){0};
+}
+
 static struct safety_check to_move(const struct view *v,
                                    const struct map_change *c)
 {
@@ -256,6 +281,8 @@ struct safety_check safety_check_to(const struct map_change *c,
 
     if (c->forced)
         return (struct safety_check){0};
+    if (c->kind == MAP_NODE_ADD && c->value)
+        return to_auto_replace(&v, c->node);
     if (c->kind == MAP_REPLICA_LEAVE)
         return to_move(&v, c);
     if (c->kind == MAP_NODE_STATE && c->value == NODE_LEAVING)

@@ -5,6 +5,7 @@
  *                   leader can remove a replica. A named replacement must be
  *                   able to take the node's replicas.
  *   drain a node    Each of its groups must have a majority without it.
+ *   auto-replace    The same, and no node has heard from it for FACTS_OLD_MS.
  *   move a replica  Its group must have a majority, other replicas and no
  *                   change in progress. The target must be able to take it.
  *

@@ -9,6 +9,7 @@
 #include "node/core/shard_state.h"
 #include "proto/auth/access_change.h"
 #include "proto/base/log.h"
+#include "proto/map/founding.h"
 #include "proto/map/map_recover.h"
 
 enum {
@@ -158,8 +159,12 @@ static void mend(struct shard *s, struct replica *r, struct effects *fx)
     o.value = buf_slice(&value);
     if (propose_own(s, r, &o, fx)) {
         u->mend_again = instant_add(s->now, MS(MEND_AGAIN_MS));
-        log_warn("users_recovered", "of_epoch=%" PRIu64 " users=%u lost=%s",
-                 a.epoch, a.n_users, lost ? "later_changes" : "nothing_known");
+        if (!lost && a.epoch == INITIAL_ACCESS_EPOCH)
+            log_info("initial_admin", "users=%u", a.n_users);
+        else
+            log_warn("users_recovered",
+                     "of_epoch=%" PRIu64 " users=%u lost=%s", a.epoch,
+                     a.n_users, lost ? "later_changes" : "nothing_known");
     }
     access_release(&a);
     buf_release(&body);

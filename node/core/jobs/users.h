@@ -13,7 +13,8 @@
  * When the meta group has lost its majority, what is left of it may be older
  * than what nodes have. Its leader then puts the youngest that is to be had
  * into the log, under a new epoch. If the one that the map names cannot be had
- * everybody has to log in, even if no user is left: the admin socket gets in.*/
+ * everybody has to log in, even if no user is left: the admin socket gets in.
+ * The initial admin of a new cluster reaches the log in the same way. */
 #ifndef NODE_CORE_JOBS_USERS_H
 #define NODE_CORE_JOBS_USERS_H
 

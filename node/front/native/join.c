@@ -13,6 +13,7 @@
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/join_probe.h"
 #include "node/shell/post.h"
+#include "proto/map/founding.h"
 #include "proto/map/map_change.h"
 #include "rpc/types.h"
 
@@ -55,10 +56,23 @@ static void propose(struct loop *l, const struct join_post *x)
 {
     struct map_change change = {.kind = MAP_NODE_ADD, .node = x->q.place_of,
                                 .row = x->q.row};
+    const struct cluster_map *map = shard_map(l->shard);
+    const struct map_node *former = join_former_self(map, &x->q);
     instant now = node_now();
     struct request q = {.from = {x->conn, x->id, MESSAGE_JOIN}};
     struct buf bytes = {0};
 
+    if (former && x->q.replace && map->level >= LEVEL_OF_BOOTSTRAP) {
+        change.node = former->id;
+        change.value = 1;
+        if (!change.row.zone[0])
+            memcpy(change.row.zone, former->zone, sizeof former->zone);
+        if (change.row.weight == MAP_WEIGHT_USUAL)
+            change.row.weight = former->weight;
+    }
+    /* Names were compared in this map; a later one may have a namesake. */
+    if (x->q.by_name || x->q.replace)
+        change.epoch = map->epoch;
     map_change_encode(&change, &bytes);
     q.operation.op = OP_MAP;
     q.operation.key = slice_str("-"); /* means nothing */

@@ -9,6 +9,7 @@
 
 #include "node/front/health.h"
 #include "node/front/native/native.h"
+#include "node/shell/bootstrap/bootstrap.h"
 #include "node/shell/peer/join.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/activity.h"
@@ -22,7 +23,7 @@
 enum {
     NOTES_MAX = 16,
     NODE_NOTES_MAX = 8,
-    NOTE_SIZE = 400,
+    NOTE_SIZE = 640,
     ASKED_BYTES_MAX = 16 << 20, /* for the clients of one loop */
 };
 
@@ -51,6 +52,8 @@ struct status_post {
     struct buf locks;          /* ... and of these: struct lock_status */
     /* the node's, from the main loop */
     enum init_state init;
+    uint8_t cluster[ID_BYTES];
+    struct buf founding;
     bool stopping, refused, mapless, map_unsaved;
     uint64_t map_epoch, wal_bytes, wal_syncs;
     uint32_t peers[NODE_COUNT_MAX];
@@ -111,6 +114,8 @@ static void add_node(struct loop *main, struct status_post *x)
     struct node *n = main->node;
 
     x->init = n->dir.init;
+    memcpy(x->cluster, n->dir.cluster, ID_BYTES);
+    bootstrap_status(n, &x->founding);
     x->stopping = n->stopping;
     x->refused = n->dir.lineage.refused;
     x->mapless = x->init == INIT_STATE_ACTIVE && !n->dir.map;
@@ -138,6 +143,9 @@ static void add_node(struct loop *main, struct status_post *x)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
                  "it cannot save the cluster map, and keeps trying: check its "
                  "log and its disk");
+    if (bootstrap_waiting(n))
+        snprintf(x->notes[x->n_notes++], NOTE_SIZE, "bootstrap: %s",
+                 bootstrap_waiting(n));
     if (join_trouble(n))
         snprintf(x->notes[x->n_notes++], NOTE_SIZE, "it cannot join: %s",
                  join_trouble(n));
@@ -180,7 +188,8 @@ static struct node_health probes_of(const struct health *h)
 }
 
 /* The fields that the message requires are zero or empty. */
-static void encode_probes(const struct status_post *x, struct buf *out)
+static void encode_probes(const struct node *n, const struct status_post *x,
+                          struct buf *out)
 {
     static const uint8_t no_id[ID_BYTES];
     struct status_reply m = {
@@ -190,6 +199,8 @@ static void encode_probes(const struct status_post *x, struct buf *out)
 
     health_judge(&x->vitals, &health);
     m.node.health = probes_of(&health);
+    if (x->init == INIT_STATE_BLANK) /* for join_probe.h */
+        m.node.directory = slice_of(n->dir.directory, ID_BYTES);
     status_reply_encode(&m, out);
 }
 
@@ -222,7 +233,8 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->node = n->id;
     s->directory = slice_of(n->dir.directory, ID_BYTES);
     if (x->init != INIT_STATE_BLANK)
-        s->cluster = slice_of(n->dir.cluster, ID_BYTES);
+        s->cluster = slice_of(x->cluster, ID_BYTES);
+    s->founding = buf_slice(&x->founding);
     s->version = slice_str(COAT_VERSION);
     s->level = FEATURE_LEVEL;
     s->uptime_ms = node_now().ms - n->started_ms;
@@ -265,7 +277,7 @@ static void finish(struct loop *l, struct status_post *x)
 
     l->statuses--;
     if (x->probe_only)
-        encode_probes(x, &out);
+        encode_probes(l->node, x, &out);
     else
         encode(l, x, &out);
     native_send(l, x->conn, x->id, MESSAGE_STATUS_REPLY, buf_slice(&out));
@@ -278,6 +290,7 @@ static void finish(struct loop *l, struct status_post *x)
         free(p->replicas);
     }
     buf_release(&x->locks);
+    buf_release(&x->founding);
     free(x->inspect);
     free(x);
 }

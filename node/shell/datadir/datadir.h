@@ -29,15 +29,6 @@
 
 enum { DATADIR_ERROR_SIZE = 512 };
 
-/* How far `cluster init` has come on this node. */
-enum init_state {
-    INIT_STATE_BLANK,     /* belongs to no cluster */
-    INIT_STATE_ACCEPTED,  /* cluster id and initial map are durable */
-    INIT_STATE_CREATED,   /* its replicas exist, and have never spoken */
-    INIT_STATE_ACTIVE,    /* they may vote: never create them again */
-    INIT_STATE_REMOVED,   /* the cluster has removed the node: removed.h */
-};
-
 struct datadir {
     char path[4096];
     int lock_fd;

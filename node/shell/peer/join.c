@@ -6,8 +6,10 @@
 #include <stdlib.h>
 
 #include "node/core/peer/hello.h"
+#include "node/shell/bootstrap/admin_request.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/join_probe.h"
+#include "node/shell/security/users.h"
 #include "node/shell/start.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
@@ -31,6 +33,8 @@ struct joining {
     enum status told;          /* the last trouble, ... */
     char trouble[TROUBLE_SIZE]; /* ... in words */
     bool lasting;              /* --join */
+    bool rejected;             /* this attempt's admin password was */
+    unsigned misses;           /* attempts in a row that found no member */
 
     join_done *done;           /* of who has invited us; NULL: nobody waits */
     void *arg;
@@ -73,7 +77,9 @@ enum status join_take_map(struct node *n, const struct cluster_map *map,
     enum status st;
 
     memcpy(n->dir.cluster, map->cluster, ID_BYTES);
-    st = datadir_save_map(&n->dir, map);
+    st = users_enter(n, map);
+    if (st == STATUS_OK)
+        st = datadir_save_map(&n->dir, map);
     if (st == STATUS_OK)
         st = datadir_save_init(&n->dir, INIT_STATE_ACTIVE);
     if (st != STATUS_OK) {
@@ -136,26 +142,38 @@ static bool is_a_members(enum status st)
            st != STATUS_BAD_MESSAGE;
 }
 
-static void in_trouble(struct node *n, enum status st, const char *detail)
+static void note_trouble(struct node *n, enum status st, const char *detail)
 {
     struct joining *j = n->joining;
-    bool changes = may_change(st);
+    bool miss = st == STATUS_CONNECTION || st == STATUS_TIMEOUT ||
+                st == STATUS_NOT_INITIALISED;
     char member[ADDRESS_MAX + 1];
 
+    j->misses = miss ? MIN_OF(j->misses + 1, j->n_members) : 0;
+    /* A member's refusal says more than a miss, and so does the bootstrap. */
+    if (miss && j->lasting &&
+        ((j->told && j->misses < j->n_members) ||
+         (n->o.founders[0] && !n->expected_by[0] && !j->told)))
+        return;
     address_format(&j->members[j->at], member);
-    if (st != j->told || (!changes && strcmp(detail, j->trouble) != 0))
+    if (st != j->told || (!may_change(st) && strcmp(detail, j->trouble) != 0))
         log_warn("join_refused", "member=%s status=%s why=\"%s\"", member,
                  status_name(st), detail);
     j->told = st;
     snprintf(j->trouble, sizeof j->trouble, "%s", detail);
-    j->next = instant_add(node_now(), MS(PAUSE_MS));
-    if (!changes) {
+}
+
+static void in_trouble(struct node *n, enum status st, const char *detail)
+{
+    struct joining *j = n->joining;
+
+    note_trouble(n, st, detail);
+    j->at = (j->at + 1) % j->n_members;
+    j->next = instant_add(node_now(),
+                          MS(j->at && may_change(st) ? 0 : PAUSE_MS));
+    if (!may_change(st)) {
         answer(n, st, detail);
         give_up(n);
-    } else if (++j->at < j->n_members) {
-        j->next = node_now();
-    } else {
-        j->at = 0;
     }
 }
 
@@ -184,6 +202,10 @@ static void on_reply(void *arg, enum status st, const char *detail,
              m.detail.size ? (const char *)m.detail.data : "");
     if (j->lasting && h->type == MESSAGE_JOIN_REPLY && is_a_members(m.status))
         address_format(&j->members[j->at], n->expected_by);
+    if (m.status == STATUS_UNAUTHENTICATED && j->rejected)
+        snprintf(text, sizeof text,
+                 "the password in initial-admin-password-file was rejected: "
+                 "put admin's current password there");
     if (m.status == STATUS_BAD_MESSAGE)
         snprintf(text, sizeof text, "the member's release is too old to accept "
                                     "joining nodes: upgrade the cluster");
@@ -203,23 +225,29 @@ static void on_reply(void *arg, enum status st, const char *detail,
 static void say(struct conn *c, void *arg)
 {
     const struct node *n = arg;
-    struct frame_header h = {.id = 1, .remaining = MS(ASK_MS),
-                             .type = MESSAGE_JOIN, .kind = FRAME_REQUEST};
     struct buf payload = {0};
-    struct slice part;
 
+    n->joining->rejected = false;
+    /* A certificate or an invitation makes the login unnecessary. */
+    if (n->joining->lasting && !conn_stream(c)->ops->identity)
+        admin_request_login(n, c);
     join_request_encode(&n->joining->request, &payload);
-    part = buf_slice(&payload);
-    if (conn_send(c, &h, &part, 1, CONN_NORMAL) != STATUS_OK)
-        conn_close(c, STATUS_BUSY, "the send queue is full");
-    buf_release(&payload);
+    admin_request_send(c, MESSAGE_JOIN, MS(ASK_MS), &payload);
+}
+
+static bool on_login(void *arg, const struct frame_header *h,
+                     struct slice payload)
+{
+    struct node *n = arg;
+
+    return admin_request_is_login(h, payload, &n->joining->rejected);
 }
 
 void join_tick(struct node *n)
 {
     struct joining *j = n->joining;
     struct oneshot_how how = {.timeout = MS(ASK_MS), .say = say,
-                              .done = on_reply, .arg = n};
+                              .skip = on_login, .done = on_reply, .arg = n};
 
     if (!j || n->stopping)
         return;
@@ -270,10 +298,14 @@ void join_start(struct node *n)
     char error[ADDRESS_ERROR_SIZE];
     struct joining *j;
 
-    if (!n->o.join[0] || n->dir.init != INIT_STATE_BLANK)
+    if (n->joining || !n->o.join[0] || n->dir.init != INIT_STATE_BLANK)
         return;
     j = joining_new(n);
     j->lasting = true;
+    j->request.replace = n->o.auto_replace;
+    /* With `join` alone, nodes have always been allowed to share a name. */
+    j->request.by_name =
+        n->o.security.name_given && (n->o.auto_replace || n->o.founders[0]);
     if (address_parse_list(slice_str(n->o.join), 7410, j->members,
                            JOIN_MEMBERS_MAX, &j->n_members, error))
         j->n_members = 0; /* config.c has looked */
@@ -312,6 +344,11 @@ enum status join_invited(struct node *n, const struct invite *i, instant until,
     n->joining = j;
     join_tick(n);
     return STATUS_OK;
+}
+
+bool join_found_no_cluster(const struct node *n)
+{
+    return n->joining && n->joining->misses >= n->joining->n_members;
 }
 
 const char *join_trouble(const struct node *n)

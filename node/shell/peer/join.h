@@ -33,6 +33,8 @@ MUST_CHECK enum status join_invited(struct node *n, const struct invite *i,
                                     char *error);
 
 void join_tick(struct node *n);
+/* Has it tried every address in `join` without a sign of a cluster? */
+bool join_found_no_cluster(const struct node *n);
 /* What keeps it from joining, for status; NULL: nothing, or it does not. */
 const char *join_trouble(const struct node *n);
 

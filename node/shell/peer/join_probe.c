@@ -86,6 +86,8 @@ static void ask_status(struct conn *c, void *arg)
 
     (void)arg;
     map_request_encode(&line, &payload);
+    /* A node with an initial admin answers only a probe without a login. */
+    status_request_encode(&(struct status_request){.probe = true}, &payload);
     part = buf_slice(&payload);
     if (conn_send(c, &h, &part, 1, CONN_NORMAL) != STATUS_OK)
         conn_close(c, STATUS_BUSY, "the send queue is full");

@@ -26,16 +26,17 @@ struct certificates_options {
     char http_cert[CERTIFICATES_PATH_SIZE]; /* "": that port shows `cert` too */
     char http_key[CERTIFICATES_PATH_SIZE];
     char name[ADDRESS_MAX + 1];       /* a host name or an IP address */
+    bool name_given;                  /* it is not the default */
     bool plain_too;                   /* tls-mode allow */
     bool insecure;                    /* plaintext_check.h */
 };
 
-/* The name that the node tells to the cluster: "" without TLS, as one that no
- * certificate was made for must not get into the map. */
+/* The name that the node reports to the cluster. Without TLS, a default name is
+ * left out: a certificate that is added later would have to match it. */
 static inline const char *
 certificates_name(const struct certificates_options *o)
 {
-    return o->cert[0] ? o->name : "";
+    return o->cert[0] || o->name_given ? o->name : "";
 }
 
 /* Can the files be used? `strict`: and have they no flaw (rpc/tls/tls_flaws.h)?

@@ -2,11 +2,13 @@
 #include "node/shell/security/users.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/shell/doors.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
+#include "node/shell/security/initial_admin.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
 
@@ -93,6 +95,26 @@ void users_save(struct node *n)
     rights_free(t);
 }
 
+enum status users_enter(struct node *n, const struct cluster_map *map)
+{
+    struct rights *none;
+
+    if (!rights_access(n->loops[0].rights)->guarded)
+        return STATUS_OK;
+    if (n->dir.init == INIT_STATE_CREATED && map->access_epoch) {
+        keep(n);
+        return n->users_unsaved ? STATUS_IO_ERROR : STATUS_OK;
+    }
+    if (!map->access_epoch)
+        log_warn("initial_admin_ignored", "why=\"%s\"",
+                 "the cluster was formed without users, and is open");
+    if (rights_new(slice_of("", 0), &none) != STATUS_OK)
+        node_die("users", "cannot create an empty table");
+    publish(n, none, is_unknown(none, map));
+    rights_free(none);
+    return STATUS_OK;
+}
+
 void users_tick(struct node *n)
 {
     if (n->users_unsaved && n->loops[0].ticks % SAVE_AGAIN_TICKS == 0)
@@ -124,6 +146,21 @@ static enum status check(const void *node, const struct buf *bytes)
     return st;
 }
 
+static enum status read_initial_admin(const char *path, struct rights **out,
+                                      char *error)
+{
+    struct buf document = {0};
+    const char *fault = initial_admin_document(path, &document);
+
+    if (fault)
+        snprintf(error, DATADIR_ERROR_SIZE,
+                 "initial-admin-password-file: %.300s: %s", path, fault);
+    else if (rights_new(buf_slice(&document), out) != STATUS_OK)
+        node_die("users", "the initial admin is not valid");
+    buf_release(&document);
+    return fault ? STATUS_DENIED : STATUS_OK;
+}
+
 enum status users_open(struct node *n, char *error)
 {
     struct rights *t = NULL;
@@ -142,13 +179,18 @@ enum status users_open(struct node *n, char *error)
     if (st != STATUS_OK && st != STATUS_NOT_FOUND)
         log_warn("users_not_read", "path=%s/%s status=%s", n->dir.path, name,
                  status_name(st));
+    if (n->dir.init < INIT_STATE_ACTIVE &&
+        n->o.initial_admin_password_file[0] &&
+        read_initial_admin(n->o.initial_admin_password_file, &t, error))
+        return STATUS_DENIED;
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct loop *l = &n->loops[i];
         if (t) {
             rights_free(l->rights);
             l->rights = rights_ref(t);
         }
-        l->rights_unknown = is_unknown(l->rights, n->dir.map);
+        l->rights_unknown = n->dir.init == INIT_STATE_ACTIVE &&
+                            is_unknown(l->rights, n->dir.map);
     }
     rights_free(t);
     return STATUS_OK;

@@ -9,6 +9,9 @@
  * document it serves nobody: loop.rights_unknown. So a node that has joined,
  * or lost the file, is never open by accident.
  *
+ * Until it is a member, a node with initial-admin-password-file has that admin
+ * as its only user.
+ *
  * On the main loop. */
 #ifndef NODE_SHELL_SECURITY_USERS_H
 #define NODE_SHELL_SECURITY_USERS_H
@@ -21,6 +24,10 @@ struct node;
  * is fetched anew. On failure a line in error[DATADIR_ERROR_SIZE].
  * WRONG_VERSION, DENIED */
 MUST_CHECK enum status users_open(struct node *n, char *error);
+/* The node is about to become a member. A founder makes its initial admin
+ * durable; a joining node drops it in favor of the cluster's users. IO_ERROR */
+MUST_CHECK enum status users_enter(struct node *n,
+                                   const struct cluster_map *map);
 /* The loops are about to get this map. */
 void users_follow_map(struct node *n, const struct cluster_map *map);
 /* EFFECT_ACCESS_SAVE. */

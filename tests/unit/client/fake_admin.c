@@ -29,17 +29,22 @@ void fake_status(struct fake_node *n, struct conn *c,
     const struct map_node *self = map_node_find(f->map, n->id);
     struct replica_status replicas[64] = {0};
     struct status_reply m = {.has_node = true};
+    struct cluster_map *accepted = NULL;
     struct buf b = {0}, claims[ARRAY_LEN(replicas)] = {0};
 
     m.node.node = n->not_initialised ? 0 : n->id;
     m.node.directory = slice_of(self->directory, ID_BYTES);
-    if (!n->not_initialised || n->accepted.size)
+    if (!n->not_initialised)
         m.node.cluster = slice_of(f->map->cluster, ID_BYTES);
     m.node.version = slice_str("9.9");
     m.node.client_address = slice_str(self->client_address);
     m.node.peer_address = slice_str(self->peer_address);
     m.node.state = slice_str(n->not_initialised ? "blank"
                              : n->stopping      ? "stopping" : "serving");
+    if (n->accepted.size && !map_decode(buf_slice(&n->accepted), &accepted))
+        m.node.cluster = slice_of(accepted->cluster, ID_BYTES);
+    if (accepted && n->not_initialised)
+        m.node.state = slice_str(n->created ? "created" : "accepted");
     m.node.uptime_ms = 90061000;
     m.node.level = n->level;
     m.node.map_epoch = n->not_initialised ? 0 : f->map->epoch;
@@ -82,6 +87,7 @@ void fake_status(struct fake_node *n, struct conn *c,
     }
     n->looks++;
     status_reply_encode(&m, &b);
+    map_free(accepted);
     fake_send(c, h, MESSAGE_STATUS_REPLY, &b);
     for (unsigned i = 0; i < ARRAY_LEN(claims); i++)
         buf_release(&claims[i]);
@@ -99,7 +105,8 @@ void fake_init(struct fake_node *n, struct conn *c,
 
     assert_int_equal(init_request_decode(payload, &q), STATUS_OK);
     assert_true(n->n_steps < ARRAY_LEN(n->steps));
-    n->steps[n->n_steps++] = (int)q.step;
+    if (!n->not_initialised && !n->accepted.size)
+        map_encode(n->cluster->map, &n->accepted);
     if (!n->accepted.size && q.step == INIT_ACCEPT)
         buf_append(&n->accepted, q.map.data, q.map.size);
     if (q.step == INIT_CHECK && !n->accepted.size) {
@@ -113,6 +120,8 @@ void fake_init(struct fake_node *n, struct conn *c,
     } else if (q.step == INIT_CREATE && n->init_fails) {
         m.status = STATUS_IO_ERROR;
         m.detail = slice_str("the disk is broken");
+    } else if (q.step == INIT_CREATE) {
+        n->created = true;
     } else if (q.step == INIT_ACTIVATE) {
         struct cluster_map *map;
         assert_int_equal(map_decode(q.map, &map), STATUS_OK);
@@ -128,6 +137,8 @@ void fake_init(struct fake_node *n, struct conn *c,
             map_free(map);
         }
     }
+    if (m.status != STATUS_WRONG_CLUSTER)
+        n->steps[n->n_steps++] = (int)q.step;
     init_reply_encode(&m, &b);
     fake_send(c, h, MESSAGE_INIT_REPLY, &b);
     buf_release(&b);

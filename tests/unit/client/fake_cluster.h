@@ -74,6 +74,7 @@ struct fake_node {
     struct buf accepted; /* cluster init: the map it has, empty if blank */
     int steps[8];        /* the steps it was asked for */
     unsigned n_steps;
+    bool created;        /* its replicas for that map exist */
     bool active;         /* its accepted map was activated */
     unsigned invitations; /* that it has followed */
     bool init_fails;     /* CREATE ends with IO_ERROR */

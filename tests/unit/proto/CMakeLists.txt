@@ -10,7 +10,8 @@ coat_unit_tests(
   call/call_level
   codec/codec codec/codec_fast codec/envelope codec/codec_operate
   codec/codec_plan codec/codec_stream codec/join codec/map_codec
-  map/claims map/map map/map_change map/map_group map/map_initial map/map_move
+  map/claims map/founding
+  map/map map/map_change map/map_group map/map_initial map/map_move
   map/map_recover map/map_zones map/recover map/slot_balance
   op/await op/keyspace op/operation op/operation_check op/round op/scan
   op/scan_cover op/watch

@@ -139,7 +139,7 @@ static void init_requests_are_checked(void **state)
     struct init_request in;
 
     (void)state;
-    assert_int_equal(init_request_decode(slice_of("\x08\x05\x12\x00", 4), &in),
+    assert_int_equal(init_request_decode(slice_of("\x08\x07\x12\x00", 4), &in),
                      STATUS_INVALID);
     assert_int_equal(init_request_decode(slice_of("\x08\x01", 2), &in),
                      STATUS_BAD_MESSAGE);

@@ -39,7 +39,7 @@ static void messages_come_back_as_they_were(void **state)
     assert_int_equal(i2.weight, 300);
     assert_int_equal(i2.place_of, 4);
     buf_clear(&b);
-    q.only = true;
+    q.only = q.by_name = q.replace = true;
     q.cluster[3] = 7;
     q.place_of = 2;
     join_request_encode(&q, &b);
@@ -49,7 +49,7 @@ static void messages_come_back_as_they_were(void **state)
     assert_int_equal(q2.row.weight, 50);
     assert_int_equal(q2.knows, 7);
     assert_int_equal(q2.place_of, 2);
-    assert_true(q2.only);
+    assert_true(q2.only && q2.by_name && q2.replace);
     assert_memory_equal(q2.cluster, q.cluster, ID_BYTES);
     buf_clear(&b);
     join_reply_encode(&r, &b);
@@ -136,9 +136,36 @@ static void a_known_directory_is_the_node_that_it_was(void **state)
     map_free(map);
 }
 
+static void a_former_self_is_found_by_name_or_address(void **state)
+{
+    struct map_node nodes[] = {sample_node(1), sample_node(2)};
+    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6};
+    struct join_request q = sample(9);
+    char why[JOIN_WHY_SIZE];
+
+    (void)state;
+    nodes[0].name[0] = q.row.name[0] = 'a';
+    nodes[1].name[0] = 'b';
+    assert_null(join_former_self(&map, &q));
+    q.by_name = true;
+    assert_ptr_equal(join_former_self(&map, &q), &nodes[0]);
+    assert_int_equal(join_check(&map, &q, false, why), STATUS_EXISTS);
+    q.replace = true;
+    assert_int_equal(join_check(&map, &q, false, why), STATUS_OK);
+    map.level = 5;
+    assert_int_equal(join_check(&map, &q, false, why), STATUS_WRONG_VERSION);
+    nodes[0].state = NODE_LEAVING;
+    assert_null(join_former_self(&map, &q));
+    memcpy(q.row.peer_address, nodes[1].peer_address, ADDRESS_MAX);
+    assert_null(join_former_self(&map, &q)); /* that one has another name */
+    nodes[1].name[0] = 0;
+    assert_ptr_equal(join_former_self(&map, &q), &nodes[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_former_self_is_found_by_name_or_address),
         cmocka_unit_test(messages_come_back_as_they_were),
         cmocka_unit_test(what_no_map_may_have_is_refused),
         cmocka_unit_test(a_refusal_names_the_cause_and_what_helps),

@@ -98,13 +98,6 @@ static void an_interrupted_init_is_taken_up_again(void **state)
     t->f.nodes[1].init_fails = false;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].n_steps = 0;
-    /* What the nodes say of their cluster has to fit what they accepted. */
-    {
-        struct cluster_map *map;
-        assert_int_equal(map_decode(buf_slice(&first), &map), STATUS_OK);
-        memcpy(t->f.map->cluster, map->cluster, ID_BYTES);
-        map_free(map);
-    }
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "cluster", "init", "--groups", "9");
     assert_int_equal(r->code, 0);

@@ -93,6 +93,28 @@ static void a_drain_leaves_a_majority(void **state)
     release(s);
 }
 
+static void auto_replace_needs_silence_and_majorities(void **state)
+{
+    struct context *s = five();
+    const struct map_replica *r = s->map->groups[1].replicas;
+    const struct map_change c = {.kind = MAP_NODE_ADD, .node = r[0].node,
+                                 .value = 1};
+
+    (void)state;
+    s->facts.since_ms = NOW - 60000;
+    kill_node(s, c.node);
+    expect(s, c, STATUS_DENIED, "may still be running");
+    s->nodes[c.node - 1].heard_ms = NOW - 6000;
+    expect(s, c, STATUS_OK, "");
+    s->groups[1].replicas[1].broken = true;
+    expect(s, c, STATUS_DENIED, "group 1 has no majority");
+    s->groups[1].replicas[1].voter = s->groups[1].replicas[2].voter = false;
+    expect(s, c, STATUS_DENIED, "group 1 has no majority");
+    s->facts.since_ms = NOW - 1000; /* a new leader has not listened yet */
+    expect(s, c, STATUS_DENIED, "may still be running");
+    release(s);
+}
+
 static void expect_of_heir(const struct context *s, enum status status,
                            const char *words)
 {
@@ -148,6 +170,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_majority_lets_a_replica_go),
+        cmocka_unit_test(auto_replace_needs_silence_and_majorities),
         cmocka_unit_test(a_drain_leaves_a_majority),
         cmocka_unit_test(an_heir_serves_answers_and_has_space),
         cmocka_unit_test(a_group_moves_one_of_several_at_a_time),

@@ -1,0 +1,22 @@
+/* bootstrap.h - forms a cluster from the `founders` setting.
+ *
+ * Until it is a member, the node surveys all founders, finds itself among them
+ * by its directory ID, and takes the steps that proto/map/founding.h assigns to
+ * it. It never changes another node. Meanwhile it also asks to join
+ * (node/shell/peer/join.h), in case the cluster exists. Runs on the main loop.
+ */
+#ifndef NODE_SHELL_BOOTSTRAP_BOOTSTRAP_H
+#define NODE_SHELL_BOOTSTRAP_BOOTSTRAP_H
+
+#include "proto/base/bytes.h"
+
+struct node;
+
+/* Call every 100 ms. */
+void bootstrap_tick(struct node *n);
+/* Why the cluster has not formed yet; NULL if the node does not wait for it. */
+const char *bootstrap_waiting(const struct node *n);
+/* Append the Founding message for the node's status, unless it is a member. */
+void bootstrap_status(const struct node *n, struct buf *out);
+
+#endif

@@ -1,0 +1,23 @@
+/* init_step.h - performs one step of forming a cluster (proto/map/founding.h)
+ * on this node's data directory. Runs on the main loop and blocks on the disk.
+ */
+#ifndef NODE_SHELL_BOOTSTRAP_INIT_STEP_H
+#define NODE_SHELL_BOOTSTRAP_INIT_STEP_H
+
+#include "proto/map/map.h"
+
+struct node;
+
+/* The step is durable on return, and safe to repeat. On failure there is a line
+ * in error[DATADIR_ERROR_SIZE].
+ *
+ * WRONG_NODE     this node is not in `map`
+ * WRONG_CLUSTER  it has accepted another map
+ * EXISTS         it is blank, but a running cluster has contacted it
+ * DENIED         it cannot hold its replicas, or the cluster would be open
+ * others         as founding_advance(), or from the disk */
+MUST_CHECK enum status init_step_take(struct node *n, enum init_step step,
+                                      const struct cluster_map *map,
+                                      char *error);
+
+#endif
