@@ -178,6 +178,9 @@ PLACES = [a + b for a, b in (
 
 # Libraries' sources without a unit test of their own, with the reason.
 UNTESTED = {
+    f"node/shell/{name}.c": "only I/O: see tests/system/test_bootstrap.py"
+    for name in ("bootstrap/admin_request", "bootstrap/bootstrap",
+                 "security/initial_admin")
 }
 
 # Parts of a module that are tested through it: the name of that test.
@@ -198,5 +201,6 @@ TESTED_BY = {
     "node/machine/types/dump/dump.c": "restore",
     "node/machine/state/eviction.c": "machine_evict",
     "node/settings.c": "config",
+    "node/shell/bootstrap/init_step.c": "start_init",
     "node/shell/store/view_job.c": "scans",
 }

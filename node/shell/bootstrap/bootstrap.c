@@ -20,6 +20,7 @@ enum {
     PAUSE_MS = 1000,  /* between surveys while nothing happens */
     LISTEN_MS = 3000, /* for calls from a surviving member; longer than its
                          connection timeout plus PEER_REDIAL_MS */
+    EAGER_MS = 3 * LISTEN_MS,
     REMIND_MS = 60000,
 };
 
@@ -141,7 +142,7 @@ static void update_plan(struct node *n, bool complete)
     memcpy(b->plan, text, sizeof text);
     b->ready = false;
     /* Survey quickly while progress is likely. */
-    if (complete && instant_since(node_now(), b->plan_since).ms < LISTEN_MS * 3)
+    if (complete && instant_since(node_now(), b->plan_since).ms < EAGER_MS)
         b->next = instant_add(node_now(), MS(PAUSE_MS / 5));
 }
 

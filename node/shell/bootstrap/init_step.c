@@ -88,6 +88,7 @@ static bool empty_folder(const struct node *n, const char *name)
     char path[sizeof n->dir.path + 16];
 
     snprintf(path, sizeof path, "%s/%s/.", n->dir.path, name);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): unsafe only with FTW_CHDIR */
     return nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS)
                ? errno == ENOENT
                : dir_sync(path) == STATUS_OK;
@@ -107,7 +108,7 @@ static enum status remove_replicas(struct node *n, char *error)
         return STATUS_OK;
     snprintf(error, DATADIR_ERROR_SIZE,
              "cannot delete the unused replicas in %.300s: %s", n->dir.path,
-             strerror(errno));
+             strerrordesc_np(errno));
     return STATUS_IO_ERROR;
 }
 

@@ -19,7 +19,8 @@ const char *initial_admin_password(const char *path,
         close(fd);
     password[n < 0 ? 0 : n] = 0;
     if (n < 0)
-        return cause == ESPIPE ? "it must be a regular file" : strerror(cause);
+        return cause == ESPIPE ? "it must be a regular file"
+                               : strerrordesc_np(cause);
     n -= n && password[n - 1] == '\n';
     n -= n && password[n - 1] == '\r';
     password[n] = 0;
