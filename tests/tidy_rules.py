@@ -45,6 +45,7 @@ LIBRARIES = [
 
 _JOBS = ["node/core/control/", "node/core/jobs/", "node/core/move/"]
 _FOR_PARTS = [
+    "node/core/budget.h",
     "proto/", "node/machine/", "node/core/event.h", "node/core/shard_state.h",
     "node/core/request/propose.h", "node/core/request/replies.h",
 ]

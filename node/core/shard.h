@@ -60,7 +60,8 @@ struct shard_options {
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX]; /* index 0: none */
 };
 
-/* Give each option that is 0 its default. */
+/* Give each option that is 0 its default. Under a memory limit, some sizes are
+ * lower than stated above: see budget.h. */
 void shard_options_complete(struct shard_options *o);
 
 /* `map` (copied) has this node in it. */

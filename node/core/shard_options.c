@@ -1,4 +1,5 @@
 /* shard_options.c - the defaults of a shard's options. See shard.h. */
+#include "node/core/budget.h"
 #include "node/core/shard.h"
 #include "node/machine/view.h"
 
@@ -7,6 +8,7 @@ enum {
     VERIFY_EVERY_MS = 24 * 3600 * 1000,
     VERIFY_PIECE_BYTES = 4 << 20, /* read within some 10 ms */
     VERIFY_LEVEL = 2,
+    REQUEST_BYTES = 512, /* of a budget, for each request that it allows */
 };
 
 void shard_options_complete(struct shard_options *o)
@@ -18,7 +20,7 @@ void shard_options_complete(struct shard_options *o)
     if (!o->heartbeat.ms)
         o->heartbeat = MS(100);
     if (!o->pending_bytes_max)
-        o->pending_bytes_max = 64u << 20;
+        o->pending_bytes_max = budget(BUDGET_PENDING_WRITES);
     if (!o->entry_bytes_max)
         o->entry_bytes_max = ENTRY_BYTES_MAX;
     if (!o->part_bytes)
@@ -28,19 +30,19 @@ void shard_options_complete(struct shard_options *o)
     if (!o->transaction_bytes_max)
         o->transaction_bytes_max = TRANSACTION_BYTES_MAX;
     if (!o->reads_max)
-        o->reads_max = 65536;
+        o->reads_max = (unsigned)(budget(BUDGET_READS) / REQUEST_BYTES);
     if (!o->forwards_max)
-        o->forwards_max = 65536;
+        o->forwards_max = (unsigned)(budget(BUDGET_FORWARDS) / REQUEST_BYTES);
     if (!o->read_key_bytes_max)
-        o->read_key_bytes_max = 32u << 20;
+        o->read_key_bytes_max = budget(BUDGET_READS);
     if (!o->forwards_bytes_max)
-        o->forwards_bytes_max = 32u << 20;
+        o->forwards_bytes_max = budget(BUDGET_FORWARDS);
     if (!o->tail_bytes_max)
-        o->tail_bytes_max = 64u << 20;
+        o->tail_bytes_max = budget(BUDGET_ENTRY_CACHE);
     if (!o->group_flush_bytes)
         o->group_flush_bytes = 32u << 20;
     if (!o->node_flush_bytes)
-        o->node_flush_bytes = 128u << 20;
+        o->node_flush_bytes = budget(BUDGET_UNFLUSHED_LOG);
     if (!o->log_trailing)
         o->log_trailing = LOG_TRAILING;
     if (!o->verify_every.ms)

@@ -1,11 +1,17 @@
 /* backpressure.c - see backpressure.h. */
 #include "node/front/backpressure.h"
 
-enum { STUCK_TICKS = 300 };
+enum { STUCK_TICKS = 300, SMALL_VALUE_BYTES = 1024 };
 
 bool room_is_short(size_t all, size_t pending)
 {
     return all > ROOM_ALL_MAX || (all > ROOM_MANY && pending);
+}
+
+bool room_is_exhausted(size_t all, size_t size)
+{
+    return size > SMALL_VALUE_BYTES && all > ROOM_ALL_MAX &&
+           budgets_are_reduced();
 }
 
 bool room_is_stuck(struct room_taking *t, unsigned tick, uint64_t sent,

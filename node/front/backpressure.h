@@ -9,14 +9,24 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "node/core/budget.h"
+
+/* Above ROOM_MANY, values are read only for clients that have no unsent output.
+ * Above ROOM_ALL_MAX, they are read for no client. */
+#define ROOM_ALL_MAX budget(BUDGET_CLIENT_OUTPUT)
+#define ROOM_MANY (ROOM_ALL_MAX / 2)
+
 enum {
-    ROOM_MANY = 128 << 20,    /* for all: only who has taken everything */
-    ROOM_ALL_MAX = 256 << 20, /* nobody */
     ROOM_LOOK_TICKS = 10,     /* of 100 ms, between two looks at a client */
 };
 
 /* Is there no room for more to this client, whatever its own limit says? */
 bool room_is_short(size_t all, size_t pending);
+
+/* Must a value of `size` bytes that has already been read be dropped, even if
+ * its client is within its own limit? Only under a memory limit, which the
+ * allowances of many clients together would exceed. */
+bool room_is_exhausted(size_t all, size_t size);
 
 /* What a client has taken of its output, and when it did last. */
 struct room_taking {

@@ -7,8 +7,6 @@
 
 #include "node/script/sha.h"
 
-enum { SOURCES_BYTES_MAX = 32 << 20 };
-
 struct sources;
 struct sources *sources_new(size_t bytes_max);
 void sources_free(struct sources *s);

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "node/core/budget.h"
 #include "node/core/vitals.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/doors.h"
@@ -36,12 +37,9 @@
 enum {
     LETTERS_MAX = 1 << 20,
     LETTER_BYTES = 256,            /* of one that holds nothing: about */
-    POST_FULL = 16 << 20,          /* siblings pass on no more */
-    POST_BEHIND = 64 << 20,        /* doors refuse */
     TICK_MS = 100,
     CLIENT_PENDING_MAX = 48 << 20, /* three of the largest replies */
     CLIENT_READING_MS = 5,         /* then the turn: heartbeats are due */
-    CLIENT_PARTIAL_MAX = 512 << 20, /* beginnings, and what is sent ahead */
 };
 
 static uint64_t clock_ns(clockid_t id)
@@ -159,7 +157,7 @@ size_t post_waiting(const struct loop *to)
 bool post_behind(const struct node *n)
 {
     for (unsigned i = 0; n->n_loops > 1 && i < n->n_loops; i++)
-        if (post_waiting(&n->loops[i]) > POST_BEHIND)
+        if (post_waiting(&n->loops[i]) > budget(BUDGET_MAILBOX))
             return true;
     return false;
 }
@@ -171,7 +169,7 @@ void post_tell_full(struct loop *l)
     for (unsigned i = 0; l->shard && i < n->n_loops; i++) {
         size_t waiting = post_waiting(&n->loops[i]);
         bool was = l->told_full[i];
-        bool full = was ? waiting > POST_FULL / 4 : waiting > POST_FULL;
+        bool full = waiting > budget(BUDGET_MAILBOX) / (was ? 16 : 4);
         struct event e = {.type = EVENT_PEER_FULL, .now = node_now()};
         if (i == l->index || full == was)
             continue;
@@ -576,7 +574,7 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
         node_die("mailbox", uv_strerror(uv_translate_sys_error(errno)));
     clients.pending_max = CLIENT_PENDING_MAX;
     clients.reading_ms = CLIENT_READING_MS;
-    clients.partial_max = CLIENT_PARTIAL_MAX;
+    clients.partial_max = budget(BUDGET_CLIENT_INPUT);
     l->conns = conn_set_new(l->uv, clients);
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
         node_die("users", "cannot begin without any");

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
+#include "node/core/budget.h"
 #include "node/shell/bootstrap/bootstrap.h"
 #include "node/shell/datadir/damaged_data.h"
 #include "node/shell/datadir/doubt.h"
@@ -20,7 +21,7 @@
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/resources/memory_share.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/scripts.h"
 #include "node/shell/security/password_worker.h"
 #include "node/shell/security/plaintext_check.h"
@@ -162,6 +163,7 @@ static void on_tick(uv_timer_t *t)
     join_tick(n);
     bootstrap_tick(n);
     users_tick(n);
+    memory_limit_tick();
     if (!n->journal.wal)
         return;
     /* A fast disk takes more than the reserve within a second. */
@@ -284,45 +286,24 @@ static void announce(struct node *n)
     systemd_ready();
 }
 
-/* What there is for the process: of the machine, or of its container. */
-static uint64_t machine_memory(void)
-{
-    uint64_t all = uv_get_total_memory(), may = uv_get_constrained_memory();
-
-    return may ? MIN_OF(all, may) : all;
-}
-
-static struct store_env_options divide_memory(const struct node_options *o)
-{
-    uint64_t total = o->memory_bytes ? o->memory_bytes
-                                     : memory_usual(machine_memory());
-    struct memory_share s = memory_share_of(total);
-
-    return (struct store_env_options){
-        .cache_bytes = o->cache_bytes ? o->cache_bytes : s.blocks,
-        .row_cache_bytes = s.rows,
-        .node_flush_bytes = s.tables,
-    };
-}
-
 static void make_loops(struct node *n)
 {
-    struct store_env_options o = divide_memory(&n->o);
+    const struct memory_plan *memory = memory_limit_plan();
+    struct store_env_options o = {.cache_bytes = memory->store.blocks,
+                                  .row_cache_bytes = memory->store.rows,
+                                  .node_flush_bytes = memory->store.tables};
     struct conn_options peers = conn_options_default();
 
-    log_info("memory", "blocks_mib=%" PRIu64 " values_mib=%" PRIu64
-             " unflushed_mib=%" PRIu64, o.cache_bytes >> 20,
-             o.row_cache_bytes >> 20, 2 * o.node_flush_bytes >> 20);
     if (FAILPOINT_SCALE > 1)
         o.group_flush_bytes = (16u << 20) / FAILPOINT_SCALE;
     n->env = store_env_new(&o);
-    n->transaction_bytes_max =
-        memory_for_transaction(n->o.memory_bytes, machine_memory());
+    n->transaction_bytes_max = memory->transaction;
     n->n_loops = n->o.threads ? n->o.threads : 1;
     n->loops = xcalloc(n->n_loops, sizeof *n->loops);
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_init(&n->loops[i], n, i);
     peers.pending_max = 64u << 20;
+    peers.partial_max = budget(BUDGET_PEER_INPUT);
     peers.gate_reads = false; /* both ends ask */
     n->peer_conns = conn_set_new(n->loops[0].uv, peers);
     n->links = links_new(n);
@@ -365,7 +346,9 @@ int node_run(const struct node_options *o)
         free(n);
         return 0;
     }
-    if (!doubt_decide(n, error))
+    if (!memory_limit_start(o, n->dir.init == INIT_STATE_BLANK, error,
+                            sizeof error) ||
+        !doubt_decide(n, error))
         goto refuse;
     slow_log_init(&n->slow_log, o->slow_us);
     make_loops(n);

@@ -1,16 +1,19 @@
 /* scripts.c - see scripts.h. */
 #include "node/shell/scripts.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "node/core/budget.h"
 #include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
 #include "node/shell/libraries.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
+#include "node/shell/resources/memory_share.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/stores.h"
 #include "node/store/store_view.h"
@@ -43,6 +46,7 @@ struct pool {
 struct scripts {
     uv_mutex_t lock;
     struct pool quick, slow;
+    struct script_memory memory;
     bool stopped;
     atomic_uint kills;
     struct sources *sources;
@@ -63,9 +67,11 @@ struct scripts *scripts_new(void)
 
     if (uv_mutex_init(&s->lock))
         node_die("scripts", "cannot make a lock");
+    s->memory = memory_for_scripts(budget(BUDGET_SCRIPTS));
+    assert(s->memory.threads <= SCRIPTS_THREADS);
     pool_init(&s->quick, s);
     pool_init(&s->slow, s);
-    s->sources = sources_new(SOURCES_BYTES_MAX);
+    s->sources = sources_new(budget(BUDGET_SCRIPT_SOURCES));
     s->libraries = libraries_new();
     return s;
 }
@@ -120,11 +126,14 @@ static bool killed(void *arg)
 
 static void work(struct job *j, struct interpreter *lua)
 {
+    const struct script_memory *memory = &j->from->node->scripts->memory;
     struct script_context_tools tools = {.read = read_record,
                                          .walk = walk,
                                          .arg = j,
                                          .spent_ms = spent_ms,
-                                         .killed = killed};
+                                         .killed = killed,
+                                         .lua_max = memory->lua,
+                                         .scratch_max = memory->scratch};
 
     interpreter_lend(lua, &tools);
     interpreter_use_libraries(lua, j->libraries);
@@ -204,7 +213,7 @@ static bool hand_over(struct scripts *s, struct job *j)
 
     uv_mutex_lock(&s->lock);
     if (!s->stopped && p->jobs >= p->n_threads &&
-        p->n_threads < SCRIPTS_THREADS)
+        p->n_threads < s->memory.threads)
         p->n_threads +=
             !uv_thread_create_ex(&p->threads[p->n_threads], &options, serve, p);
     taken = p->n_threads && !s->stopped;

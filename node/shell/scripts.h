@@ -14,7 +14,7 @@ struct loop;
 struct scripts;
 struct sources;
 
-enum { SCRIPTS_THREADS = 4 }; /* of each of the two kinds */
+enum { SCRIPTS_THREADS = 4 }; /* of each of the two kinds, at most */
 
 struct scripts *scripts_new(void);
 /* End what runs, and wait for that. Nothing more is run. */

@@ -10,14 +10,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "proto/base/log.h"
 
 enum {
     BULK_BYTES = MESSAGE_BYTES_FEW,
     BULK_STICKY_MS = 100,
-    ENTRIES_BYTES = 16 << 20, /* to one node: see has_room() */
-    FORWARD_TURN_BYTES = 24 << 20, /* to one node in one turn: requests passed
-                                      on, and their values */
 };
 
 struct peer *peers_find(struct shard *s, uint32_t node, unsigned shard)
@@ -117,9 +115,10 @@ void peers_tell(struct peer *p, enum item_type type, struct slice body)
  * committed gives way first; probes do not, so that no group stands still. */
 static bool has_room(const struct peer *p, const struct message *m)
 {
-    size_t waiting = p->raft.size + (p->full ? ENTRIES_BYTES + p->beyond : 0);
+    size_t limit = budget(BUDGET_PEER_OUTPUT);
+    size_t waiting = p->raft.size + (p->full ? limit + p->beyond : 0);
 
-    return waiting < (size_t)ENTRIES_BYTES * (m->append.catches_up ? 1 : 2);
+    return waiting < limit * (m->append.catches_up ? 1 : 2);
 }
 
 void peers_send_raft(struct shard *s, struct message *m)
@@ -276,7 +275,8 @@ void peers_on_full(struct shard *s, const struct event *e)
 
 bool peers_crowded(const struct peer *p)
 {
-    return p->full || p->out[CHANNEL_BULK].size > FORWARD_TURN_BYTES;
+    return p->full ||
+           p->out[CHANNEL_BULK].size > budget(BUDGET_PEER_OUTPUT) / 2 * 3;
 }
 
 void peers_on_up(struct shard *s, const struct event *e)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
@@ -186,6 +187,7 @@ void replica_start(struct shard *s, struct replica *r,
         .election = s->o.election,
         .heartbeat = s->o.heartbeat,
         .budget = &s->tail_budget,
+        .inflight_bytes_max = budget(BUDGET_ENTRIES_IN_FLIGHT),
         .trailing = s->o.log_trailing,
     };
 

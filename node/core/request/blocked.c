@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 #include <xxhash.h>
 
+#include "node/core/budget.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
@@ -346,7 +347,7 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
         w = NULL;
     }
     if (!answered && !w &&
-        (b->ids.count >= BLOCKED_MAX || b->bytes >= BLOCKED_BYTES_MAX))
+        (b->ids.count >= BLOCKED_MAX || b->bytes >= budget(BUDGET_BLOCKED)))
         now.status = STATUS_BUSY;
     if (now.status != STATUS_OK) {
         replies_refuse(s, q->from, OP_AWAIT, r->group, now.status, fx);

@@ -27,7 +27,6 @@
 
 enum {
     BLOCKED_MAX = 65536,          /* waits of a shard; above: BUSY */
-    BLOCKED_BYTES_MAX = 32 << 20, /* of their keys */
 };
 
 struct blocked;

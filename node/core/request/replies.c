@@ -24,7 +24,7 @@ enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
 /* The limits of calls/read_call.c and apply_host.h. */
 static const char look_too_large[] =
     "a reply that is not sent in pieces is limited to 16 MiB, and to 256 MiB "
-    "read: request ranges, or scan";
+    "read (less under a memory limit): request ranges, or scan";
 static const char call_too_large[] =
     "a write may touch at most 65536 pages of 1 KiB, a transaction 131072 "
     "pages and 128 MiB, and a reply is limited to 16 MiB: split the request";

@@ -21,7 +21,6 @@ enum {
     RECENT_CHUNK_BYTES = 128 * 1024, /* a larger event has one of its own */
     RECENT_BYTES_MAX = 16 << 20,     /* of a group */
     RECENT_BYTES_MIN = 1 << 20,
-    RECENT_NODE_BYTES = 128 << 20,   /* of a shard's groups together */
 };
 
 struct recent_chunk {

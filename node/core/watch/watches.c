@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/move_marks.h"
@@ -346,12 +347,13 @@ static void on_match(void *arg, struct watch_range *range)
 
 static size_t recent_bytes_max(const struct shard *s)
 {
-    size_t share = RECENT_NODE_BYTES / MAX_OF(s->n_replicas, 1);
+    size_t share = budget(BUDGET_WATCH_HISTORY) / MAX_OF(s->n_replicas, 1);
+    size_t least =
+        budgets_are_reduced() ? 2 * RECENT_CHUNK_BYTES : RECENT_BYTES_MIN;
 
     if (s->o.recent_bytes_max)
         return s->o.recent_bytes_max;
-    return MIN_OF(MAX_OF(share, (size_t)RECENT_BYTES_MIN),
-                  (size_t)RECENT_BYTES_MAX);
+    return MIN_OF(MAX_OF(share, least), (size_t)RECENT_BYTES_MAX);
 }
 
 void watches_listed(struct shard *s, struct replica *r)

@@ -33,6 +33,7 @@
 #ifndef NODE_CORE_WATCH_WATCHES_H
 #define NODE_CORE_WATCH_WATCHES_H
 
+#include "node/core/budget.h"
 #include "node/core/event.h"
 #include "node/core/watch/recent.h"
 #include "node/core/watch/watch_index.h"
@@ -43,12 +44,14 @@ struct shard;
 enum {
     WATCHES_MAX = 20000,              /* of a shard */
     WATCH_LIVE_BYTES_MAX = 64 * 1024, /* wait while a part is on its way */
-    WATCH_SHARD_BYTES = 64 << 20,     /* of all watches of a shard */
-    WATCH_FULL_BYTES = 256 << 20,     /* then parts are small, or wait: */
     WATCH_SMALL_BYTES = 4096,
     WATCH_TURN_BYTES = 2 << 20,       /* of history read in one turn */
     WATCH_BUCKETS = 256,              /* by connection; a power of two */
 };
+
+/* Of all watches of a shard. At the second, parts are small, or wait. */
+#define WATCH_SHARD_BYTES (budget(BUDGET_WATCH_OUTPUT) / 4)
+#define WATCH_FULL_BYTES budget(BUDGET_WATCH_OUTPUT)
 
 enum watch_state { WATCH_LIVE, WATCH_BEHIND, WATCH_ENDED };
 

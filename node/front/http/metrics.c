@@ -11,6 +11,7 @@
 
 #include "node/front/doors.h"
 #include "node/front/http/exposition.h"
+#include "node/shell/resources/memory_limit.h"
 
 struct door_row {
     const char *name;
@@ -287,6 +288,12 @@ SOURCE(disk_free)
         expose(x, NULL, s->v->disk_free);
 }
 
+SOURCE(memory_limit)
+{
+    (void)s;
+    expose(x, NULL, memory_limit_plan()->limit);
+}
+
 SOURCE(memory)
 {
     const struct node_memory *m = &s->v->memory;
@@ -436,6 +443,8 @@ static const struct metric metrics[] = {
     {"coatcheck_disk_reserve_bytes", "gauge", disk_reserve,
      "Writes that add data are rejected when less than this is free."},
     {"coatcheck_memory_bytes", "gauge", memory, "Memory in use, by component."},
+    {"coatcheck_memory_limit_bytes", "gauge", memory_limit,
+     "Memory limit of the cgroup, or else the machine's memory."},
     {"coatcheck_keyspace_keys", "gauge", keyspace_keys,
      "Keys of a keyspace with limits in the groups that this node leads."},
     {"coatcheck_keyspace_bytes", "gauge", keyspace_bytes,

@@ -507,7 +507,7 @@ void native_reply(struct loop *l, const struct effect *e)
     bool write = operation_is_write(e->reply.op);
     struct effect instead = *e;
     struct hint hint;
-    struct buf *out;
+    struct buf *out = NULL;
 
     if (!c)
         return;
@@ -527,8 +527,9 @@ void native_reply(struct loop *l, const struct effect *e)
         e = &instead;
     }
     c->usual = MAX_OF(size, c->usual - c->usual / 8);
-    out = begin_reply(c, e->reply.to.id, type,
-                      size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
+    if (write || !room_is_exhausted(conn_set_pending(l->conns), size))
+        out = begin_reply(c, e->reply.to.id, type,
+                          size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
     if (!out && size) {
         /* A read can be repeated; a write has happened. */
         instead.reply.reply = (struct reply){

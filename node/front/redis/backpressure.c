@@ -61,14 +61,18 @@ static size_t lately(size_t before, size_t size)
 static bool fits(const struct redis_cmd *cmd, size_t size)
 {
     const struct redis_client *c = cmd->client;
+    size_t all = conn_set_pending(c->door->l->conns);
+    bool first = TAILQ_FIRST(&c->cmds) == cmd;
 
-    if (!size || (TAILQ_FIRST(&c->cmds) == cmd && !conn_pending(c->conn)))
+    /* Early replies wait for the first, so they must not keep it out. */
+    if (room_is_exhausted(all + (first ? 0 : c->door->early), size))
+        return false;
+    if (!size || (first && !conn_pending(c->conn)))
         return true;
     /* As at the native door: what all have to take counts, too. */
     return waiting(c) + size <= TAKEN_MAX &&
            (waiting(c) <= REDIS_HOLD_BYTES ||
-            conn_set_pending(c->door->l->conns) + c->door->early <=
-                ROOM_ALL_MAX);
+            all + c->door->early <= ROOM_ALL_MAX);
 }
 
 bool redis_takes(struct redis_cmd *cmd, size_t size)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
@@ -19,7 +20,7 @@
 #include "proto/call/eval.h"
 
 enum {
-    CMDS_ALL_MAX = 1 << 18,   /* on one loop: about 256 MiB */
+    CMD_BYTES = 1024,         /* of one command, roughly */
     REPLY_KEPT = 1024,        /* memory that a free command may hold, */
     FREE_KEEPING = 4096,      /* if it is one of so many */
     ID_BITS = 20,
@@ -39,7 +40,7 @@ static struct redis_cmd *pool_take(struct redis *d)
         d->n_free--;
         return cmd;
     }
-    if (d->n_cmds == CMDS_ALL_MAX)
+    if (d->n_cmds >= budget(BUDGET_REDIS_COMMANDS) / CMD_BYTES)
         return NULL;
     if (d->n_cmds == d->cap_cmds) {
         d->cap_cmds = d->cap_cmds ? d->cap_cmds * 2 : 64;

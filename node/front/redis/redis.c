@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/backpressure.h"
@@ -190,7 +191,7 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         return refuse_busy(c) && refused(c, what);
     cmd->muted = is_muted(c);
     redis_stats_start(cmd, a);
-    if (c->door->kept > REDIS_KEEP_ALL) {
+    if (c->door->kept > budget(BUDGET_REDIS_ARGUMENTS)) {
         redis_status_error(redis_begin(cmd), STATUS_BUSY);
         redis_end(cmd);
         return refused(c, what);

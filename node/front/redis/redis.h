@@ -173,7 +173,6 @@ enum redis_stall {
 enum {
     REDIS_CMDS_MAX = 1024,         /* under way, of a client */
     REDIS_KEEP_BYTES = 4 << 20,    /* of their arguments */
-    REDIS_KEEP_ALL = 256 << 20,    /* ... of all clients of a loop */
     REDIS_AHEAD_MAX = 128 << 20,   /* read of one that takes no replies */
     REDIS_WINDOW = 256,            /* parts of a command, asked at once */
     REDIS_LARGE_BYTES = 240 << 10, /* goes in parts

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/commands/block.h"
@@ -27,7 +28,6 @@ enum {
     ATTEMPT_MS = 5000,        /* a silent leader is waited for so long */
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
-    GATHERED_MAX = 256 << 20, /* by all commands of a loop */
 };
 
 bool redis_was_not_executed(enum status st)
@@ -175,7 +175,7 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
         cmd->failed = r.status == STATUS_OK ? STATUS_INTERNAL : r.status;
     d->gathered += cmd->gathered.size - cmd->counted;
     cmd->counted = cmd->gathered.size;
-    if (cmd->counted && d->gathered > GATHERED_MAX &&
+    if (cmd->counted && d->gathered > budget(BUDGET_REDIS_GATHERED) &&
         cmd->failed == STATUS_OK)
         cmd->failed = STATUS_BUSY;
     cmd->begun = node_now(); /* it gets on: its time begins anew */

@@ -132,13 +132,14 @@ enum status read_call_run(struct looker *k, const struct read_call *l,
 {
     const struct operation *o = &l->operation;
     bool loop = where == READ_CALL_ON_LOOP;
+    size_t worker_bytes = k->bytes_max ? k->bytes_max : WORKER_BYTES;
     struct call_words w;
     struct looking x = {.l = l, .w = &w, .read = read, .share = k->share,
                         .arg = arg, .lookups = &k->lookups};
     const struct scratch_host_setup setup = {
         .read = read_record, .share = share_page, .owns = owns, .seen = seen,
         .arg = &x, .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
-        .bytes_max = loop ? LOOP_BYTES : WORKER_BYTES,
+        .bytes_max = loop ? LOOP_BYTES : worker_bytes,
         .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
     enum status st;
 

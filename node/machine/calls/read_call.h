@@ -44,6 +44,7 @@ struct looker {
     scratch_host_share *share; /* is given the `arg` of read_call_run(); may be
                                   NULL */
     scratch_host_walk *walk;   /* the same; for a LOCK on a worker */
+    size_t bytes_max;          /* to read on a worker; 0: 256 MiB */
     struct scratch_host *draft;
     struct buf words;
     struct buf answer;

@@ -54,10 +54,13 @@ static void exceed_size(struct script_context *c, const char *error)
 
 void script_context_out_of_memory(struct script_context *c)
 {
-    exceed_size(c, c->memory_max ? "ERR Script ended at its limit of memory: "
-                                   "nothing was written"
-                                 : "ERR Script ended at 64 MiB of memory: "
-                                   "nothing was written");
+    bool usual = !c->memory_max &&
+                 script_context_memory_max(c) == SCRIPT_CONTEXT_SLOW_MEMORY;
+
+    exceed_size(c, usual ? "ERR Script ended at 64 MiB of memory: "
+                           "nothing was written"
+                         : "ERR Script ended at its limit of memory: "
+                           "nothing was written");
 }
 
 void script_context_too_large(struct script_context *c)

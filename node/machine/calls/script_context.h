@@ -28,6 +28,9 @@ struct script_context_tools {
     uint64_t (*spent_ms)(void *arg);
     /* Has SCRIPT KILL arrived? Asked as often, but only in slow contexts. */
     bool (*killed)(void *arg);
+    /* Bytes for a slow script on this node. Only its effects are logged, so
+     * nodes may differ. 0: SCRIPT_CONTEXT_SLOW_MEMORY, SCRIPT_RUN_SLOW_BYTES */
+    size_t lua_max, scratch_max;
 
     void *interpreter;
     /* Run an EVAL_SCRIPT and append its answer, unless the script context
@@ -100,10 +103,16 @@ enum script_context_leave script_context_allows(const struct script_context *c,
 /* Look at time and SCRIPT KILL. False: it has stopped. */
 bool script_context_goes_on(struct script_context *c);
 
+static inline size_t
+script_context_slow_memory(const struct script_context_tools *tools)
+{
+    return tools->lua_max ? tools->lua_max : SCRIPT_CONTEXT_SLOW_MEMORY;
+}
+
 static inline size_t script_context_memory_max(const struct script_context *c)
 {
     return c->memory_max ? c->memory_max
-           : c->slow     ? SCRIPT_CONTEXT_SLOW_MEMORY
+           : c->slow     ? script_context_slow_memory(c->tools)
                          : SCRIPT_CONTEXT_QUICK_MEMORY;
 }
 

@@ -268,6 +268,8 @@ void script_run_run(struct script_run *r,
                     const struct script_context_tools *tools)
 {
     struct running x = {.r = r, .tools = tools};
+    size_t slow_bytes =
+        tools->scratch_max ? tools->scratch_max : SCRIPT_RUN_SLOW_BYTES;
 
     if (r->remote) {
         txn_run(r, tools);
@@ -278,7 +280,7 @@ void script_run_run(struct script_run *r,
         .arg = &x,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
         .seed = r->seed, .pages_max = CALL_PAGES_MAX,
-        .bytes_max = r->slow ? SCRIPT_RUN_SLOW_BYTES : SCRIPT_RUN_QUICK_BYTES});
+        .bytes_max = r->slow ? slow_bytes : SCRIPT_RUN_QUICK_BYTES});
     x.context = (struct script_context){.tools = tools,
                                         .draft = x.draft,
                                         .slow = r->slow,

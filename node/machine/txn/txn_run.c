@@ -290,7 +290,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
         .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
         .clock_ms = r->clock_ms, .run_call = split_call, .lists_any = true,
         .memory_max = r->slow ? MAX_OF(2 * most,
-                                       (size_t)SCRIPT_CONTEXT_SLOW_MEMORY)
+                                       script_context_slow_memory(tools))
                               : 0,
         .draft = scratch_host_new(&(struct scratch_host_setup){
             .read = read_record, .walk = walk, .arg = &x, .recycles = true,

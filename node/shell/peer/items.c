@@ -6,12 +6,13 @@
  * bulk channel's frames slowly (send_limit.h), so that they pass nothing
  * more on to it; beyond the connection's own bound (conn.h, pending_max) it is
  * closed. What comes in for a loop that does not keep up is bounded likewise:
- * beyond BEHIND_BYTES the connection is closed. */
+ * beyond twice BUDGET_MAILBOX the connection is closed. */
 #include "node/shell/peer/lanes.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/core/peer/peer_item.h"
 #include "node/shell/doors.h"
 #include "node/shell/peer/links.h"
@@ -19,9 +20,7 @@
 
 enum {
     FRAME_ITEMS_MAX = 2 << 20, /* more is split, if it is several items */
-    BEHIND_BYTES = 128 << 20,  /* wait for one loop */
 };
-
 
 struct items_post {
     struct post post;
@@ -86,7 +85,7 @@ void lane_items(struct lane *lane, const struct frame_header *h,
     }
     if (to == 0)
         step_items(&n->loops[0], node, from, payload);
-    else if (post_waiting(&n->loops[to]) > BEHIND_BYTES)
+    else if (post_waiting(&n->loops[to]) > budget(BUDGET_MAILBOX) * 2)
         conn_close(lane->conn, STATUS_BUSY,
                    "an event loop of this node is overloaded");
     else

@@ -13,7 +13,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { SEND_LIMIT_FULL = 16 << 20, SEND_LIMIT_EMPTY = 4 << 20 }; /* bytes */
+#include "node/core/budget.h"
+
+#define SEND_LIMIT_FULL budget(BUDGET_PEER_OUTPUT)
+#define SEND_LIMIT_EMPTY (SEND_LIMIT_FULL / 4)
 
 /* Zero-initialised: it is not full. */
 struct send_limit {

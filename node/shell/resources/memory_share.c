@@ -1,6 +1,7 @@
 /* memory_share.c - see memory_share.h. */
 #include "node/shell/resources/memory_share.h"
 
+#include "node/machine/calls/script_run.h"
 #include "proto/base/macros.h"
 #include "proto/limits.h"
 
@@ -29,4 +30,51 @@ struct memory_share memory_share_of(uint64_t total)
     s.blocks = MAX_OF(MIN_OF(caches - caches / 3, 256 * MIB), caches / 4);
     s.rows = caches - s.blocks;
     return s;
+}
+
+struct memory_plan memory_plan_of(const struct memory_inputs *in)
+{
+    const uint64_t store_min = MEMORY_MIB_MIN * MIB;
+    /* The program, and the budgets at their floors. */
+    const uint64_t base = MEMORY_LIMIT_MIB_MIN * MIB - store_min +
+                          MEMORY_LOOP_MIB * MIB * (in->loops - 1);
+    struct memory_plan p = {.limited = in->limit < in->machine,
+                            .limit = MIN_OF(in->limit, in->machine)};
+    uint64_t room = p.limit - MIN_OF(p.limit, base);
+    uint64_t store = memory_usual(in->machine);
+
+    if (p.limited) {
+        store = MIN_OF(store, p.limit / 4);
+        store = MAX_OF(MIN_OF(store, room), store_min);
+    }
+    p.store = memory_share_of(in->store ? in->store : store);
+    if (in->blocks)
+        p.store.blocks = in->blocks;
+    p.transaction = memory_for_transaction(in->store, p.limit);
+    p.needed = base + 2 * p.store.tables + p.store.blocks + p.store.rows;
+    p.spare = p.limited ? p.limit - MIN_OF(p.limit, p.needed) : UINT64_MAX;
+    return p;
+}
+
+/* Fewer scripts run at once before any script gets less memory. */
+struct script_memory memory_for_scripts(uint64_t total)
+{
+    const uint64_t lua = SCRIPT_CONTEXT_SLOW_MEMORY;
+    const uint64_t quick =
+        (uint64_t)SCRIPT_CONTEXT_QUICK_MEMORY + SCRIPT_RUN_QUICK_BYTES;
+    const uint64_t pair = quick + lua + SCRIPT_RUN_SLOW_BYTES;
+    uint64_t slow = MIN_OF(total, pair) - quick;
+    struct script_memory m = {.threads = (unsigned)MAX_OF(total / pair, 1u),
+                              .lua = MIN_OF(slow / 2, lua)};
+
+    m.scratch = slow - m.lua;
+    return m;
+}
+
+bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight)
+{
+    /* More than a busy node allocates between two ticks. */
+    uint64_t headroom = MAX_OF(limit / 8, 320 * MIB);
+
+    return resident + headroom + (was_tight ? 64 * MIB : 0) > limit;
 }

@@ -6,9 +6,14 @@
 #ifndef NODE_SHELL_RESOURCES_MEMORY_SHARE_H
 #define NODE_SHELL_RESOURCES_MEMORY_SHARE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-enum { MEMORY_MIB_MIN = 64 };
+enum {
+    MEMORY_MIB_MIN = 64,        /* of the stores */
+    MEMORY_LIMIT_MIB_MIN = 256, /* of a process with one event loop */
+    MEMORY_LOOP_MIB = 64,       /* more for each further loop */
+};
 
 struct memory_share {
     uint64_t tables; /* bytes that are not flushed; twice that while flushes
@@ -29,5 +34,38 @@ uint64_t memory_for_transaction(uint64_t told, uint64_t machine);
 
 /* Divide `total` bytes, at least MEMORY_MIB_MIN. */
 struct memory_share memory_share_of(uint64_t total);
+
+/* Sizes are in bytes. */
+struct memory_inputs {
+    uint64_t machine;
+    uint64_t limit;         /* of the cgroup; `machine` or more: none */
+    uint64_t store, blocks; /* memory-mib and cache-mib; 0: not set */
+    unsigned loops;
+};
+
+struct memory_plan {
+    bool limited;    /* by a cgroup */
+    uint64_t limit;  /* otherwise the machine's memory */
+    uint64_t needed; /* the lowest limit that this plan fits into */
+    uint64_t spare;  /* for budgets_fit() in node/core/budget.h */
+    uint64_t transaction;
+    struct memory_share store;
+};
+
+/* Under a limit the stores get a quarter of it, but never more than they would
+ * get without one. Explicit settings always win. */
+struct memory_plan memory_plan_of(const struct memory_inputs *in);
+
+struct script_memory {
+    unsigned threads;      /* for quick scripts, and as many for slow ones */
+    uint64_t lua, scratch; /* bytes of a slow script: its heap, its records */
+};
+
+/* Divide BUDGET_SCRIPTS. */
+struct script_memory memory_for_scripts(uint64_t total);
+
+/* Is the process so near its limit that freed memory must be returned to the
+ * system at once? */
+bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight);
 
 #endif

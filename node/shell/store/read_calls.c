@@ -5,6 +5,7 @@
 #include <sys/random.h>
 #include <xxhash.h>
 
+#include "node/core/budget.h"
 #include "node/core/shard.h"
 #include "node/machine/calls/piece.h"
 #include "node/shell/doors.h"
@@ -186,6 +187,7 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     j->token = e->read.token;
     j->from = e->read.from;
     j->looker.seed = k->looker.seed;
+    j->looker.bytes_max = budget(BUDGET_READ_CALL);
     j->looker.walk = store_reader_walk;
     j->look = *look;
     j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/keys.h"
 #include "proto/limits.h"
 
@@ -159,7 +160,7 @@ static void add(struct redis_cursors *t, uint64_t number, unsigned database,
                            .size = (uint32_t)key.size};
     memcpy(p->key, key.data, key.size);
     while (t->count >= CURSORS_MAX ||
-           (t->count && t->bytes + bytes_of(p) > CURSORS_BYTES_MAX)) {
+           (t->count && t->bytes + bytes_of(p) > budget(BUDGET_REDIS_CURSORS))) {
         old = TAILQ_LAST(&t->used, positions);
         forget(t, old ? old : TAILQ_LAST(&t->waiting, positions));
     }

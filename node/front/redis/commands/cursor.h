@@ -15,7 +15,7 @@
  * of the first part. Such cursors go on in this way.
  *
  * From a number back to its key. A node remembers the places it gave numbers
- * for, up to CURSORS_MAX and CURSORS_BYTES_MAX; those whose scan has gone on
+ * for, up to CURSORS_MAX and BUDGET_REDIS_CURSORS; those whose scan has gone on
  * make room first, so that a running scan holds one place however many pages it
  * has. A number that is not remembered (another node's, or from before a
  * restart, or pushed out) is looked for by scan_page.c: in the groups' keys,
@@ -45,7 +45,6 @@
 
 enum {
     CURSORS_MAX = 1 << 16,
-    CURSORS_BYTES_MAX = 16 << 20,
     CURSORS_ALL = 0, /* as a group: all of them */
 };
 

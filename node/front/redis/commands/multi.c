@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/function.h"
 #include "node/front/redis/commands/script.h"
@@ -40,7 +41,7 @@ bool redis_multi_count(struct redis_client *c)
     c->door->queued -= m->counted;
     m->counted = bytes_of(m);
     c->door->queued += m->counted;
-    return c->door->queued <= REDIS_QUEUED_ALL;
+    return c->door->queued <= budget(BUDGET_REDIS_MULTI);
 }
 
 unsigned redis_multi_items_max(const struct redis_client *c)

@@ -32,8 +32,6 @@ enum redis_phase {
     REDIS_REPLYING,
 };
 
-enum { REDIS_QUEUED_ALL = 256 << 20 }; /* bytes of all clients of a loop */
-
 struct redis_watched {
     uint32_t at, size; /* its key in `keys` */
     unsigned database;

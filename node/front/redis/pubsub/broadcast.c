@@ -17,6 +17,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/info.h"
 #include "node/front/redis/commands/script.h"
@@ -29,8 +30,6 @@ enum {
     OUT_BYTES = 8 << 20,   /* of queries in flight; or one larger one */
     LINK_BYTES = 44 << 20, /* wait for a node, with all else: it gets no more */
     LINK_LATE_BYTES = 16 << 20,
-    KEPT_BYTES = 256 << 20, /* of other nodes' queries in progress; of a loop's
-                               own that are not answered */
 };
 
 struct broadcast_job {
@@ -356,7 +355,7 @@ void redis_ask_for(struct redis_cmd *cmd, enum broadcast_message_kind kind,
 
 bool redis_broadcast_is_full(const struct redis *d)
 {
-    return d->everywhere->asked_bytes > KEPT_BYTES;
+    return d->everywhere->asked_bytes > budget(BUDGET_PUBLISHED) * 2;
 }
 
 /* ---- other nodes ---- */
@@ -392,7 +391,7 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
     if (broadcast_message_is_answer(q.kind))
         return take_answer(redis_of(l), node, &q);
     if (post_behind(l->node) ||
-        e->kept_bytes + cost_of(bytes.size) > KEPT_BYTES) {
+        e->kept_bytes + cost_of(bytes.size) > budget(BUDGET_PUBLISHED) * 2) {
         log_warn("messages_lost", "node=%u why=\"an event loop of this node is "
                  "overloaded\"", node);
         return true;

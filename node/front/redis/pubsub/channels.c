@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "node/core/budget.h"
+
 enum { NAME_STEPS = 16 }; /* to come to one: it is seldom in the cache */
 
 void channels_init(struct channels *t, uint64_t seed)
@@ -43,7 +45,7 @@ bool channels_have_room(const struct channels *t, enum space space, uint32_t n,
 {
     size_t each = sizeof(struct topic) + sizeof(struct subscription);
 
-    return t->bytes + n * each + bytes <= CHANNELS_BYTES_MAX &&
+    return t->bytes + n * each + bytes <= budget(BUDGET_SUBSCRIPTIONS) &&
            (space != SPACE_PATTERNS || t->count[space] + n <= PATTERNS_MAX);
 }
 

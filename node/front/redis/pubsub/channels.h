@@ -19,7 +19,6 @@ enum {
     CHANNEL_BYTES_MAX = KEY_BYTES_MAX + 16, /* "__keyspace@15__:" and a key */
     PATTERN_BYTES_MAX = 1024,      /* a match may cost that times the other */
     PATTERNS_MAX = 65536,          /* each is tried for each message */
-    CHANNELS_BYTES_MAX = 128 << 20, /* of all names and subscriptions */
 };
 
 struct subscription {

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/commands/multi.h"
 #include "proto/base/log.h"
@@ -11,7 +12,6 @@
 enum {
     BATCH_BYTES = 256 << 10, /* or one larger message */
     BATCH_ROWS = 1024,
-    UNANSWERED_BYTES_MAX = 128 << 20,
 };
 #define NOBODY UINT64_MAX
 
@@ -66,7 +66,7 @@ static const char *fault_of(const struct redis *d,
         row->text.size > VALUE_BYTES_MAX)
         return "ERR not executed: a channel name is limited to 65551 bytes, "
                "and a message to 16 MiB";
-    return d->publishing->bytes > UNANSWERED_BYTES_MAX
+    return d->publishing->bytes > budget(BUDGET_PUBLISHED)
                ? "TRYAGAIN not executed: too many messages are waiting to be "
                  "sent"
                : NULL;

@@ -11,8 +11,7 @@
 #include "node/front/redis/commands/multi.h"
 
 enum {
-    PUSHED_ALL_MAX = 2 * ROOM_ALL_MAX, /* wait for all clients of the loop: */
-    PUSHED_FEW = 256 << 10,            /* ... then so much for one */
+    PUSHED_FEW = 256 << 10,            /* for one, if the loop has no room */
     ROOM_MS = 5000,
     PUSH_STEPS = 32,                   /* of a message, and of each copy; */
     STEP_BYTES = 4,                    /* one more for so many of its bytes */
@@ -109,7 +108,7 @@ static size_t waiting(const struct redis_client *c)
 
 bool redis_push_has_room(const struct redis *d, size_t size)
 {
-    return conn_set_pending(d->l->conns) + d->early + size <= PUSHED_ALL_MAX;
+    return conn_set_pending(d->l->conns) + d->early + size <= 2 * ROOM_ALL_MAX;
 }
 
 static bool is_too_slow(const struct redis_client *c, size_t size)

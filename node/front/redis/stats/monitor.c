@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "proto/base/log.h"
@@ -17,7 +18,6 @@
 enum {
     WANTED_TICKS = 5 * REDIS_TICKS,
     LINE_BYTES = 1 << 20,     /* of arguments, before they are escaped */
-    PENDING_BYTES = 16 << 20, /* of one loop; further lines are dropped */
 };
 
 /* ---- reporting commands ---- */
@@ -66,7 +66,7 @@ void redis_monitor_feed(struct redis_client *c,
 
     if (is_administrative(what))
         return;
-    if (m->lines.size + m->unanswered_bytes > PENDING_BYTES) {
+    if (m->lines.size + m->unanswered_bytes > budget(BUDGET_REDIS_MONITOR)) {
         log_warn("monitor_lines_lost", "why=\"too many are waiting\"");
         return;
     }

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
@@ -191,13 +192,14 @@ static void evict(struct redis *d)
     uint64_t most = redis_tracking_keys_max();
     struct buf name = {0};
 
-    for (unsigned steps = 0; table->bytes > TRACKING_BYTES_MAX ||
+    for (unsigned steps = 0; table->bytes > budget(BUDGET_REDIS_TRACKING) ||
                              (most && table->keys.count > most); steps++) {
         const struct tracked_key *key = TAILQ_FIRST(&table->order);
         struct key_interest *i = LIST_FIRST(&key->interests);
         struct tracker *t = CONTAINER_OF(i->reader, struct tracker, reader);
         struct invalidation x = {INVALIDATE_UNTRACKED, key->database, {0}, 0};
-        if (steps >= TURN_STEPS && table->bytes <= TRACKING_BYTES_MAX) {
+        if (steps >= TURN_STEPS &&
+            table->bytes <= budget(BUDGET_REDIS_TRACKING)) {
             redis_hurry(d);
             break;
         }

@@ -25,7 +25,6 @@
 #include "node/front/redis/tracking/tracking.h"
 
 enum {
-    TRACKING_BYTES_MAX = 256 << 20, /* of a loop's table */
     TRACKING_BUCKETS = 1 << 14,
     TRACKER_DEFERRED_MAX = 256 << 10,
     TRACKER_OWN_BITS = 7,  /* select a row of `own` */

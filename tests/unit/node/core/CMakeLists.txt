@@ -23,7 +23,7 @@ coat_unit_tests(
   txn/coordinator txn/participant txn/removals
   LIBS coat_sim coat_caller)
 coat_unit_tests(
-  effects placement shard_lookup
+  budget effects placement shard_lookup
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check
   control/space
@@ -48,7 +48,7 @@ coat_unit_tests(
   ${root}/node/core/replica/clock.c ${root}/node/core/replica/prefetch.c
   ${root}/node/core/effects.c ${root}/node/core/peer/peer_item.c
   ${root}/node/core/peer/peers.c ${root}/node/core/request/rounds.c
-  ${root}/node/core/shard_lookup.c
+  ${root}/node/core/shard_lookup.c ${root}/node/core/budget.c
   LIBS coat_machine coat_raft coat_wal coat_proto)
 coat_unit_tests(
   jobs/jobs
@@ -62,7 +62,7 @@ coat_unit_tests(
   WITH ${root}/node/core/watch/watches.c ${root}/node/core/watch/remember.c
   ${root}/node/core/watch/recent.c ${root}/node/core/watch/watch_index.c
   ${root}/node/core/watch/move_marks.c ${root}/node/core/watch/watch_filter.c
-  ${root}/node/core/effects.c
+  ${root}/node/core/effects.c ${root}/node/core/budget.c
   LIBS coat_machine coat_proto)
 
 # The longest by far where it is sanitized: first, not last.

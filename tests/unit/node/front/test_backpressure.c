@@ -35,9 +35,21 @@ static void who_takes_nothing_is_stuck_once_memory_is_short(void **state)
     assert_true(room_is_stuck(&t, 964, 101, 5, ROOM_ALL_MAX));
 }
 
+static void values_are_dropped_only_under_a_memory_limit(void **state)
+{
+    (void)state;
+    assert_false(room_is_exhausted(ROOM_ALL_MAX + 1, 1 << 20));
+    budgets_fit(0, 1);
+    assert_true(room_is_exhausted(ROOM_ALL_MAX + 1, 1 << 20));
+    assert_false(room_is_exhausted(ROOM_ALL_MAX + 1, 100));
+    assert_false(room_is_exhausted(ROOM_ALL_MAX, 16 << 20));
+    budgets_fit(UINT64_MAX, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(values_are_dropped_only_under_a_memory_limit),
         cmocka_unit_test(while_memory_is_short_who_takes_everything_gets_more),
         cmocka_unit_test(who_takes_nothing_is_stuck_once_memory_is_short),
     };

@@ -27,7 +27,7 @@ coat_unit_tests(
   background log_limit log_writer turns
   datadir/datadir datadir/files
   peer/send_limit
-  resources/memory_share resources/openfiles resources/usage
+  resources/cgroup resources/memory_share resources/openfiles resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
   store/pinned_views
   wal/group_commit

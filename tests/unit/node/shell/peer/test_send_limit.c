@@ -8,7 +8,8 @@
 
 #include "node/shell/peer/send_limit.h"
 
-enum { FULL = SEND_LIMIT_FULL, EMPTY = SEND_LIMIT_EMPTY };
+#define FULL SEND_LIMIT_FULL
+#define EMPTY SEND_LIMIT_EMPTY
 
 static void it_is_full_from_much_on_and_until_little(void **state)
 {

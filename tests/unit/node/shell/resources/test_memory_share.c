@@ -59,6 +59,77 @@ static void a_transaction_takes_a_part_within_bounds(void **state)
     assert_int_equal(memory_for_transaction(8192 * MIB, 0), 192 * MIB);
 }
 
+static struct memory_plan plan(uint64_t limit_mib, uint64_t store_mib,
+                               unsigned loops)
+{
+    return memory_plan_of(&(struct memory_inputs){.machine = 65536 * MIB,
+                                                  .limit = limit_mib * MIB,
+                                                  .store = store_mib * MIB,
+                                                  .loops = loops});
+}
+
+static uint64_t store_mib(struct memory_plan p)
+{
+    return (2 * p.store.tables + p.store.blocks + p.store.rows) / MIB;
+}
+
+static void a_limit_above_the_machine_is_none(void **state)
+{
+    struct memory_plan p = plan(100000, 0, 1);
+
+    (void)state;
+    assert_false(p.limited);
+    assert_int_equal(p.limit, 65536 * MIB);
+    assert_int_equal(p.spare, UINT64_MAX);
+    assert_int_equal(store_mib(p), 8192);
+}
+
+static void every_limit_from_the_minimum_on_fits(void **state)
+{
+    (void)state;
+    for (unsigned loops = 1; loops <= 16; loops++) {
+        uint64_t least = 256 + 64 * (loops - 1);
+        assert_int_equal(plan(least - 1, 0, loops).needed, least * MIB);
+        assert_int_equal(plan(0, 0, loops).spare, 0);
+        for (uint64_t mib = least; mib < 65536; mib += mib / 7) {
+            struct memory_plan p = plan(mib, 0, loops);
+            assert_int_equal(p.needed + p.spare, mib * MIB);
+            assert_in_range(store_mib(p), 64, 8192);
+        }
+    }
+    assert_int_equal(store_mib(plan(1024, 0, 1)), 256);
+}
+
+static void an_explicit_size_wins_and_buffers_get_the_rest(void **state)
+{
+    (void)state;
+    assert_int_equal(store_mib(plan(256, 4096, 1)), 4096);
+    assert_int_equal(plan(256, 4096, 1).spare, 0);
+    assert_int_equal(plan(1024, 800, 1).spare, 32 * MIB);
+}
+
+static void scripts_lose_threads_before_memory(void **state)
+{
+    struct script_memory m = memory_for_scripts(896 * MIB);
+
+    (void)state;
+    assert_true(m.threads == 4 && m.lua == 64 * MIB && m.scratch == 128 * MIB);
+    m = memory_for_scripts(447 * MIB);
+    assert_true(m.threads == 1 && m.lua == 64 * MIB && m.scratch == 128 * MIB);
+    m = memory_for_scripts(88 * MIB);
+    assert_true(m.threads == 1 && m.lua == 28 * MIB && m.scratch == 28 * MIB);
+}
+
+static void freed_memory_is_returned_only_near_the_limit(void **state)
+{
+    (void)state;
+    assert_true(memory_is_tight(256 * MIB, 0, false));
+    assert_false(memory_is_tight(1024 * MIB, 700 * MIB, false));
+    assert_true(memory_is_tight(1024 * MIB, 710 * MIB, false));
+    assert_true(memory_is_tight(1024 * MIB, 700 * MIB, true));
+    assert_false(memory_is_tight(1024 * MIB, 600 * MIB, true));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -66,6 +137,11 @@ int main(void)
         cmocka_unit_test(all_parts_together_are_what_it_may_take),
         cmocka_unit_test(blocks_come_first_only_while_there_is_little),
         cmocka_unit_test(a_transaction_takes_a_part_within_bounds),
+        cmocka_unit_test(a_limit_above_the_machine_is_none),
+        cmocka_unit_test(every_limit_from_the_minimum_on_fits),
+        cmocka_unit_test(an_explicit_size_wins_and_buffers_get_the_rest),
+        cmocka_unit_test(scripts_lose_threads_before_memory),
+        cmocka_unit_test(freed_memory_is_returned_only_near_the_limit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -87,7 +87,7 @@ static void a_running_scan_holds_one_place(void **state)
  * keys, would fill memory. */
 static void what_is_remembered_is_bounded(void **state)
 {
-    enum { LONG = 60000, FIT = CURSORS_BYTES_MAX / LONG };
+    enum { LONG = 60000, FIT = (16 << 20) / LONG };
     struct redis_cursors *t = redis_cursors_new();
     uint64_t first = redis_cursors_put(t, 1, 0, slice_str("first")), last = 0;
     uint8_t *key = xcalloc(1, LONG);

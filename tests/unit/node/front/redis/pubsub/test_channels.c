@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include "node/core/budget.h"
 #include "node/front/redis/pubsub/channels.h"
 
 static unsigned listeners(const struct channels *t, enum space space,
@@ -67,7 +68,8 @@ static void there_is_only_so_much_room(void **state UNUSED)
     assert_true(channels_have_room(&t, SPACE_PATTERNS, PATTERNS_MAX, 0));
     assert_false(channels_have_room(&t, SPACE_PATTERNS, PATTERNS_MAX + 1, 0));
     assert_true(channels_have_room(&t, SPACE_CHANNELS, PATTERNS_MAX + 1, 0));
-    assert_false(channels_have_room(&t, SPACE_CHANNELS, 1, CHANNELS_BYTES_MAX));
+    assert_false(channels_have_room(&t, SPACE_CHANNELS, 1,
+                                    budget(BUDGET_SUBSCRIPTIONS)));
 }
 
 int main(void)

@@ -1,0 +1,87 @@
+/* memory_limit.c - see memory_limit.h. */
+#include "node/shell/resources/memory_limit.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "node/core/budget.h"
+#include "node/shell/node.h"
+#include "node/shell/resources/activity.h"
+#include "node/shell/resources/cgroup.h"
+#include "proto/base/log.h"
+
+/* NULL in a build without jemalloc. */
+extern int mallctl(const char *name, void *old, size_t *old_size, void *value,
+                   size_t size) __attribute__((weak));
+
+static struct memory_plan plan;
+static bool tight;
+
+/* jemalloc keeps freed pages for seconds, and an idle thread's indefinitely. A
+ * decay time of 0 returns them at once, which costs page faults. */
+static void retain_freed_pages(bool retain)
+{
+    ssize_t decay_ms = 0;
+    unsigned arenas = 0;
+    size_t size = sizeof decay_ms;
+    char name[64];
+
+    if (retain)
+        mallctl("opt.dirty_decay_ms", &decay_ms, &size, NULL, 0);
+    mallctl("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof decay_ms);
+    size = sizeof arenas;
+    mallctl("arenas.narenas", &arenas, &size, NULL, 0);
+    for (unsigned i = 0; i < arenas; i++) { /* fails for unused ones */
+        snprintf(name, sizeof name, "arena.%u.dirty_decay_ms", i);
+        mallctl(name, NULL, NULL, &decay_ms, sizeof decay_ms);
+    }
+}
+
+void memory_limit_tick(void)
+{
+    if (!plan.limited || !mallctl ||
+        tight == memory_is_tight(plan.limit, activity_resident_bytes(), tight))
+        return;
+    tight = !tight;
+    retain_freed_pages(!tight);
+}
+
+bool memory_limit_start(const struct node_options *o, bool is_new, char *error,
+                        size_t error_size)
+{
+    const struct memory_inputs in = {.machine = uv_get_total_memory(),
+                                     .limit = cgroup_memory_limit(""),
+                                     .store = o->memory_bytes,
+                                     .blocks = o->cache_bytes,
+                                     .loops = MAX_OF(o->threads, 1u)};
+
+    plan = memory_plan_of(&in);
+    if (plan.limited && plan.limit < plan.needed) {
+        if (is_new && !o->memory_bytes) {
+            snprintf(error, error_size,
+                     "the memory limit of this container (cgroup) is %" PRIu64
+                     " MiB, but a node with these settings needs %" PRIu64
+                     " MiB: raise the limit, or set memory-mib to start anyway",
+                     plan.limit >> 20, plan.needed >> 20);
+            return false;
+        }
+        log_warn("memory_limit_low",
+                 "limit_mib=%" PRIu64 " needed_mib=%" PRIu64
+                 " note=\"the node may be killed under load: raise the limit\"",
+                 plan.limit >> 20, plan.needed >> 20);
+    }
+    budgets_fit(plan.spare, in.loops);
+    log_info("memory",
+             "blocks_mib=%" PRIu64 " values_mib=%" PRIu64
+             " unflushed_mib=%" PRIu64 " limit_mib=%" PRIu64 " limited_by=%s",
+             plan.store.blocks >> 20, plan.store.rows >> 20,
+             2 * plan.store.tables >> 20, plan.limit >> 20,
+             plan.limited ? "cgroup" : "machine");
+    memory_limit_tick();
+    return true;
+}
+
+const struct memory_plan *memory_limit_plan(void)
+{
+    return &plan;
+}

@@ -1,0 +1,25 @@
+/* memory_limit.h - fits the process into its cgroup's memory limit.
+ *
+ * memory_share.h makes the plan. This module reads the limit, applies the plan
+ * and keeps the allocator from retaining freed memory near the limit. */
+#ifndef NODE_SHELL_RESOURCES_MEMORY_LIMIT_H
+#define NODE_SHELL_RESOURCES_MEMORY_LIMIT_H
+
+#include <stddef.h>
+
+#include "node/shell/resources/memory_share.h"
+
+struct node_options;
+
+/* Call once, before the event loops are made. False, with the cause in `error`:
+ * the limit is too low for a node that `is_new`. */
+bool memory_limit_start(const struct node_options *o, bool is_new, char *error,
+                        size_t error_size);
+
+/* Constant after memory_limit_start(); any thread. */
+const struct memory_plan *memory_limit_plan(void);
+
+/* Call on the main loop, with every tick. */
+void memory_limit_tick(void);
+
+#endif

@@ -1,0 +1,93 @@
+/* test_cgroup.c - limits read from mock /proc and /sys trees. */
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "node/shell/resources/cgroup.h"
+#include "tests/unit/node/shell/scratch.h"
+
+static void put(const char *root, const char *name, const char *text)
+{
+    char path[2 * SCRATCH_PATH];
+
+    snprintf(path, sizeof path, "%s/%s", root, name);
+    for (char *at = path + strlen(root); (at = strchr(at + 1, '/'));) {
+        *at = 0;
+        mkdir(path, 0700);
+        *at = '/';
+    }
+    file_put(path, slice_str(text));
+}
+
+static void v2_takes_the_lowest_limit_of_all_ancestors(void **state)
+{
+    put(*state, "proc/self/cgroup", "0::/pod/a:b\n");
+    put(*state, "proc/self/mountinfo",
+        "9 1 0:2 / /c\\040g rw shared:4 - cgroup2 none rw\n");
+    put(*state, "memory.max", "1\n");
+    put(*state, "c g/other/memory.max", "1\n");
+    put(*state, "c g/pod/a:b/memory.max", "max\n");
+    assert_int_equal(cgroup_memory_limit(*state), CGROUP_UNLIMITED);
+    put(*state, "c g/pod/a:b/memory.max", "9000000000\n");
+    assert_int_equal(cgroup_memory_limit(*state), 9000000000);
+    put(*state, "c g/pod/memory.max", "800\n");
+    assert_int_equal(cgroup_memory_limit(*state), 800);
+    put(*state, "c g/pod/a:b/memory.high", "700\n");
+    assert_int_equal(cgroup_memory_limit(*state), 700);
+}
+
+static void a_namespace_has_its_limit_at_the_root(void **state)
+{
+    put(*state, "proc/self/cgroup", "0::/\n");
+    put(*state, "sys/fs/cgroup/memory.max", "500\n");
+    assert_int_equal(cgroup_memory_limit(*state), 500);
+    put(*state, "proc/self/cgroup", "0::/../outside\n");
+    assert_int_equal(cgroup_memory_limit(*state), CGROUP_UNLIMITED);
+}
+
+static void a_hybrid_system_uses_the_v1_mount_of_the_container(void **state)
+{
+    put(*state, "proc/self/cgroup",
+        "5:cpu:/x\n4:blkio,memory:/docker/ab/sub\n0::/\n");
+    put(*state, "proc/self/mountinfo",
+        "7 1 0:1 / /unified rw - cgroup2 none rw\n"
+        "8 1 0:2 / /cpu rw - cgroup none rw,cpu\n"
+        "9 1 0:3 /docker/a /other rw - cgroup none rw,blkio,memory\n"
+        "10 1 0:3 /docker/ab /mem rw - cgroup none rw,blkio,memory\n");
+    put(*state, "unified/memory.max", "1\n");
+    put(*state, "cpu/memory.limit_in_bytes", "1\n");
+    put(*state, "otherb/memory.limit_in_bytes", "1\n");
+    put(*state, "mem/sub/memory.limit_in_bytes", "9223372036854771712\n");
+    put(*state, "mem/memory.limit_in_bytes", "600\n");
+    assert_int_equal(cgroup_memory_limit(*state), 600);
+    put(*state, "mem/sub/memory.stat",
+        "rss 1\nhierarchical_memory_limit 400\nhierarchical_memsw_limit 2\n");
+    assert_int_equal(cgroup_memory_limit(*state), 400);
+}
+
+static void missing_and_malformed_files_set_no_limit(void **state)
+{
+    static const char *const bad[] = {"", "\n", "-5\n", "12x\n",
+                                      "99999999999999999999999\n"};
+
+    assert_int_equal(cgroup_memory_limit(*state), CGROUP_UNLIMITED);
+    put(*state, "proc/self/cgroup", "\nx\n1:\n0::/\n");
+    put(*state, "proc/self/mountinfo", "\n1 2\n1 2 3 / /\\0 -\n");
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        put(*state, "sys/fs/cgroup/memory.max", bad[i]);
+        assert_int_equal(cgroup_memory_limit(*state), CGROUP_UNLIMITED);
+    }
+}
+
+#define T(f) cmocka_unit_test_setup_teardown(f, scratch_setup, scratch_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(v2_takes_the_lowest_limit_of_all_ancestors),
+        T(a_namespace_has_its_limit_at_the_root),
+        T(a_hybrid_system_uses_the_v1_mount_of_the_container),
+        T(missing_and_malformed_files_set_no_limit),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
