@@ -204,4 +204,5 @@ TESTED_BY = {
     "node/settings.c": "config",
     "node/shell/bootstrap/init_step.c": "start_init",
     "node/shell/store/view_job.c": "scans",
+    "node/shell/store/worker_reads.c": "stores",
 }

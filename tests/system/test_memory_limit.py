@@ -118,7 +118,7 @@ def eventually(c, i, command, reply):
 
 
 def fill_caches(c):
-    hammer = Hammer(c, 100_000, concurrency=512, value_size=1000)
+    hammer = Hammer(c, 30_000, concurrency=512, value_size=3000)
     hammer.wait()
     hammer.verify()
 
@@ -189,14 +189,13 @@ def nodes_of_256_mib_take_the_largest_values():
 @test(full=True)
 def nodes_of_256_mib_stop_greedy_scripts():
     """Would break: each script stays within its limit, but not all together."""
-    scripts = ("local t = {} for i = 1, 1e9 do t[i] = ARGV[1] .. i end",
-               "local t = {} for i = 1, 1e9 do t[i] = ARGV[1] .. i "
-               "redis.call('SET', KEYS[1] .. i, t[i]) end")
+    loop = "local t = {} for i = 1, 1e9 do t[i] = ARGV[1] .. i "
+    scripts = (loop + "end", loop + "redis.call('SET', KEYS[1] .. i, t[i]) end")
     with small_cluster() as c:
         fill_caches(c)
         with survives(c, "greedy scripts"):
             replies = at_once(c, 24, lambda i: [
-                ("EVAL", scripts[i % 2], 1, f"{{{i}}}", "x" * 10000)])
+                ("EVAL", scripts[i % 2], 1, f"{{{i}}}", "x" * 200_000)])
             expect(all(isinstance(x, Error) for x in replies) and
                    any("limit of memory" in x for x in replies), str(replies))
         eventually(c, 0, ("EVAL", "return 1", 0), 1)

@@ -159,14 +159,15 @@ static void empty(struct buf *b)
 static void emit(struct effects *fx, struct peer *p, enum channel channel,
                  struct buf *items, struct buf *sending)
 {
-    struct buf swap = *sending;
+    struct buf swap;
     struct effect *e;
 
+    empty(sending); /* even if nothing follows: it may hold a large value */
     if (!items->size)
         return;
+    swap = *sending;
     *sending = *items;
     *items = swap;
-    empty(items);
     e = effects_add(fx, EFFECT_SEND, 0);
     e->send.node = p->node;
     e->send.shard = p->shard;

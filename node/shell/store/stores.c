@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/shell/doors.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
 #include "node/shell/start.h"
@@ -17,6 +16,7 @@
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/readahead.h"
 #include "node/shell/store/reopen.h"
+#include "node/shell/store/worker_reads.h"
 #include "node/shell/wal/logread.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
@@ -43,6 +43,7 @@ struct stores {
     struct inline_reads near;
     struct readahead ahead;
     struct read_calls looks;
+    struct worker_reads workers;
 };
 
 struct stores *stores_new(struct loop *l)
@@ -51,6 +52,7 @@ struct stores *stores_new(struct loop *l)
 
     s->l = l;
     read_calls_init(&s->looks);
+    worker_reads_init(&s->workers, l);
     return s;
 }
 
@@ -260,70 +262,9 @@ void stores_apply(struct loop *l, const struct effect *e)
         want_flush(l, e->group);
 }
 
-struct read_job {
-    uv_work_t work;
-    struct loop *l;
-    struct store_view *view;
-    uint32_t group;
-    uint64_t token;
-    struct origin from;
-    size_t want;
-    enum status status;
-    struct store_value value;
-    struct buf key;
-};
-
-static void read_work(uv_work_t *w)
-{
-    struct read_job *j = w->data;
-
-    j->status = store_get_some(store_view_store(j->view), j->view,
-                               buf_slice(&j->key), j->want, STORE_ANY,
-                               &j->value);
-}
-
-static void read_done(uv_work_t *w, int canceled)
-{
-    struct read_job *j = w->data;
-    struct event e = {.type = EVENT_READ, .now = node_now()};
-
-    (void)canceled;
-    doors_reading(j->l, j->from, false);
-    e.read.token = j->token;
-    e.read.status = j->status;
-    e.read.record = j->value.bytes;
-    e.read.size = j->value.size;
-    loop_step(j->l, &e);
-    if (j->status == STATUS_OK && j->value.bytes.size == j->value.size)
-        store_keep(store_view_store(j->view), j->view, buf_slice(&j->key),
-                   j->value.bytes);
-    store_value_release(&j->value);
-    store_view_unref(j->view);
-    buf_release(&j->key);
-    free(j);
-}
-
 static size_t want_of(const struct effect *e)
 {
     return e->read.want ? e->read.want : SIZE_MAX;
-}
-
-static void read_on_worker(struct loop *l, struct store *store,
-                           const struct effect *e)
-{
-    struct read_job *j = xcalloc(1, sizeof *j);
-
-    j->work.data = j;
-    j->l = l;
-    j->group = e->group;
-    j->token = e->read.token;
-    j->from = e->read.from;
-    j->want = want_of(e);
-    doors_reading(l, j->from, true);
-    j->view = store_view_take(store);
-    buf_append(&j->key, e->read.key.data, e->read.key.size);
-    if (uv_queue_work(l->uv, &j->work, read_work, read_done))
-        node_die("worker", "cannot queue");
 }
 
 void stores_read(struct loop *l, const struct effect *e)
@@ -341,7 +282,7 @@ void stores_read(struct loop *l, const struct effect *e)
                                                 e->read.key, want_of(e), &value)
                              : STATUS_IO_ERROR;
     if (done.read.status == STATUS_INCOMPLETE) {
-        read_on_worker(l, store, e);
+        worker_reads_start(&l->stores->workers, store, e, want_of(e));
         return;
     }
     done.read.record = value.bytes;

@@ -1,0 +1,120 @@
+/* worker_reads.c - see worker_reads.h. */
+#include "node/shell/store/worker_reads.h"
+
+#include <stdlib.h>
+
+#include "node/core/budget.h"
+#include "node/shell/doors.h"
+#include "node/shell/node.h"
+#include "node/store/store.h"
+#include "node/store/store_view.h"
+
+enum { LARGE_BYTES = 64 << 10 };
+
+struct read_job {
+    uv_work_t work;
+    STAILQ_ENTRY(read_job) next;
+    struct worker_reads *reads;
+    struct store_view *view;
+    uint64_t token;
+    struct origin from;
+    size_t want;
+    size_t large;  /* size of the value, once it is known to be large */
+    bool deferred; /* the worker has only found that size */
+    enum status status;
+    struct store_value value;
+    struct buf key;
+};
+
+static void get(struct read_job *j, size_t want)
+{
+    j->status = store_get_some(store_view_store(j->view), j->view,
+                               buf_slice(&j->key), want, STORE_ANY, &j->value);
+}
+
+static void read_work(uv_work_t *w)
+{
+    struct read_job *j = w->data;
+
+    if (budgets_are_reduced() && !j->large) {
+        get(j, 1);
+        if (j->status != STATUS_OK ||
+            j->value.bytes.size >= MIN_OF(j->want, j->value.size))
+            return;
+        j->deferred = j->value.size > LARGE_BYTES;
+        j->large = j->deferred ? j->value.size : 0;
+        store_value_release(&j->value);
+    }
+    if (!j->deferred)
+        get(j, j->want);
+}
+
+static void finish(struct read_job *j)
+{
+    struct event e = {.type = EVENT_READ, .now = node_now()};
+
+    doors_reading(j->reads->l, j->from, false);
+    e.read.token = j->token;
+    e.read.status = j->status;
+    e.read.record = j->value.bytes;
+    e.read.size = j->value.size;
+    loop_step(j->reads->l, &e);
+    if (j->status == STATUS_OK && j->value.bytes.size == j->value.size)
+        store_keep(store_view_store(j->view), j->view, buf_slice(&j->key),
+                   j->value.bytes);
+    j->reads->reserved -= j->large;
+    store_value_release(&j->value);
+    store_view_unref(j->view);
+    buf_release(&j->key);
+    free(j);
+}
+
+static void read_done(uv_work_t *w, int canceled);
+
+static void submit(struct read_job *j)
+{
+    if (uv_queue_work(j->reads->l->uv, &j->work, read_work, read_done))
+        node_die("worker", "cannot queue");
+}
+
+static void read_done(uv_work_t *w, int canceled)
+{
+    struct read_job *j = w->data;
+    struct worker_reads *r = j->reads;
+
+    (void)canceled;
+    if (j->deferred)
+        STAILQ_INSERT_TAIL(&r->waiting, j, next);
+    else
+        finish(j);
+    while ((j = STAILQ_FIRST(&r->waiting)) &&
+           (!r->reserved ||
+            r->reserved + j->large <= budget(BUDGET_LARGE_READS))) {
+        STAILQ_REMOVE_HEAD(&r->waiting, next);
+        r->reserved += j->large;
+        j->deferred = false;
+        submit(j);
+    }
+}
+
+void worker_reads_init(struct worker_reads *r, struct loop *l)
+{
+    *r = (struct worker_reads){.l = l};
+    STAILQ_INIT(&r->waiting);
+}
+
+void worker_reads_start(struct worker_reads *r, struct store *store,
+                        const struct effect *e, size_t want)
+{
+    struct read_job *j = xcalloc(1, sizeof *j);
+
+    j->work.data = j;
+    j->reads = r;
+    j->token = e->read.token;
+    j->from = e->read.from;
+    j->want = want;
+    doors_reading(r->l, j->from, true);
+    j->view = store_view_take(store);
+    buf_append(&j->key, e->read.key.data, e->read.key.size);
+    submit(j);
+}
