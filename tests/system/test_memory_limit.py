@@ -178,8 +178,9 @@ def nodes_of_256_mib_take_the_largest_values():
                 eventually(c, i, ("SET", i, value), "OK")
                 eventually(c, i + 1, ("GET", i), value)
         with survives(c, "16 MiB reads at once"):
-            expect(value in at_once(c, 24, lambda i: [("GET", i // 4)]),
-                   "no read succeeded")
+            for read in (lambda i: [("GET", i // 4)],
+                         lambda i: [("GETRANGE", i // 4, 0, -1)]):
+                expect(value in at_once(c, 24, read), "no read succeeded")
         with survives(c, "16 MiB writes at once"):
             for _ in range(3):
                 at_once(c, 12, lambda i: [("SET", i, value)] * 2)

@@ -542,6 +542,8 @@ void readpath_on_read(struct shard *s, const struct event *e,
     if (reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND ||
         reply.status == STATUS_WRONG_TYPE)
         replies_send(s, x->from, OP_GET, &reply, fx);
+    else if (reply.status == STATUS_BUSY) /* no memory for the value */
+        replies_refuse(s, x->from, OP_GET, x->group, STATUS_BUSY, fx);
     else
         store_failed(s, x, reply.status, fx);
     read_free(&s->read_pool, x);

@@ -12,6 +12,7 @@
 #include "node/front/audit.h"
 #include "node/front/native/translate.h"
 #include "node/shell/post.h"
+#include "node/shell/resources/memory_limit.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "rpc/listener.h"
@@ -112,7 +113,9 @@ static void on_data(struct client *c, const struct frame_header *h,
     }
     if (st == STATUS_OK && !l->shard)
         st = STATUS_NOT_INITIALISED;
-    if (st == STATUS_OK && post_behind(l->node))
+    if (st == STATUS_OK &&
+        (post_behind(l->node) ||
+         !memory_limit_admits(q->operation.value.size)))
         st = STATUS_BUSY;
     if (st == STATUS_OK) {
         q->deadline = instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
@@ -527,7 +530,8 @@ void native_reply(struct loop *l, const struct effect *e)
         e = &instead;
     }
     c->usual = MAX_OF(size, c->usual - c->usual / 8);
-    if (write || !room_is_exhausted(conn_set_pending(l->conns), size))
+    if (write || (!room_is_exhausted(conn_set_pending(l->conns), size) &&
+                  memory_limit_admits(size)))
         out = begin_reply(c, e->reply.to.id, type,
                           size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
     if (!out && size) {

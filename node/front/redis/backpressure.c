@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/shell/resources/memory_limit.h"
 #include "proto/call/calls.h"
 
 enum {
@@ -80,7 +81,7 @@ bool redis_takes(struct redis_cmd *cmd, size_t size)
     struct redis_client *c = cmd->client;
 
     c->usual = lately(c->usual, size);
-    if (fits(cmd, size))
+    if (fits(cmd, size) && memory_limit_admits(size))
         return true;
     cmd->dropped = (uint32_t)size;
     if (!c->block)

@@ -16,6 +16,7 @@
 #include "node/front/redis/retry_private.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/shell/post.h"
+#include "node/shell/resources/memory_limit.h"
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
 
@@ -353,7 +354,7 @@ static enum status check(const struct loop *l, const struct operation *o)
         return STATUS_CANCELLED;
     if (!l->shard)
         return STATUS_NOT_INITIALISED;
-    if (post_behind(l->node))
+    if (post_behind(l->node) || !memory_limit_admits(o->value.size))
         return STATUS_BUSY;
     if (operation_kind(o->op)->since == SINCE_5 && !redis_has_calls(l))
         return STATUS_WRONG_VERSION;

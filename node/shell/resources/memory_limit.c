@@ -2,20 +2,37 @@
 #include "node/shell/resources/memory_limit.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "node/core/budget.h"
 #include "node/shell/node.h"
-#include "node/shell/resources/activity.h"
 #include "node/shell/resources/cgroup.h"
 #include "proto/base/log.h"
+
+enum { LARGE_BYTES = 256 << 10 };
 
 /* NULL in a build without jemalloc. */
 extern int mallctl(const char *name, void *old, size_t *old_size, void *value,
                    size_t size) __attribute__((weak));
 
 static struct memory_plan plan;
-static bool tight;
+static atomic_bool tight;
+
+/* Resident memory that the kernel cannot reclaim; 0 if it is unknown. */
+static uint64_t anonymous_bytes(void)
+{
+    unsigned long resident, file_backed;
+    FILE *f = fopen("/proc/self/statm", "re");
+
+    if (!f)
+        return 0;
+    if (fscanf(f, "%*s %lu %lu", &resident, &file_backed) != 2)
+        resident = file_backed = 0;
+    fclose(f);
+    return (resident - file_backed) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
 
 /* jemalloc keeps freed pages for seconds, and an idle thread's indefinitely. A
  * decay time of 0 returns them at once, which costs page faults. */
@@ -39,11 +56,27 @@ static void retain_freed_pages(bool retain)
 
 void memory_limit_tick(void)
 {
-    if (!plan.limited || !mallctl ||
-        tight == memory_is_tight(plan.limit, activity_resident_bytes(), tight))
+    if (!plan.limited ||
+        tight == memory_is_tight(plan.limit, anonymous_bytes(), tight))
         return;
     tight = !tight;
-    retain_freed_pages(!tight);
+    if (mallctl)
+        retain_freed_pages(!tight);
+}
+
+bool memory_limit_is_near(void)
+{
+    return tight;
+}
+
+bool memory_limit_admits(size_t size)
+{
+    if (size <= LARGE_BYTES || !tight ||
+        memory_has_room(plan.limit, anonymous_bytes(), size))
+        return true;
+    log_warn("memory_short", "limit_mib=%" PRIu64 " rejected_bytes=%zu",
+             plan.limit >> 20, size);
+    return false;
 }
 
 bool memory_limit_start(const struct node_options *o, bool is_new, char *error,

@@ -1,7 +1,8 @@
 /* memory_limit.h - fits the process into its cgroup's memory limit.
  *
  * memory_share.h makes the plan. This module reads the limit, applies the plan
- * and keeps the allocator from retaining freed memory near the limit. */
+ * and watches the actual use, because the floors of all budgets together exceed
+ * a small limit. Without a limit it measures and rejects nothing. */
 #ifndef NODE_SHELL_RESOURCES_MEMORY_LIMIT_H
 #define NODE_SHELL_RESOURCES_MEMORY_LIMIT_H
 
@@ -21,5 +22,12 @@ const struct memory_plan *memory_limit_plan(void);
 
 /* Call on the main loop, with every tick. */
 void memory_limit_tick(void);
+
+/* Was the process near its limit at the last tick? Any thread. */
+bool memory_limit_is_near(void);
+
+/* May a client's request or reply of `size` bytes proceed? If not, it fails
+ * with BUSY. Small ones always may. Any thread. */
+bool memory_limit_admits(size_t size);
 
 #endif

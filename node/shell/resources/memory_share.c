@@ -78,3 +78,11 @@ bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight)
 
     return resident + headroom + (was_tight ? 64 * MIB : 0) > limit;
 }
+
+bool memory_has_room(uint64_t limit, uint64_t resident, uint64_t size)
+{
+    /* For the program's code, and for what other nodes send meanwhile. */
+    const uint64_t reserve = 80 * MIB;
+
+    return resident + size + reserve <= limit;
+}

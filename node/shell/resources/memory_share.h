@@ -68,4 +68,7 @@ struct script_memory memory_for_scripts(uint64_t total);
  * system at once? */
 bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight);
 
+/* Is there room for `size` more bytes of a large value? */
+bool memory_has_room(uint64_t limit, uint64_t resident, uint64_t size);
+
 #endif

@@ -1,6 +1,7 @@
 /* read_calls.c - see read_calls.h. */
 #include "node/shell/store/read_calls.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <xxhash.h>
@@ -10,6 +11,7 @@
 #include "node/machine/calls/piece.h"
 #include "node/shell/doors.h"
 #include "node/shell/loop.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/store_iter.h"
@@ -98,14 +100,28 @@ struct look_job {
 
 static enum status look_work(void *job)
 {
+    /* Each may fill BUDGET_READ_CALL, so near the limit they take turns. */
+    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+    bool serial = memory_limit_is_near();
     struct look_job *j = job;
     struct store_reader r = store_reader_of(j->job.view);
-    enum status st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
-                                   store_reader_read, &r);
+    enum status st;
 
+    if (serial)
+        pthread_mutex_lock(&turn);
+    st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
+                       store_reader_read, &r);
     store_reader_release(&r);
     scratch_host_free(j->looker.draft); /* here: it may be large */
     j->looker.draft = NULL;
+    if (j->look.operation.op == OP_LOOK &&
+        !pieces_goes_on(&j->look.operation) &&
+        !memory_limit_admits(j->looker.answer.size)) {
+        buf_release(&j->looker.answer);
+        st = STATUS_BUSY;
+    }
+    if (serial)
+        pthread_mutex_unlock(&turn);
     return outcome(&r, st);
 }
 

@@ -11,6 +11,7 @@
 
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/start.h"
 #include "node/shell/store/fetched.h"
 #include "node/shell/store/read_calls.h"
@@ -285,6 +286,8 @@ void stores_read(struct loop *l, const struct effect *e)
         worker_reads_start(&l->stores->workers, store, e, want_of(e));
         return;
     }
+    if (!memory_limit_admits(MIN_OF(value.bytes.size, want_of(e))))
+        done.read.status = STATUS_BUSY;
     done.read.record = value.bytes;
     done.read.size = value.size;
     loop_step_replies(l, &done);

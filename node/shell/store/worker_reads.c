@@ -6,6 +6,7 @@
 #include "node/core/budget.h"
 #include "node/shell/doors.h"
 #include "node/shell/node.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
 
@@ -45,8 +46,12 @@ static void read_work(uv_work_t *w)
         j->large = j->deferred ? j->value.size : 0;
         store_value_release(&j->value);
     }
-    if (!j->deferred)
+    if (j->deferred)
+        return;
+    if (memory_limit_admits(j->large))
         get(j, j->want);
+    else
+        j->status = STATUS_BUSY;
 }
 
 static void finish(struct read_job *j)
@@ -55,7 +60,9 @@ static void finish(struct read_job *j)
 
     doors_reading(j->reads->l, j->from, false);
     e.read.token = j->token;
-    e.read.status = j->status;
+    e.read.status = memory_limit_admits(MIN_OF(j->value.bytes.size, j->want))
+                        ? j->status
+                        : STATUS_BUSY;
     e.read.record = j->value.bytes;
     e.read.size = j->value.size;
     loop_step(j->reads->l, &e);
