@@ -96,7 +96,7 @@ static const struct argp_option options[] = {
      "(default: all)", 0},
     {"memory-mib", OPT_MEMORY_MIB, "N", 0,
      "memory for caches and unflushed data, in MiB (default: one eighth of the "
-     "machine's memory)", 0},
+     "machine's memory, at most a quarter of the container's limit)", 0},
     {"cache-mib", OPT_CACHE_MIB, "N", 0,
      "size of the block cache, in MiB; does not resize the other caches "
      "(default: a share of --memory-mib)", 0},

@@ -20,6 +20,7 @@
     X(PENDING_WRITES, LOOP, 20, 64)  /* of each queue before the log */        \
     X(READS, LOOP, 4, 32)            /* keys; also sets the number of reads */ \
     X(LARGE_READS, LOOP, 8, 128)     /* from disk; only if reduced */          \
+    X(PARTS, LOOP, 20, 256)          /* of all groups; only if reduced */      \
     X(FORWARDS, LOOP, 4, 32)         /* also sets their number */              \
     X(BLOCKED, LOOP, 2, 32)          /* keys of blocked commands */            \
     X(ENTRY_CACHE, LOOP, 4, 64)      /* unapplied entries: four times that */  \

@@ -34,6 +34,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
@@ -247,10 +248,10 @@ static bool lasts(enum status why)
     return why == STATUS_DISK_FULL || status_retry(why) == RETRY_NO;
 }
 
-/* Only what was applied has a clock. */
+/* Only what was applied has a clock. large_write_admits() rejects earlier. */
 static bool group_is_busy(const struct reply *r)
 {
-    return r->status == STATUS_BUSY && r->clock;
+    return r->status == STATUS_BUSY && (r->clock || budgets_are_reduced());
 }
 
 static void pause_after(const struct shard *s, struct large_write *x,
@@ -371,6 +372,25 @@ static void send_parts(struct shard *s, struct large_write *x,
         send_part(s, x, fx);
     if (!instant_reached(s->now, x->again))
         shard_wake_by(&s->large_writes->next, x->again);
+}
+
+bool large_write_admits(const struct shard *s, const struct operation *part)
+{
+    size_t bytes = 0;
+    struct part x;
+
+    if (!budgets_are_reduced() || !part_decode(part, &x))
+        return true;
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        for (const struct gathered *g = s->replicas[i]->machine.parts.head; g;
+             g = g->next) {
+            if (g->id == x.id)
+                return true;
+            /* An abandoned value must not block the others. */
+            if (g->clock_ms + LEFT_MS >= s->timekeeper.wall_ms)
+                bytes += g->total;
+        }
+    return !bytes || bytes + x.total <= budget(BUDGET_PARTS);
 }
 
 void large_write_make_room(struct shard *s, struct replica *r,

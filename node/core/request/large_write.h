@@ -38,4 +38,9 @@ instant large_write_wake_at(const struct shard *s);
 /* Large writes that have not gone their way yet. */
 unsigned large_write_count(const struct shard *s);
 
+/* May a leader propose this PART? Under a memory limit, a new value waits while
+ * the parts in all of the shard's replicas fill BUDGET_PARTS. Parts that are
+ * not applied yet are not counted. */
+bool large_write_admits(const struct shard *s, const struct operation *part);
+
 #endif

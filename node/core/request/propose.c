@@ -201,6 +201,9 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
         st = STATUS_WRONG_VERSION; /* its replicas would stop */
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, q->from.conn, q->keyspace);
+    if (st == STATUS_OK && op == OP_PART &&
+        !large_write_admits(s, q->operation))
+        st = STATUS_BUSY;
     if (st == STATUS_OK && op == OP_PART)
         large_write_make_room(s, r, q->operation, fx);
     if (st == STATUS_OK)

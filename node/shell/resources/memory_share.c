@@ -81,8 +81,8 @@ bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight)
 
 bool memory_has_room(uint64_t limit, uint64_t resident, uint64_t size)
 {
-    /* For the program's code, and for what other nodes send meanwhile. */
-    const uint64_t reserve = 80 * MIB;
+    /* For the program's code, and for copies of the value. */
+    uint64_t reserve = 32 * MIB + MIN_OF(3 * size, 48 * MIB);
 
     return resident + size + reserve <= limit;
 }

@@ -160,7 +160,8 @@ static void add(struct redis_cursors *t, uint64_t number, unsigned database,
                            .size = (uint32_t)key.size};
     memcpy(p->key, key.data, key.size);
     while (t->count >= CURSORS_MAX ||
-           (t->count && t->bytes + bytes_of(p) > budget(BUDGET_REDIS_CURSORS))) {
+           (t->count &&
+            t->bytes + bytes_of(p) > budget(BUDGET_REDIS_CURSORS))) {
         old = TAILQ_LAST(&t->used, positions);
         forget(t, old ? old : TAILQ_LAST(&t->waiting, positions));
     }

@@ -1,6 +1,7 @@
 /* test_large_write.c - large writes are sent in parts, others do not wait. */
 #include "tests/unit/node/core/slot_moves.h"
 
+#include "node/core/budget.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/requests.h"
 #include "node/core/request/slot_hints.h"
@@ -524,9 +525,32 @@ static void patience_ends_with_the_leader(void **state UNUSED)
     buf_release(&value);
 }
 
+static void a_memory_limit_admits_one_largest_value(void **state)
+{
+    uint8_t bytes[PART_HEADER_BYTES + 1] = {0};
+    struct operation part = {.op = OP_PART, .argument = 2,
+                             .value = slice_of(bytes, sizeof bytes)};
+    struct gathered first = {.id = 1, .total = VALUE_BYTES_MAX};
+    struct replica r = {.machine.parts.head = &first}, *all = &r;
+    struct shard s = {.replicas = &all, .n_replicas = 1};
+
+    (void)state;
+    part_header(bytes, VALUE_BYTES_MAX, 0);
+    assert_true(large_write_admits(&s, &part));
+    budgets_fit(0, 1);
+    assert_false(large_write_admits(&s, &part));
+    part.argument = first.id;
+    assert_true(large_write_admits(&s, &part));
+    part.argument = 2;
+    s.timekeeper.wall_ms = PARTS_IDLE_MS; /* the first was abandoned */
+    assert_true(large_write_admits(&s, &part));
+    budgets_fit(UINT64_MAX, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_memory_limit_admits_one_largest_value),
         cmocka_unit_test(it_advances_where_answers_take_seconds),
         cmocka_unit_test(patience_ends_with_the_leader),
         cmocka_unit_test(it_goes_in_parts_through_any_node),

@@ -130,6 +130,15 @@ static void freed_memory_is_returned_only_near_the_limit(void **state)
     assert_false(memory_is_tight(1024 * MIB, 600 * MIB, true));
 }
 
+static void the_largest_values_are_rejected_first(void **state)
+{
+    (void)state;
+    assert_true(memory_has_room(256 * MIB, 160 * MIB, 16 * MIB));
+    assert_false(memory_has_room(256 * MIB, 161 * MIB, 16 * MIB));
+    assert_true(memory_has_room(256 * MIB, 220 * MIB, MIB));
+    assert_false(memory_has_room(256 * MIB, 300 * MIB, MIB));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +151,7 @@ int main(void)
         cmocka_unit_test(an_explicit_size_wins_and_buffers_get_the_rest),
         cmocka_unit_test(scripts_lose_threads_before_memory),
         cmocka_unit_test(freed_memory_is_returned_only_near_the_limit),
+        cmocka_unit_test(the_largest_values_are_rejected_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
