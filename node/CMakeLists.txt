@@ -19,7 +19,7 @@ add_library(coat_shell STATIC
   shell/bootstrap/admin_request.c shell/bootstrap/bootstrap.c
   shell/bootstrap/init_step.c
   shell/peer/greet.c shell/peer/heal.c shell/peer/items.c shell/peer/join.c
-  shell/peer/join_probe.c shell/peer/links.c
+  shell/peer/join_probe.c shell/peer/links.c shell/peer/locate.c
   shell/resources/activity.c shell/resources/keyspace_meter.c
   shell/resources/cgroup.c shell/resources/memory_limit.c
   shell/resources/slow_log.c

@@ -79,6 +79,9 @@
     X(NOT_A_MEMBER, not_a_member, critical,                                    \
       "this node has no data, and a running cluster refuses or expects it",    \
       "if its data is lost, run `coatcheck node replace` with its old number") \
+    X(ADDRESS_UNCONFIRMED, address_unconfirmed, warning,                       \
+      "this node advertises a new address that cannot enter the cluster map",  \
+      "check advertise-client and advertise-peer, DNS and firewalls")          \
     X(LOG_DROPPED, log_dropped, warning,                                       \
       "log lines were dropped in the last minute: their reader is too slow",   \
       "check the program that reads this node's standard error")               \

@@ -268,7 +268,8 @@ static const char *try_at(struct dialer *d, const struct sockaddr *at)
 static void try_next(struct dialer *d, const char *why)
 {
     while (d->next < d->found.n) {
-        union lookup_address *at = &d->found.at[d->next++];
+        union lookup_address *at =
+            &d->found.at[(d->next++ + d->options.rotate) % d->found.n];
         if (at->any.sa_family == AF_INET)
             at->v4.sin_port = htons(d->options.address.port);
         else
@@ -453,6 +454,16 @@ void dialer_move(struct dialer *d, const struct address *address)
     move(d, DIALER_STOPPED);
     d->pause = d->options.backoff_min;
     dialer_start(d);
+}
+
+void dialer_retarget(struct dialer *d, const struct address *address)
+{
+    if (address_equal(&d->options.address, address))
+        return;
+    d->options.address = *address;
+    lookup_free(d->lookup);
+    d->lookup = NULL;
+    forget_found(d);
 }
 
 static void on_timer_closed(uv_handle_t *handle)

@@ -43,6 +43,7 @@ struct dialer_options {
     duration backoff_min;     /* above 0 */
     duration backoff_max;
     uint64_t seed; /* of the jitter */
+    uint16_t rotate; /* start so far into the list of a name's addresses */
     struct tls_dialling tls;
     struct dial_queue *line; /* it is WAITING until it has a place there; NULL:
                                it takes no turns. Borrowed until dialer_free */
@@ -88,6 +89,10 @@ void dialer_refused(struct dialer *d);
 
 /* Another address from now on. Connected or trying: starts over with it. */
 void dialer_move(struct dialer *d, const struct address *address);
+
+/* Within on_failed or on_down: the next try goes to `address`, after the usual
+ * pause. */
+void dialer_retarget(struct dialer *d, const struct address *address);
 
 /* Stop for good. No further callback, not even on_down. The memory goes when
  * the loop runs on. NULL is legal. */

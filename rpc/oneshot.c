@@ -91,6 +91,7 @@ struct oneshot *oneshot_new(struct conn_set *set, const struct oneshot_how *how)
 
     e->how = *how;
     o.connect_timeout = how->timeout;
+    o.rotate = how->rotate;
     o.tls = how->tls;
     e->dialer = dialer_new(set, &o, &events, e);
     uv_timer_init(conn_set_loop(set), &e->timer);

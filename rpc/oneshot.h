@@ -15,6 +15,7 @@ struct oneshot;
 struct oneshot_how {
     struct address to;
     duration timeout;   /* for all of it */
+    uint16_t rotate;    /* see dialer_options */
     struct tls_dialling tls;
     /* Connected: send one request. */
     void (*say)(struct conn *c, void *arg);

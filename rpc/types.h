@@ -49,13 +49,16 @@ enum frame_kind {
     X(AUTH_REPLY, 0x0021, REPLY) /* AuthReply */                               \
     X(ACTIVITY, 0x0022, REQUEST) /* ActivityRequest; feature level 6 */        \
     X(ACTIVITY_REPLY, 0x0023, REPLY) /* ActivityReply */                       \
+    X(LOCATE, 0x0030, REQUEST) /* node/core/peer/discovery_message.h */        \
+    X(LOCATE_REPLY, 0x0031, REPLY) /* the same, or empty */                    \
     X(ERROR, 0x00ff, REPLY) /* ErrorReply, for any request; with        \
                                       id 0 it is about the connection */      \
     X(HELLO, 0x0100, REQUEST) /* who dials, first on a connection */           \
     X(HELLO_REPLY, 0x0101, REPLY)                                              \
     X(ITEMS, 0x0110, ONEWAY) /* all else (node/core/peer/peer_item.h) */       \
     X(MAIL, 0x0111, ONEWAY) /* from a door to those of its kind, which  \
-                                      the id names; feature level 5 */
+                                      the id names; feature level 5 */         \
+    X(DISCOVERY, 0x0112, ONEWAY) /* node/core/peer/discovery_message.h */
 
 enum frame_type {
 #define X(name, number, kind) MESSAGE_##name = number,

@@ -154,6 +154,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: this node has no data, and a running cluster refuses or expects it"
           description: "if its data is lost, run `coatcheck node replace` with its old number"
+      - alert: CoatcheckAddressUnconfirmed
+        expr: coatcheck_alarm{alarm="address_unconfirmed"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node advertises a new address that cannot enter the cluster map"
+          description: "check advertise-client and advertise-peer, DNS and firewalls"
       - alert: CoatcheckLogDropped
         expr: coatcheck_alarm{alarm="log_dropped"} == 1
         labels: {severity: warning}
@@ -175,7 +182,7 @@ groups:
           description: "see `coatcheck plan`; if nothing is planned, add nodes in other zones"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|log_dropped|slots_locked|zone_risk"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|zone_risk"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

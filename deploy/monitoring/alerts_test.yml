@@ -29,6 +29,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_expired"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_flawed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="not_a_member"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="address_unconfirmed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="log_dropped"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="zone_risk"}', values: '1+0x65 0+0x5'}
@@ -67,6 +68,7 @@ tests:
           - {labels: '{alertname="CoatcheckCertificateExpired", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckCertificateFlawed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckNotAMember", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckAddressUnconfirmed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckZoneRisk", instance="bad"}', value: 1}

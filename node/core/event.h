@@ -181,6 +181,7 @@ enum event_type {
                             or the node was removed or declared lost:
                             no replica may take part any more */
     EVENT_INSPECT,       /* an operator wants stores to be read through */
+    EVENT_ADDRESS_CONFIRMED, /* our addresses may enter the map: discovery.h */
 };
 
 struct event {

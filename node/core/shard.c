@@ -540,6 +540,11 @@ static void on_peer_down(struct shard *s, const struct event *e,
 
 static void on_link(struct shard *s, const struct event *e, struct effects *fx)
 {
+    if (e->type == EVENT_ADDRESS_CONFIRMED) {
+        s->address_confirmed = true;
+        requests_publish_self(s, fx);
+        return;
+    }
     if (e->type == EVENT_PEER_UP)
         on_peer_up(s, e);
     else if (e->type == EVENT_PEER_DOWN)
@@ -610,6 +615,7 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx)
     case EVENT_PEER_UP:
     case EVENT_PEER_DOWN:
     case EVENT_PEER_TRIED:
+    case EVENT_ADDRESS_CONFIRMED:
         on_link(s, e, fx);
         break;
     case EVENT_PEER_FULL:

@@ -139,6 +139,8 @@ static void judge_peers(const struct vitals *v, struct health *h)
         say(h->alarms[ALARM_NOT_A_MEMBER],
             "it is uninitialized, but a running cluster knows it (via %s)",
             v->expected_by);
+    if (v->address_problem[0])
+        say(h->alarms[ALARM_ADDRESS_UNCONFIRMED], "%s", v->address_problem);
     if (down && n_down == 1)
         say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is unreachable",
             down->node);

@@ -197,6 +197,8 @@
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \
     /* groups that rest */                                                     \
     X(STOPPED_PULSES_ON, "pulses go on vouching for a replica that stopped")   \
+    /* addresses */                                                            \
+    X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \
     X(SERVES_BEFORE_CHECK, "a node that returns serves before it tries peers") \
     X(SEALED_VOTES, "a replica that was sealed goes on taking part")           \

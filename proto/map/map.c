@@ -2,6 +2,7 @@
 #include "proto/map/map.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -415,6 +416,45 @@ bool map_node_is_outdated(const struct cluster_map *map,
             strcmp(known->redis_cluster_address, told->redis_cluster_address));
 }
 
+const struct map_node *map_address_holder(const struct cluster_map *map,
+                                          const struct map_node *node)
+{
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *o = &map->nodes[i];
+        if (o->id != node->id &&
+            (!strcmp(o->client_address, node->client_address) ||
+             !strcmp(o->peer_address, node->peer_address)))
+            return o;
+    }
+    return NULL;
+}
+
+void map_node_vacate(struct map_node *node)
+{
+    snprintf(node->client_address, sizeof node->client_address, "moved/%u",
+             node->id);
+    memcpy(node->peer_address, node->client_address, sizeof node->peer_address);
+    node->redis_address[0] = node->redis_cluster_address[0] = 0;
+}
+
+static bool is_dialable(const char *address)
+{
+    return address[0] && !strchr(address, '/');
+}
+
+enum status map_node_move(struct cluster_map *map, const struct map_node *node)
+{
+    const struct map_node *holder;
+    enum status st = map_node_update(map, node);
+
+    if (st != STATUS_INVALID || map->level < LEVEL_OF_TAKEOVER ||
+        !is_dialable(node->client_address) || !is_dialable(node->peer_address))
+        return st;
+    while ((holder = map_address_holder(map, node)))
+        map_node_vacate(&map->nodes[holder - map->nodes]);
+    return map_node_update(map, node);
+}
+
 enum status map_node_update(struct cluster_map *map,
                             const struct map_node *node)
 {
@@ -426,14 +466,9 @@ enum status map_node_update(struct cluster_map *map,
     own = &map->nodes[found - map->nodes];
     if (memcmp(own->directory, node->directory, ID_BYTES))
         return STATUS_WRONG_NODE;
-    if (!node->client_address[0] || !node->peer_address[0])
+    if (!node->client_address[0] || !node->peer_address[0] ||
+        map_address_holder(map, node))
         return STATUS_INVALID;
-    for (unsigned i = 0; i < map->n_nodes; i++) {
-        const struct map_node *o = &map->nodes[i];
-        if (o != own && (!strcmp(o->client_address, node->client_address) ||
-                         !strcmp(o->peer_address, node->peer_address)))
-            return STATUS_INVALID;
-    }
     if (map_node_is_outdated(map, own, node)) {
         memcpy(own->client_address, node->client_address,
                sizeof own->client_address);

@@ -42,6 +42,7 @@ enum { /* limits.h */
     LEVEL_OF_ATOMIC_KEYSPACES = 6,
     LEVEL_OF_EVICTION = 6, /* and of limits for any existing keyspace */
     LEVEL_OF_CLUSTER_PORT = 6,
+    LEVEL_OF_TAKEOVER = 6, /* of another node's address: map_node_move() */
 };
 
 struct map_node {
@@ -278,7 +279,16 @@ void map_activate(struct cluster_map *map);
  * INVALID     an address is empty or another node's */
 MUST_CHECK enum status map_node_update(struct cluster_map *map,
                                        const struct map_node *node);
-/* Would that change `known`? */
+/* The same for addresses at which the node has been reached. From
+ * LEVEL_OF_TAKEOVER on, other nodes that have one of them are vacated. */
+MUST_CHECK enum status map_node_move(struct cluster_map *map,
+                                     const struct map_node *node);
+/* Another node with the client or peer address of `node`, or NULL. */
+const struct map_node *map_address_holder(const struct cluster_map *map,
+                                          const struct map_node *node);
+/* Replace its addresses with the placeholder "moved/ID". */
+void map_node_vacate(struct map_node *node);
+/* Would map_node_update() change `known`? */
 bool map_node_is_outdated(const struct cluster_map *map,
                           const struct map_node *known,
                           const struct map_node *told);

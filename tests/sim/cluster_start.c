@@ -396,6 +396,7 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         snprintf(o.self.peer_address, sizeof o.self.peer_address,
                  "node%u-%u:7411", n->id, n->boot);
     l->shard = shard_new(&o, n->map);
+    l->shard->address_confirmed = true;
     if (!o.shard)
         shard_access_restore(l->shard, buf_slice(&n->access));
     l->turn_pending = false;

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "node/core/peer/discovery_message.h"
 #include "proto/base/planted.h"
 
 void hello_encode(const struct hello *h, struct buf *out)
@@ -23,6 +24,10 @@ void hello_encode(const struct hello *h, struct buf *out)
     lineage_encode(&h->lineage, out);
     boot_encode(&h->known, out);
     buf_u32(out, h->knows);
+    if (!h->client_address[0] && !h->peer_address[0])
+        return;
+    discovery_text_encode(h->client_address, out);
+    discovery_text_encode(h->peer_address, out);
 }
 
 enum status hello_decode(struct slice bytes, struct hello *out)
@@ -58,6 +63,10 @@ enum status hello_decode(struct slice bytes, struct hello *out)
         out->known = boot_decode(&r);
     if (!r.failed && reader_left(&r))
         out->knows = reader_u32(&r);
+    if (!r.failed && reader_left(&r)) {
+        discovery_text_decode(&r, out->client_address);
+        discovery_text_decode(&r, out->peer_address);
+    }
     if (r.failed || out->lineage.count != boot_count)
         return STATUS_BAD_MESSAGE;
     memcpy(out->cluster, cluster.data, ID_BYTES);

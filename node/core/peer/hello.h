@@ -9,7 +9,8 @@
  *
  * Wire: u16 level | u8 channel | u8 0 | u32 node | u32 to node | u32 status |
  * cluster[16] | directory[16] | u64 boot count | u64 map epoch |
- * u16 shards | u16 detail size | detail | lineage | boot known | u32 knows.
+ * u16 shards | u16 detail size | detail | lineage | boot known | u32 knows |
+ * u8 size | client address | u8 size | peer address.
  * What stands behind the detail is missing in earlier releases' from some point
  * on, and they do not look behind what they know. Who does not know what the
  * cluster's data needs is not let in: it would apply entries otherwise than the
@@ -60,6 +61,8 @@ struct hello {
     struct lineage lineage;   /* of the speaker's directory */
     struct boot known;        /* what it remembers of who hears it */
     uint32_t knows;
+    /* As advertised; empty from a release without discovery.h. */
+    char client_address[ADDRESS_MAX + 1], peer_address[ADDRESS_MAX + 1];
 };
 
 void hello_encode(const struct hello *h, struct buf *out);

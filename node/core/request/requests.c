@@ -540,14 +540,23 @@ void requests_meta(struct shard *s, const struct operation *o,
 void requests_publish_self(struct shard *s, struct effects *fx)
 {
     const struct map_node *known = map_node_find(s->map, s->o.node);
-    const struct map_node *self = &s->o.self;
+    struct map_node self = s->o.self;
     struct buf value = {0};
     struct operation update = {.op = OP_NODE_UPDATE};
 
-    if (!known || !self->id || s->stopping || s->o.shard ||
-        !map_node_is_outdated(s->map, known, self))
+    if (!known || !self.id || s->stopping || s->o.shard)
         return;
-    map_node_encode(self, &value);
+    if (!strcmp(known->client_address, self.client_address) &&
+        !strcmp(known->peer_address, self.peer_address))
+        s->address_confirmed = false;
+    else if (!s->address_confirmed)
+        return;
+    /* Release our old addresses first, or a swap would never finish. */
+    if (s->map->level < LEVEL_OF_TAKEOVER && map_address_holder(s->map, &self))
+        map_node_vacate(&self);
+    if (!map_node_is_outdated(s->map, known, &self))
+        return;
+    map_node_encode(&self, &value);
     update.value = buf_slice(&value);
     requests_meta(s, &update, fx);
     buf_release(&value);

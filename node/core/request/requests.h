@@ -68,7 +68,8 @@ void requests_follow(struct shard *s, struct effects *fx);
 /* Answer what was passed on to this node: its bulk connection ended. */
 void requests_node_down(struct shard *s, uint32_t node, struct effects *fx);
 
-/* Tell the meta group our address if the map has another. */
+/* Tell the meta group our addresses if the map has others. A new client or
+ * peer address waits for EVENT_ADDRESS_CONFIRMED. */
 void requests_publish_self(struct shard *s, struct effects *fx);
 
 #endif

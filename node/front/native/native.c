@@ -11,6 +11,7 @@
 
 #include "node/front/audit.h"
 #include "node/front/native/translate.h"
+#include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
 #include "proto/base/log.h"
@@ -175,6 +176,8 @@ static enum status may_ask_node(struct client *c, uint16_t type,
         return STATUS_CLOSED;
     if (type == MESSAGE_AUTH || type == MESSAGE_JOIN || type == MESSAGE_STATUS)
         return STATUS_OK;
+    if (type == MESSAGE_LOCATE) /* it must name the cluster's id instead */
+        return STATUS_OK;
     if (type == MESSAGE_MAP)
         return authorize_allows(&c->pass, 0, name, why);
     if (type == MESSAGE_ACTIVITY)
@@ -200,6 +203,16 @@ static void note_poll(struct native *d)
     d->polled_until.ms = d->l->closing
                              ? MIN_OF(d->polled_until.ms, now + LAST_POLL_MS)
                              : now + LINGER_MS;
+}
+
+static void on_locate(struct client *c, uint64_t id, struct slice payload)
+{
+    struct buf reply = {0};
+
+    links_locate(c->native->l, payload, &reply);
+    native_send(c->native->l, native_number(c), id, MESSAGE_LOCATE_REPLY,
+                buf_slice(&reply));
+    buf_release(&reply);
 }
 
 /* To the node itself: answered by native_send(), once each. */
@@ -242,6 +255,9 @@ static void on_asked(struct client *c, const struct frame_header *h,
         break;
     case MESSAGE_JOIN:
         join_asked(c, h->id, payload);
+        break;
+    case MESSAGE_LOCATE:
+        on_locate(c, h->id, payload);
         break;
     case MESSAGE_INVITE:
         join_invitation(l, conn, h, payload);

@@ -51,7 +51,7 @@ void machine_node_update(struct doing *d, const struct operation *o,
 
     r->status = map_node_decode(o->value, &node);
     if (r->status == STATUS_OK)
-        r->status = map_node_update(map, &node);
+        r->status = map_node_move(map, &node);
     if (r->status == STATUS_OK && map->epoch != before)
         machine_map_changed(d->m, d->s);
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/shell/datadir/removed.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/wal/disk.h"
 #include "proto/base/log.h"
@@ -199,11 +200,28 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
 
     memcpy(hello.cluster, n->dir.cluster, ID_BYTES);
     memcpy(hello.directory, n->dir.directory, ID_BYTES);
+    memcpy(hello.client_address, n->o.client_advertise, ADDRESS_MAX + 1);
+    memcpy(hello.peer_address, n->o.peer_advertise, ADDRESS_MAX + 1);
     hello_encode(&hello, &out);
     part = buf_slice(&out);
     if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
         conn_close(c, STATUS_BUSY, "the send queue is full");
     buf_release(&out);
+}
+
+void greet_end_if_removed(struct links *l, const struct hello *h)
+{
+    struct node *n = l->n;
+
+    if (h->status == STATUS_NOT_FOUND && h->to == n->id &&
+        !memcmp(h->cluster, n->dir.cluster, ID_BYTES)) {
+        /* It must not serve while it stops. */
+        const struct event e = {.type = EVENT_REFUSED, .now = node_now(),
+                                .refused.removed = true};
+        for (unsigned i = 0; i < n->n_loops; i++)
+            loop_post_event(&n->loops[0], &n->loops[i], &e);
+        removed_end(n);
+    }
 }
 
 void greet_outgrown(struct link *link, const struct cluster_map *map)

@@ -23,7 +23,7 @@ static bool has_lost_map(const struct node *n)
 }
 
 /* Who is connected with the meta group's leader has each map soon. */
-static bool is_cut_off(const struct links *l)
+bool heal_is_cut_off(const struct links *l)
 {
     const struct shard *s = l->n->loops[0].shard;
     const struct link *link = link_of(l, shard_leader_node(s, 0));
@@ -41,7 +41,7 @@ bool heal_wants(const struct links *l, const struct hello *h)
         return true;
     return map && !l->stopping && !l->n->dir.lineage.refused &&
            h->to == l->n->id && h->node >= map->next_node &&
-           h->map_epoch > map->epoch && is_cut_off(l);
+           h->map_epoch > map->epoch && heal_is_cut_off(l);
 }
 
 void heal_ask(struct accepted *a, uint32_t node)

@@ -3,10 +3,14 @@
  *   links.c  connections: dialed and accepted, up and down
  *   greet.c  hellos: who we are, and who the others are
  *   items.c  what goes through them, and how much of it may wait
+ *   locate.c where to dial
  *   heal.c   the map, when it is lost or too old */
 #ifndef NODE_SHELL_PEER_LANES_H
 #define NODE_SHELL_PEER_LANES_H
 
+#include <sys/queue.h>
+
+#include "node/core/peer/discovery.h"
 #include "node/core/peer/hello.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/send_limit.h"
@@ -21,10 +25,11 @@ struct lane {
     struct link *link;
     enum channel channel;
     struct dialer *dialer;  /* NULL: the other side dials */
+    char address[ADDRESS_MAX + 1]; /* the candidate that it dials */
     struct conn *conn;      /* said hello; NULL: down */
     bool dialed;            /* conn is the dialer's */
     struct send_limit crowding; /* of the bulk channel */
-    enum status told;       /* the trouble that the log tells of; OK: none */
+    uint64_t told;          /* statuses logged since it was up, a bit each */
     unsigned shards;        /* of that node, as it said */
     uint64_t number;        /* of conn */
     instant since;          /* of the last change: up or down */
@@ -59,6 +64,10 @@ struct links {
     unsigned count;
     struct accepted *accepted;
     struct boots boots;
+    struct discovery *discovery; /* NULL until there is a map */
+    LIST_HEAD(, locate_probe) probes;
+    uint64_t process;       /* discovery_self.process; any thread */
+    bool problem_logged;    /* discovery_problem() */
     uint64_t last_number;   /* of connections that came up */
     unsigned full;          /* lanes that are */
     uint64_t marked_syncs;  /* of the log, when the last boot began */
@@ -94,6 +103,8 @@ MUST_CHECK enum status greet_check(struct links *l, const struct hello *h,
 void greet_tick(struct links *l);
 /* The cluster's data may need by now what a node's program does not know. */
 void greet_outgrown(struct link *link, const struct cluster_map *map);
+/* Stop the node if the refusal `h` says that it is no longer a member. */
+void greet_end_if_removed(struct links *l, const struct hello *h);
 /* A HELLO of somebody who is connected: a new boot, a question, a refusal. */
 void greet_again(struct lane *lane, struct slice payload);
 
@@ -103,8 +114,24 @@ void greet_again(struct lane *lane, struct slice payload);
 void lane_items(struct lane *lane, const struct frame_header *h,
                 struct slice payload);
 
+/* ---- locate.c ---- */
+
+void locate_follow_map(struct links *l, const struct cluster_map *map);
+/* Advance the lane to its next candidate. False if there is none. */
+MUST_CHECK bool locate_next(struct lane *lane, struct address *out);
+/* The lane's dialer has failed before the peer was accepted. */
+void locate_dial_failed(struct lane *lane);
+/* The lane has dialed `c`, whose certificate may be another member's. */
+void locate_by_certificate(struct lane *lane, struct conn *c);
+/* Answer a LOCATE at the peer port, and close the connection. */
+void locate_answer(struct accepted *a, uint64_t id, struct slice request);
+void locate_tick(struct links *l);
+void locate_stop(struct links *l);
+
 /* ---- heal.c ---- */
 
+/* True without a connection to the meta group's leader. */
+bool heal_is_cut_off(const struct links *l);
 /* Has the speaker a cluster map that this node lacks and gets no other way? */
 bool heal_wants(const struct links *l, const struct hello *h);
 /* `node`, which has said that hello, shall bring it. */

@@ -8,7 +8,8 @@
  * (node/core/peer/rejoin.h). The first frames are HELLO and its answer
  * (node/core/peer/hello.h); only then the shards hear of the channel. A newer
  * connection replaces an older one that the same side dialed; of two that both
- * sides dialed the higher id's stays.
+ * sides dialed the higher id's stays. Where to dial is decided by
+ * node/core/peer/discovery.h.
  *
  * With TLS the handshake has shown that the other end is a node; which one, its
  * certificate has to prove before a HELLO is said or believed. */
@@ -20,7 +21,6 @@
 #include <string.h>
 
 #include "node/core/peer/hello.h"
-#include "node/shell/datadir/removed.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/lanes.h"
 #include "proto/base/log.h"
@@ -40,6 +40,7 @@ struct links *links_new(struct node *n)
 
     l->n = n;
     l->marked_at = node_now();
+    l->process = node_wall_ms() << 20 ^ node_now_us().us;
     return l;
 }
 
@@ -66,9 +67,10 @@ static const char *channel_name(enum channel c)
 /* Each new trouble of a lane is told once, not at every try. */
 static bool tell(struct lane *lane, enum status why)
 {
-    bool news = lane->told != why;
+    uint64_t bit = UINT64_C(1) << (unsigned)why % 64;
+    bool news = !(lane->told & bit);
 
-    lane->told = why;
+    lane->told |= bit;
     return news;
 }
 
@@ -85,14 +87,12 @@ void lane_event(struct lane *lane, enum event_type type)
     e.peer.knows_parts = lane->link->knows_parts;
     e.peer.older = ~lane->link->knows & HELLO_KNOWS_KEYS;
     e.peer.level = hello_level(lane->link->knows);
-    if (type == EVENT_PEER_TRIED)
-        e.peer.since.ms = e.now.ms - dialer_try_age(lane->dialer).ms;
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_post_event(&n->loops[0], &n->loops[i], &e);
 }
 
 /* False: the connection that is there stays. */
-static bool lane_up(struct lane *lane, struct conn *c, unsigned shards,
+static bool lane_up(struct lane *lane, struct conn *c, const struct hello *h,
                     bool dialed)
 {
     struct links *l = lane->link->links;
@@ -107,15 +107,17 @@ static bool lane_up(struct lane *lane, struct conn *c, unsigned shards,
         conn_close(old, STATUS_CANCELLED, "replaced by a newer connection");
     }
     lane->conn = c;
-    lane->shards = shards;
+    lane->shards = h->shards;
     lane->dialed = dialed;
-    lane->told = STATUS_OK;
+    lane->told = 0;
     lane->link->asked_at = INSTANT_NEVER; /* an answer as good as any */
     lane->number = ++l->last_number;
     lane->since = node_now();
     log_info("peer_up", "node=%u channel=%s%s", lane->link->node,
              channel_name(lane->channel),
              conn_stream(c)->ops->identity ? " tls=yes" : "");
+    if (lane->channel == CHANNEL_CONTROL)
+        discovery_up(l->discovery, h);
     lane_event(lane, EVENT_PEER_UP);
     return true;
 }
@@ -128,6 +130,9 @@ static void lane_down(struct lane *lane, struct conn *c, enum status why,
     lane->conn = NULL;
     lane->since = node_now();
     lane->link->links->redial = true;
+    if (lane->channel == CHANNEL_CONTROL)
+        discovery_down(lane->link->links->discovery, lane->link->node,
+                       lane->since);
     log_info("peer_down", "node=%u channel=%s why=%s detail=\"%s\"",
              lane->link->node, channel_name(lane->channel),
              status_name(why), detail);
@@ -136,22 +141,12 @@ static void lane_down(struct lane *lane, struct conn *c, enum status why,
 
 void lane_refused(struct lane *lane, struct conn *c, const struct hello *h)
 {
-    struct node *n = lane->link->links->n;
-
     if (tell(lane, h->status))
         log_warn("peer_refused_us", "node=%u status=%s detail=\"%.*s\"",
                  lane->link->node, status_name(h->status), (int)h->detail.size,
                  (const char *)h->detail.data);
     conn_close(c, h->status, NULL);
-    if (h->status == STATUS_NOT_FOUND && h->to == n->id &&
-        !memcmp(h->cluster, n->dir.cluster, ID_BYTES)) {
-        /* It must not serve while it stops. */
-        const struct event e = {.type = EVENT_REFUSED, .now = node_now(),
-                                .refused.removed = true};
-        for (unsigned i = 0; i < n->n_loops; i++)
-            loop_post_event(&n->loops[0], &n->loops[i], &e);
-        removed_end(n);
-    }
+    greet_end_if_removed(lane->link->links, h);
 }
 
 static void hear(struct lane *lane, const struct frame_header *h,
@@ -159,8 +154,12 @@ static void hear(struct lane *lane, const struct frame_header *h,
 {
     if (h->type == MESSAGE_HELLO)
         greet_again(lane, payload);
-    else
+    else if (h->type != MESSAGE_DISCOVERY)
         lane_items(lane, h, payload);
+    else if (!discovery_receive(lane->link->links->discovery, lane->link->node,
+                                payload))
+        conn_close(lane->conn, STATUS_BAD_MESSAGE,
+                   "it sent a malformed message");
 }
 
 /* ---- names ---- */
@@ -211,6 +210,8 @@ static void on_dialed(struct dialer *d, struct conn *c)
 {
     struct lane *lane = dialer_user(d);
 
+    if (unproved(lane->link->links, c, lane->link->node))
+        locate_by_certificate(lane, c);
     if (!proves_name(lane, c))
         return;
     lane->dialed_at = node_now();
@@ -236,12 +237,18 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
     }
     st = h->type == MESSAGE_HELLO_REPLY ? hello_decode(payload, &hello)
                                         : STATUS_BAD_MESSAGE;
-    if (st != STATUS_OK)
+    if (st != STATUS_OK) {
         why = "its hello cannot be read: it may run another version";
-    else /* also of who refuses us: it may know better who we are */
-        st = greet_check(l, &hello, &why);
-    if (st == STATUS_OK && hello.node != lane->link->node)
+    } else if (unproved(l, c, hello.node)) {
         st = STATUS_WRONG_NODE;
+        why = misnamed;
+    } else { /* also of who refuses us: it may know better who we are */
+        st = greet_check(l, &hello, &why);
+    }
+    if (st == STATUS_OK && hello.node != lane->link->node) {
+        discovery_hint(l->discovery, hello.node, lane->address);
+        st = STATUS_WRONG_NODE;
+    }
     /* Most refusals are over in a moment; the others may last for days. */
     if ((st != STATUS_OK || hello.status != STATUS_OK) &&
         instant_since(node_now(), lane->since).ms > DIAL_TOO_MS)
@@ -265,14 +272,8 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
     lane->link->knows_marks = hello.lineage.n;
     lane->link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     lane->link->knows = hello.knows;
-    if (!lane_up(lane, c, hello.shards, true))
+    if (!lane_up(lane, c, &hello, true))
         conn_close(c, STATUS_EXISTS, "the peer's connection is kept instead");
-}
-
-static void tried(struct lane *lane)
-{
-    if (lane->channel == CHANNEL_CONTROL && lane->dialer && !lane->conn)
-        lane_event(lane, EVENT_PEER_TRIED);
 }
 
 static void on_dial_failed(struct dialer *d, enum status why,
@@ -280,7 +281,7 @@ static void on_dial_failed(struct dialer *d, enum status why,
 {
     struct lane *lane = dialer_user(d);
 
-    tried(lane);
+    locate_dial_failed(lane);
     if (tell(lane, why) && !lane->conn)
         log_warn("peer_unreachable", "node=%u channel=%s why=%s detail=\"%s\"",
                  lane->link->node, channel_name(lane->channel),
@@ -295,8 +296,8 @@ static void on_dialed_down(struct dialer *d, enum status why,
     lane->dialed_at = INSTANT_NEVER;
     if (why == STATUS_DENIED && !lane->conn) /* TLS, behind the handshake */
         on_dial_failed(d, why, detail);
-    else
-        tried(lane);
+    else if (!lane->conn || !lane->dialed)
+        locate_dial_failed(lane);
     if (lane->dialed)
         lane_down(lane, lane->conn, why, detail);
 }
@@ -309,6 +310,13 @@ static const struct dialer_events dialer_callbacks = {
 };
 
 /* ---- accepted ---- */
+
+/* Have we dialed ourselves, at the former address of another member? */
+static bool is_own(const struct links *l, const struct hello *h)
+{
+    return !memcmp(h->directory, l->n->dir.directory, ID_BYTES) &&
+           !strcmp(h->peer_address, l->n->o.peer_advertise);
+}
 
 static void answer_hello(struct accepted *a, const struct frame_header *h,
                          struct slice payload)
@@ -349,7 +357,7 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
     if (st != STATUS_OK) {
         /* It will try again and again. */
         link = link_of(l, hello.node);
-        if (!link || link->refused != why)
+        if (link ? link->refused != why : !is_own(l, &hello))
             log_warn("peer_refused", "node=%u status=%s why=\"%s\"",
                      hello.node, status_name(st), why);
         if (link)
@@ -362,7 +370,7 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
     link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     link->knows = hello.knows;
     conn_limit(a->conn, FRAME_PAYLOAD_MAX);
-    if (lane_up(&link->lanes[hello.channel], a->conn, hello.shards, false))
+    if (lane_up(&link->lanes[hello.channel], a->conn, &hello, false))
         a->lane = &link->lanes[hello.channel];
     else
         conn_close(a->conn, STATUS_EXISTS,
@@ -376,6 +384,10 @@ static void on_accepted_frame(struct conn *c, const struct frame_header *h,
 
     if (a->heals) {
         heal_frame(a, h, payload);
+        return;
+    }
+    if (!a->lane && h->type == MESSAGE_LOCATE) {
+        locate_answer(a, h->id, payload);
         return;
     }
     if (!a->lane) {
@@ -451,27 +463,20 @@ static bool known_where(const struct node *n, const struct cluster_map *map)
     return self && !strcmp(self->peer_address, n->o.peer_advertise);
 }
 
-static void dial(struct links *l, struct lane *lane, const char *text,
-                 bool wanted)
+static void dial(struct links *l, struct lane *lane, bool wanted)
 {
     struct dialer_options o;
     struct address address;
-    char error[ADDRESS_ERROR_SIZE];
 
-    if (!wanted || address_parse(slice_str(text), 0, &address, error)) {
-        if (lane->dialer && !wanted) {
-            dialer_free(lane->dialer);
-            lane->dialer = NULL;
-            if (lane->dialed)
-                lane_down(lane, lane->conn, STATUS_CANCELLED, "redialed");
-        }
-        return;
+    if (lane->dialer && !wanted) {
+        dialer_free(lane->dialer);
+        lane->dialer = NULL;
+        lane->address[0] = 0;
+        if (lane->dialed)
+            lane_down(lane, lane->conn, STATUS_CANCELLED, "redialed");
     }
-    if (lane->dialer) {
-        if (!address_equal(dialer_address(lane->dialer), &address))
-            dialer_move(lane->dialer, &address);
+    if (!wanted || lane->dialer || !locate_next(lane, &address))
         return;
-    }
     o = dialer_options_default(&address, (uint64_t)lane->link->node * 2 +
                                              lane->channel + node_wall_ms());
     o.backoff_max = MS(PEER_REDIAL_MS);
@@ -484,11 +489,15 @@ static void dial(struct links *l, struct lane *lane, const char *text,
 static bool dial_wanted(const struct node *n, const struct cluster_map *map,
                         const struct lane *lane)
 {
-    if (n->id > lane->link->node || !known_where(n, map))
+    if (lane->conn && lane->dialed)
+        return true;
+    if (!discovery_next(n->links->discovery, lane->link->node, ""))
+        return false;
+    if (n->id > lane->link->node)
         return true;
     if (lane->conn)
-        return lane->dialed;
-    return lane->channel == CHANNEL_CONTROL ||
+        return false;
+    return lane->channel == CHANNEL_CONTROL || !known_where(n, map) ||
            instant_since(node_now(), lane->since).ms > DIAL_TOO_MS;
 }
 
@@ -502,6 +511,7 @@ void links_follow_map(struct node *n)
     if (l->listener)
         listener_limit(l->listener, n->files.peers);
     heal_follow_map(l, map);
+    locate_follow_map(l, map);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *m = &map->nodes[i];
         struct link *link = link_of(l, m->id);
@@ -523,8 +533,7 @@ void links_follow_map(struct node *n)
         greet_outgrown(link, map);
         check_names(link);
         for (unsigned c = 0; c < 2; c++)
-            dial(l, &link->lanes[c], m->peer_address,
-                 dial_wanted(n, map, &link->lanes[c]));
+            dial(l, &link->lanes[c], dial_wanted(n, map, &link->lanes[c]));
     }
 }
 
@@ -575,6 +584,7 @@ void links_tick(struct node *n)
         drop_removed(l);
         greet_tick(l);
     }
+    locate_tick(l);
     for (unsigned i = 0; i < l->count; i++)
         for (unsigned c = 0; c < 2; c++) {
             struct lane *lane = &l->v[i]->lanes[c];
@@ -596,6 +606,7 @@ void links_stop(struct node *n)
     struct links *l = n->links;
 
     l->stopping = true;
+    locate_stop(l);
     for (unsigned i = 0; i < l->count; i++)
         for (unsigned c = 0; c < 2; c++) {
             struct lane *lane = &l->v[i]->lanes[c];

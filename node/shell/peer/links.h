@@ -35,6 +35,11 @@ bool links_mail(struct node *n, uint32_t node, unsigned door,
 void links_turn(struct node *n);
 /* EFFECT_BREAK, from any loop. */
 void links_break(struct loop *l, const struct effect *e);
+/* Append the reply to a LOCATE that arrived at the client port; any loop. */
+void links_locate(const struct loop *l, struct slice request,
+                  struct buf *reply);
+/* Why our advertised addresses stay out of the map; "" if nothing is wrong. */
+const char *links_address_problem(const struct node *n);
 void links_tick(struct node *n);
 void links_stop(struct node *n);
 

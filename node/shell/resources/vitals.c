@@ -6,6 +6,7 @@
 
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/lanes.h"
+#include "node/shell/peer/links.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/log_trim.h"
 #include "node/store/store.h"
@@ -67,6 +68,8 @@ static void add_node(const struct loop *main, struct vitals *v)
         snprintf(v->expected_by, sizeof v->expected_by, "%s", n->expected_by);
     if (!main->shard)
         return;
+    snprintf(v->address_problem, sizeof v->address_problem, "%s",
+             links_address_problem(n));
     v->n_peers = vitals_peers(main->shard, v->peers);
     v->cut_off = !vitals_reaches_majority(main->shard);
     v->restoring = shard_map(main->shard)->restoring;
