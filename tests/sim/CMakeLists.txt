@@ -1,5 +1,6 @@
 # sim: a whole cluster in one process. coat_sim is the world, for unit tests too.
 add_library(coat_sim STATIC
+  addresses.c
   asker.c backup.c beside.c callers.c check.c clients.c cluster.c cluster_copy.c
   cluster_digest.c cluster_due.c cluster_effects.c cluster_look.c cluster_loop.c
   cluster_nodes.c cluster_replicas.c cluster_scripts.c cluster_snapshot.c
@@ -122,6 +123,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(failing_stores --seed 13 --reads-stall --writes-fail)
   sim_sample(across --seed 15 --across)
   sim_sample(eviction --seed 17 --evict)
+  sim_sample(addresses --seed 19 --addresses)
 
   # For tests/run --full, which builds sim_table.
   include(ProcessorCount)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "tests/sim/cluster.h"
+#include "tests/sim/addresses.h"
 #include "tests/sim/fail.h"
 #include "tests/unit/proto/map_sample.h"
 
@@ -279,6 +280,7 @@ void cluster_heal(struct cluster *c)
             network_lag(c, i, j, 0);
         }
     network_hurry(c);
+    addresses_heal(c);
     for (unsigned i = 0; i < c->o.nodes; i++) {
         struct sim_node *n = &c->nodes[i];
         n->nearly_full = n->deaf = false;
@@ -337,6 +339,7 @@ void cluster_init(struct cluster *c, const struct cluster_options *o,
         start_create(c, n);
     }
     network_init(c);
+    addresses_init(c);
     for (unsigned i = 0; i < c->initial->n_nodes; i++)
         start_node(c, &c->nodes[i]);
 }
@@ -370,6 +373,7 @@ void cluster_release(struct cluster *c)
               t.arg, true);
     }
     network_release(c);
+    addresses_release(c);
     map_free(c->initial);
     free(c->heap);
 }

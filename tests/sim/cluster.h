@@ -16,6 +16,7 @@
  *   cluster_due.c       looks into the index of deadlines
  *   backup.c            older copies of data directories
  *   network.c           connections: order kept, broken when anything is lost
+ *   addresses.c         where nodes listen, and how they find each other
  *   disk.c              segment files and what a crash leaves of them
  *   disk_damage.c       ... what damages them
  *   mem_store.c         a store and what a crash leaves of it
@@ -221,6 +222,7 @@ struct cluster_options {
     bool regroups;           /* ... which come and go themselves */
     size_t copy_bytes;       /* of a page of what moves with them, at most;
                                 0: as many as are asked for */
+    bool addresses;          /* nodes change their addresses (addresses.h) */
     bool uneven;             /* each start has caches of another size */
     unsigned level;          /* of the cluster's features; 0: all we know */
     bool restoring;          /* it waits for a backup */
@@ -281,6 +283,7 @@ struct cluster_judge {
 };
 
 struct network;
+struct sim_addresses;
 struct sim_users;
 struct steward;
 
@@ -297,6 +300,7 @@ struct cluster {
     struct cluster_map *initial;
     struct sim_node nodes[CLUSTER_NODES_MAX];
     struct network *network;
+    struct sim_addresses *addresses; /* NULL: they play no part */
     struct steward *steward; /* NULL: nobody asks for changes of the map */
     struct sim_users *users; /* ... of the users */
     unsigned directories;    /* that were made since the beginning */
@@ -545,6 +549,8 @@ bool network_greet(struct cluster *c, const struct sim_node *from,
                    struct sim_node *to, enum channel channel);
 /* Are the nodes at these places connected? */
 bool network_connected(const struct cluster *c, unsigned a, unsigned b);
+/* Is neither direction between them blocked? */
+bool network_free(const struct cluster *c, unsigned a, unsigned b);
 void network_say(struct cluster *c);
 /* The weather is good again: what is late arrives now. */
 void network_hurry(struct cluster *c);

@@ -11,6 +11,7 @@
 
 #include "node/core/placement.h"
 #include "proto/base/planted.h"
+#include "tests/sim/addresses.h"
 #include "tests/sim/cluster.h"
 
 static void *of_group(uint32_t group)
@@ -212,6 +213,7 @@ static void come(struct cluster *c, struct sim_node *n,
 
 void replicas_follow(struct cluster *c, struct sim_node *n)
 {
+    addresses_map(c, n);
     for (unsigned i = 0; n->up && i < n->n_replicas; i++) {
         struct sim_replica *r = &n->replicas[i];
         struct placed p = {r->group, r->id, r->epoch, true, PLACED_LOG_FILLED};

@@ -14,6 +14,7 @@
 #include "node/machine/machine.h"
 #include "proto/base/planted.h"
 #include "raft/wal/recovery.h"
+#include "tests/sim/addresses.h"
 #include "tests/sim/cluster.h"
 
 /* ---- creation ---- */
@@ -395,8 +396,9 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
     if (n->boot % 8 == 2)
         snprintf(o.self.peer_address, sizeof o.self.peer_address,
                  "node%u-%u:7411", n->id, n->boot);
+    addresses_advertised(c, n, &o.self);
     l->shard = shard_new(&o, n->map);
-    l->shard->address_confirmed = true;
+    l->shard->address_confirmed = !c->addresses;
     if (!o.shard)
         shard_access_restore(l->shard, buf_slice(&n->access));
     l->turn_pending = false;
@@ -463,6 +465,7 @@ void start_node(struct cluster *c, struct sim_node *n)
         release_found(&f[i]);
     }
     cluster_later(c, &n->loops[0], 100, tick, NULL);
+    addresses_start(c, n);
     for (unsigned i = 0; n->up && i < n->n_loops; i++)
         loop_step(c, &n->loops[i], &e); /* what starting wanted */
     if (n->up)

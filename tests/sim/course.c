@@ -7,6 +7,7 @@
 
 #include "node/core/jobs/verify.h"
 #include "node/core/peer/quiesce.h"
+#include "tests/sim/addresses.h"
 #include "tests/sim/steward.h"
 #include "tests/sim/users.h"
 
@@ -254,8 +255,10 @@ struct course course_of(uint64_t seed)
 
 struct course course_wandering(uint64_t seed, enum wanders what)
 {
-    struct course x = draw(seed, what);
+    bool addresses = what == WANDER_ADDRESSES;
+    struct course x = draw(seed, addresses ? WANDER_NODES : what);
 
+    x.o.addresses = addresses;
     if (what == WANDER_EVICT) { /* a restored cache goes on evicting */
         x.askers[ROW_caches] = ASKERS_OF_ROW_MAX;
         x.askers[ROW_backups] = 0;
@@ -391,6 +394,8 @@ static const char *waits_for(struct trial *t)
 {
     const char *what = users_waits(&t->c);
 
+    if (!what)
+        what = addresses_waits(&t->c);
     if (!what)
         what = steward_waits(&t->c);
     if (!what && !invariants_converged(&t->invariants))

@@ -14,6 +14,7 @@ const char *const fault_names[FAULT_KINDS] = {
     FAULT_MOVE_LIST(X)
     FAULT_SLOT_LIST(X)
     FAULT_GROUP_LIST(X)
+    FAULT_ADDRESS_LIST(X)
 #undef X
 };
 
@@ -25,6 +26,7 @@ static const unsigned weights[FAULT_KINDS] = {
     FAULT_MOVE_LIST(X)
     FAULT_SLOT_LIST(X)
     FAULT_GROUP_LIST(X)
+    FAULT_ADDRESS_LIST(X)
 #undef X
 };
 
@@ -152,6 +154,7 @@ static void (*const functions[FAULT_KINDS])(struct happening *h) = {
     FAULT_MOVE_LIST(X)
     FAULT_SLOT_LIST(X)
     FAULT_GROUP_LIST(X)
+    FAULT_ADDRESS_LIST(X)
 #undef X
 };
 
@@ -234,6 +237,7 @@ void faults_init(struct faults *f, struct cluster *c)
     rng_init(&f->move, c->o.seed * 0xd1342543de82ef95u + 111);
     rng_init(&f->slots, c->o.seed * 0xd1342543de82ef95u + 133);
     rng_init(&f->groups, c->o.seed * 0xd1342543de82ef95u + 155);
+    rng_init(&f->addresses, c->o.seed * 0xd1342543de82ef95u + 177);
 }
 
 void faults_release(struct faults *f)
@@ -279,13 +283,13 @@ static void plan_slots(struct faults *f, uint64_t ms)
     if (f->c->o.slots)
         plan_from(f, &f->slots, FAULT_SLOTS, FAULT_GROUPS, ms, EVERY_MS);
     if (f->c->o.regroups)
-        plan_from(f, &f->groups, FAULT_GROUPS, FAULT_KINDS, ms,
+        plan_from(f, &f->groups, FAULT_GROUPS, FAULT_ADDRESSES, ms,
                   GROUPS_EVERY_MS);
 }
 
 void faults_plan(struct faults *f, uint64_t ms, uint64_t every)
 {
-    enum { LOSS_EVERY_MS = 4000, MOVE_EVERY_MS = 2000 };
+    enum { LOSS_EVERY_MS = 4000, MOVE_EVERY_MS = 2000, ADDRESS_MS = 4000 };
 
     plan_from(f, &f->rng, 0, FAULT_USUAL, ms, every);
     if (f->with_strange)
@@ -295,6 +299,9 @@ void faults_plan(struct faults *f, uint64_t ms, uint64_t every)
         plan_from(f, &f->loss, FAULT_LOSS, FAULT_MOVE, ms, LOSS_EVERY_MS);
     if (f->c->o.moves)
         plan_from(f, &f->move, FAULT_MOVE, FAULT_SLOTS, ms, MOVE_EVERY_MS);
+    if (f->c->o.addresses)
+        plan_from(f, &f->addresses, FAULT_ADDRESSES, FAULT_KINDS, ms,
+                  ADDRESS_MS);
     plan_slots(f, ms);
 }
 

@@ -82,6 +82,12 @@
     X(group, 3)        /* one is to come, go, stay, or weigh something else */ \
     X(stale_map, 1)    /* a node takes no newer map for a while */
 
+/* The same: addresses change (cluster_options.addresses). */
+#define FAULT_ADDRESS_LIST(X)                                                  \
+    X(readdress, 3)    /* one node, or all, restart at new addresses */        \
+    X(rotate, 3)       /* some restart at each other's addresses */            \
+    X(mistype, 2)      /* one advertises an address where it is not */
+
 enum fault_kind {
 #define X(name, weight) FAULT_##name,
     FAULT_LIST(X)
@@ -100,6 +106,9 @@ enum fault_kind {
     FAULT_GROUPS,
     FAULT_LAST_SLOTS = FAULT_GROUPS - 1,
     FAULT_GROUP_LIST(X)
+    FAULT_ADDRESSES,
+    FAULT_LAST_GROUPS = FAULT_ADDRESSES - 1,
+    FAULT_ADDRESS_LIST(X)
 #undef X
     FAULT_KINDS,
 };
@@ -124,6 +133,7 @@ struct faults {
     struct rng move;    /* of the one of nodes and replicas */
     struct rng slots;   /* of the one of slots */
     struct rng groups;  /* of the one of groups */
+    struct rng addresses;
     bool with_strange, with_loss;
     unsigned weights[FAULT_KINDS]; /* of this seed */
     struct fault *v[FAULTS_MAX];

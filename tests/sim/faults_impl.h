@@ -7,6 +7,7 @@
  *   faults_move.c     nodes and replicas come and go
  *   faults_slots.c    so do slots, and groups
  *   faults_loss.c     what is lost of a log, older copies of directories
+ *   addresses.c       nodes change their addresses
  *   beside.c          copies that run beside their originals
  *   faults_forge.c    messages that no Raft would send */
 #ifndef TESTS_SIM_FAULTS_IMPL_H
@@ -28,6 +29,7 @@ FAULT_LOSS_LIST(X)
 FAULT_MOVE_LIST(X)
 FAULT_SLOT_LIST(X)
 FAULT_GROUP_LIST(X)
+FAULT_ADDRESS_LIST(X)
 #undef X
 
 /* 0 .. max */

@@ -35,6 +35,7 @@ static const char usage[] =
     "  --types          one of these three, and keys hold collections\n"
     "  --across         the same, and transactions cross groups\n"
     "  --evict          the same, and keyspaces evict\n"
+    "  --addresses      as --moves, and nodes change their addresses\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
     "  --reads-stall    while writes of stores stall, so do reads\n"
@@ -58,7 +59,7 @@ enum {
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_READS_STALL,
-    OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT,
+    OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES,
     OPT_HELP,
 };
 
@@ -91,6 +92,7 @@ static const struct option options[] = {
     {"types", no_argument, NULL, OPT_TYPES},
     {"across", no_argument, NULL, OPT_ACROSS},
     {"evict", no_argument, NULL, OPT_EVICT},
+    {"addresses", no_argument, NULL, OPT_ADDRESSES},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
     {"reads-stall", no_argument, NULL, OPT_READS_STALL},
@@ -199,6 +201,7 @@ static void take(struct run *r, int option)
     case OPT_TYPES: r->wanders = WANDER_TYPES; break;
     case OPT_ACROSS: r->wanders = WANDER_ACROSS; break;
     case OPT_EVICT: r->wanders = WANDER_EVICT; break;
+    case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
     case OPT_READS_STALL: s->reads_stall = true; break;
@@ -301,7 +304,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
         [WANDER_SOME] = "", [WANDER_NODES] = " --moves",
         [WANDER_SLOTS] = " --slots", [WANDER_GROUPS] = " --regroup",
         [WANDER_TYPES] = " --types", [WANDER_ACROSS] = " --across",
-        [WANDER_EVICT] = " --evict",
+        [WANDER_EVICT] = " --evict", [WANDER_ADDRESSES] = " --addresses",
     };
     const char *large = r->large ? " --large" : wanders[r->wanders];
     char again[2048];

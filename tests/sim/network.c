@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "node/core/peer/peer_item.h"
+#include "tests/sim/addresses.h"
 #include "tests/sim/cluster.h"
 
 enum { GIVE_UP_MS = 1500, RESEND_MS = 200, AGAIN_MS = 2000 };
@@ -96,6 +97,8 @@ static void tell(struct cluster *c, struct lane *l, unsigned side,
     e.peer.number = l->epoch;
     e.peer.knows_parts = c->o.part_bytes;
     e.peer.level = hello_level(known_to(at(c, l, 1 - side)));
+    if (l->channel == CHANNEL_CONTROL)
+        addresses_link(c, n, at(c, l, 1 - side), e.peer.node, l->told_up[side]);
     for (unsigned i = 0; n->up && i < n->n_loops; i++)
         loop_post_event(c, &n->loops[0], &n->loops[i], &e);
 }
@@ -371,9 +374,14 @@ static void tell_tried(struct cluster *c, struct sim_node *n, uint32_t other)
 /* An attempt to connect has failed: both ends hear of it. */
 static void lane_tried(struct cluster *c, const struct lane *l)
 {
-    for (unsigned side = 0; side < 2 && l->channel == CHANNEL_CONTROL; side++)
-        if (at(c, l, side)->paused_until <= c->now && !l->told_up[side])
+    for (unsigned side = 0; side < 2 && l->channel == CHANNEL_CONTROL; side++) {
+        if (at(c, l, side)->paused_until > c->now || l->told_up[side])
+            continue;
+        if (c->addresses)
+            addresses_dial_failed(c, at(c, l, side), at(c, l, 1 - side));
+        else
             tell_tried(c, at(c, l, side), at(c, l, 1 - side)->id);
+    }
 }
 
 void network_try_gone(struct cluster *c, struct sim_node *n)
@@ -446,6 +454,11 @@ static bool greeted(struct cluster *c, struct lane *l, unsigned side)
     return false;
 }
 
+bool network_free(const struct cluster *c, unsigned a, unsigned b)
+{
+    return !c->network->blocked[a][b] && !c->network->blocked[b][a];
+}
+
 bool network_connected(const struct cluster *c, unsigned a, unsigned b)
 {
     const struct lane *l = c->network->lanes[MIN_OF(a, b)][MAX_OF(a, b)];
@@ -470,15 +483,14 @@ static void redial(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
                    bool dropped)
 {
     struct lane *l = arg;
-    bool free_both =
-        !c->network->blocked[l->end[0]][l->end[1]] &&
-        !c->network->blocked[l->end[1]][l->end[0]];
+    bool free_both = network_free(c, l->end[0], l->end[1]);
 
     if (dropped)
         return;
     l->redialing = false;
     if (!free_both || !at(c, l, 0)->up || !at(c, l, 1)->up ||
         l->told_up[0] || l->told_up[1] ||
+        !addresses_meet(c, at(c, l, 0), at(c, l, 1)) ||
         /* Who is refused hears why: both, always. */
         greeted(c, l, 0) + greeted(c, l, 1) < 2) {
         lane_tried(c, l);

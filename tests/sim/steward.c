@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/core/control/planner.h"
+#include "tests/sim/addresses.h"
 
 enum { EVERY_MS = 100, AGAIN_MS = 1000, PATIENCE_MS = 2000 };
 
@@ -101,6 +102,7 @@ static void ask_to_join(struct cluster *c, const struct sim_node *n,
              n->place);
     snprintf(row->peer_address, sizeof row->peer_address, "machine%u:7411",
              n->place);
+    addresses_advertised(c, n, row);
     steward_ask(c, &change);
 }
 

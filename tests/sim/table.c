@@ -126,6 +126,7 @@ static bool read_row(const char *line, struct row *r)
                  : !strcmp(loss, "regroup") ? WANDER_GROUPS
                  : !strcmp(loss, "types")   ? WANDER_TYPES
                  : !strcmp(loss, "across")  ? WANDER_ACROSS
+                 : !strcmp(loss, "address") ? WANDER_ADDRESSES
                                             : WANDER_SOME;
     return n == 2 || r->losses || r->wanders;
 }

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 
+import login
 from cluster import Cluster, expect, free_base_port, wait_until
 from harness import test
 from namespaces import NetCluster
@@ -84,6 +85,11 @@ def addresses_change_with_users_and_without_tls():
     with Cluster(groups=1, secure=False) as c:
         c.has_user = True
         c.add_user()
+        password = os.path.join(c.folder, "password")
+        with open(password, "w") as f:
+            f.write(login.PASSWORD)
+        c.prefix += [f"COATCHECK_USER={login.USER}",
+                     f"COATCHECK_PASSWORD_FILE={password}"]
         move_and_rotate(c)
 
 
@@ -100,11 +106,11 @@ def a_node_takes_the_address_of_a_member_that_is_down():
         c.set("a", b"1")
         halt(first, third)
         first.move(third.port)
+        relocate(third)
         start(first)
         wait_mapped(c)
         expect(mapped(c, second)[3] == ("moved/3", "moved/3"), "it has none")
         expect(not c.status()["healthy"], "status misses node 3")
-        relocate(third)
         start(third)
         wait_mapped(c)
 

@@ -72,7 +72,7 @@ struct links {
     unsigned full;          /* lanes that are */
     uint64_t marked_syncs;  /* of the log, when the last boot began */
     instant marked_at;
-    bool redial;            /* a lane went down: see to it at the next tick */
+    bool redial;            /* a lane has changed: see to it at the next tick */
     bool stopping;
 };
 

@@ -110,6 +110,7 @@ static bool lane_up(struct lane *lane, struct conn *c, const struct hello *h,
     lane->shards = h->shards;
     lane->dialed = dialed;
     lane->told = 0;
+    l->redial = true; /* our own dialer may be needless now */
     lane->link->asked_at = INSTANT_NEVER; /* an answer as good as any */
     lane->number = ++l->last_number;
     lane->since = node_now();

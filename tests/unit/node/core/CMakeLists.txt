@@ -30,7 +30,7 @@ coat_unit_tests(
   jobs/eviction/eviction_plan jobs/members_next
   move/move_message move/move_pages
   order/chains order/deferred
-  peer/hello peer/lineage peer/peer_item
+  peer/discovery peer/hello peer/lineage peer/peer_item
   replica/clock replica/proposals replica/reads
   request/forwards request/rounds
   watch/key_events watch/recent watch/watch_index

@@ -194,6 +194,8 @@ static void dangerous_states_raise_alarms(void **state UNUSED)
     v.shards.ahead_ms = 3600000;
     must_raise(ALARM_GROUP_CLOCK_AHEAD,
                "group 2 has a clock that is up to 3600 s ahead");
+    strcpy(v.address_problem, "advertise-peer: refused");
+    must_raise(ALARM_ADDRESS_UNCONFIRMED, "advertise-peer: refused");
     v.log_drops = (struct log_drops){9, 2, true};
     must_raise(ALARM_LOG_DROPPED,
                "9 lines were dropped, 2 of them audit lines");

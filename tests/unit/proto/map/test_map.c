@@ -194,6 +194,30 @@ static void activating_counts_once(void **state)
     map_free(m);
 }
 
+static void a_node_takes_addresses_over_from_level_6_on(void **state)
+{
+    struct cluster_map *m = sample_map(3, 4, 3);
+    struct map_node n = sample_node(2);
+
+    (void)state;
+    strcpy(m->nodes[0].redis_address, "host1:6379");
+    strcpy(n.client_address, "host1:7410");
+    strcpy(n.peer_address, "host3:7411");
+    m->level = LEVEL_OF_TAKEOVER - 1;
+    assert_int_equal(map_node_move(m, &n), STATUS_INVALID);
+    m->level = LEVEL_OF_TAKEOVER;
+    assert_int_equal(map_node_move(m, &n), STATUS_OK);
+    assert_string_equal(m->nodes[0].peer_address, "moved/1");
+    assert_string_equal(m->nodes[0].redis_address, "");
+    assert_string_equal(m->nodes[1].peer_address, "host3:7411");
+    assert_string_equal(m->nodes[2].client_address, "moved/3");
+    strcpy(n.peer_address, "moved/3");
+    assert_int_equal(map_node_move(m, &n), STATUS_INVALID);
+    assert_int_equal(m->epoch, 2);
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    map_free(m);
+}
+
 /* Broken: a renumbered host would be lost, or a stranger could take over. */
 static void a_node_changes_its_addresses_only_with_its_directory(void **state)
 {
@@ -231,6 +255,7 @@ int main(void)
         cmocka_unit_test(a_copy_finds_keyspaces_by_their_names),
         cmocka_unit_test(keyspaces_are_unique),
         cmocka_unit_test(activating_counts_once),
+        cmocka_unit_test(a_node_takes_addresses_over_from_level_6_on),
         cmocka_unit_test(a_node_changes_its_addresses_only_with_its_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
