@@ -49,6 +49,7 @@ enum frame_kind {
     X(AUTH_REPLY, 0x0021, REPLY) /* AuthReply */                               \
     X(ACTIVITY, 0x0022, REQUEST) /* ActivityRequest; feature level 6 */        \
     X(ACTIVITY_REPLY, 0x0023, REPLY) /* ActivityReply */                       \
+    X(RELAY, 0x0024, REQUEST) /* proto/codec/relay.h; feature level 6 */       \
     X(LOCATE, 0x0030, REQUEST) /* node/core/peer/discovery_message.h */        \
     X(LOCATE_REPLY, 0x0031, REPLY) /* the same, or empty */                    \
     X(ERROR, 0x00ff, REPLY) /* ErrorReply, for any request; with        \

@@ -410,6 +410,7 @@ static error_t take_common(struct cli *cli, int key, char *arg,
     switch (key) {
     case 'e':
         cli->endpoints = arg;
+        cli->origin.endpoints = NULL;
         return 0;
     case 'k':
         /* An empty variable of a script: not the default one's keys. */

@@ -52,6 +52,11 @@ enum { CLI_NODES_MAX = 64 };
 
 struct cli {
     const char *endpoints;
+    struct {              /* where survey_map() first found a map */
+        const char *endpoints;
+        uint8_t cluster[16];
+        unsigned level;
+    } origin;
     const char *keyspace; /* NULL: default */
     enum output output;
     unsigned timeout;     /* ms */

@@ -106,11 +106,13 @@ static bool doubts_leader(const struct request *r)
 }
 
 /* Is it another cluster's? Only a map can say that this has changed. */
-static bool shuns(struct coat_client *c, const struct peer *p)
+static bool shuns(struct coat_client *c, const struct link *l)
 {
-    if (p->foreign)
+    bool foreign = l->peer->foreign || (l->up && link_is_foreign(l));
+
+    if (foreign)
         map_fetch_want(c);
-    return p->foreign;
+    return foreign;
 }
 
 /* The best node that is not suspect; the best one if all are. */
@@ -127,11 +129,7 @@ static struct peer *choose_peer(struct coat_client *c, const struct request *r)
 
     if (!leader_first)
         (void)rng_next(&c->rng);
-    for (unsigned i = 0; i < n; i++)
-        if (!shuns(c, c->node_peers[nodes[i]]) &&
-            !peer_is_suspect(c, c->node_peers[nodes[i]]))
-            return c->node_peers[nodes[i]];
-    return c->node_peers[nodes[0]];
+    return fallback_choose(c, nodes, n, r->pauses);
 }
 
 /* It was not executed, and sent again it would undo a later write. */
@@ -185,7 +183,7 @@ static bool is_early(struct coat_client *c, const struct request *r)
 bool engine_may_send(struct coat_client *c, struct request *r,
                      const struct link *l)
 {
-    if (r->op != REQUEST_MAP && shuns(c, l->peer)) {
+    if (r->op != REQUEST_MAP && shuns(c, l)) {
         engine_delay(c, r);
         return false;
     }
@@ -223,6 +221,7 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     group = group_of(c, r);
     if (!c->routes.leader[group])
         map_fetch_want(c);
+    r->relayed = r->op == REQUEST_WATCH && fallback_needs_relay(c, group);
     lane = r->lane ? r->lane : group;
     lane %= c->settings.connections_per_node;
     l = r->op == REQUEST_WATCH ? peer_watch_link(c, choose_peer(c, r), lane)
@@ -431,7 +430,9 @@ static bool take_hint(struct coat_client *c, const struct link *l,
         map_fetch_want(c);
     if (h->node) {
         node = map_node_find(c->routes.map, h->node);
-        other = node && strcmp(node->client_address, l->peer->text) != 0;
+        other = node &&
+                (l->node ? l->node != h->node
+                         : strcmp(node->client_address, l->peer->text) != 0);
     }
     if ((h->node || h->group) && !routes_set_leader(&c->routes, h->group,
                                                     h->node))
@@ -571,6 +572,7 @@ void engine_on_tick(uv_timer_t *timer)
         return;
     tls_renewal_look(&c->renewal, c->tls, engine_now(c));
     wake_delayed(c);
+    fallback_tick(c);
     if (c->ticks % CHECK_EVERY == 0) {
         links_check(c);
         settle_tick(c);

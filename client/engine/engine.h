@@ -1,6 +1,8 @@
 /* engine.h - the inside of a client: what its files share.
  *
  * link.c       connections to nodes: sending, receiving, up and down
+ * handshake.c  identifies the node behind a connection, and logs in
+ * fallback.c   routes around advertised addresses that do not work
  * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
  * engine.c     where a request goes next, and how it ends
  * across.c     which requests go to the coordinator
@@ -32,6 +34,8 @@
  * and has a limit of its own. */
 enum { CLIENT_WATCHES_MAX = 1 << 20 };
 enum { CLIENT_REPEATED = 256 };
+/* How long others are preferred after a failure, in ms. */
+enum { SUSPECT_FAILED = 500, SUSPECT_LOST = 200, SUSPECT_SILENT = 1000 };
 
 /* What has moved on a connection since it came up, as links_check() saw it. */
 struct link_progress {
@@ -52,7 +56,10 @@ struct link {
     bool heard;          /* a frame since it came up */
     instant hurried_at;  /* when its pause was cut short */
     enum status refused; /* the node refused the whole connection */
-    uint8_t cluster[ID_BYTES]; /* whose map it gave since it came up, or 0 */
+    uint8_t cluster[ID_BYTES]; /* whose it has said to be, or 0 */
+    uint32_t node;       /* ... and which node, or 0 */
+    bool identifying;    /* nothing else is sent until it has said so */
+    instant failing_since; /* it has served nothing since; 0: it has */
     struct link_progress progress;
     struct request_list queue; /* wait for it to be up, or to drain */
     struct request_list sent;  /* by time of sending */
@@ -72,7 +79,9 @@ struct peer {
     uint64_t shut_out; /* which failure was its last refusal of the login */
     bool in_vain;    /* asked for the map in this round */
     bool mapless;    /* ... and it has a cluster, but no map to give */
-    bool ours;       /* it has given a map of our cluster */
+    bool ours;       /* a node of our cluster has answered here */
+    bool unreachable; /* since a connection failed, none has come up */
+    uint32_t node;   /* the id of the node that answered last, or 0 */
     bool left;       /* it was in the map, and is no more */
     bool foreign;    /* its last map was another cluster's */
     /* NULL: not opened. Behind the options' connections_per_node are those that
@@ -233,6 +242,37 @@ void engine_on_tick(uv_timer_t *timer);
 bool engine_may_send(struct coat_client *c, struct request *r,
                      const struct link *l);
 
+/* ---- fallback.c; nodes and groups are indexes into the map ---- */
+
+/* Is this an advertised address that was tried, and has never worked? */
+static inline bool peer_is_hidden(const struct peer *p)
+{
+    return p->unreachable && !p->ours && !p->endpoint;
+}
+
+/* The peer that leads to this node, or may; NULL: none does. */
+struct peer *fallback_peer_of(const struct coat_client *c, unsigned node);
+/* The best peer for a request that these nodes can serve, the best one first.
+ * `turn` selects among peers that would forward it. */
+struct peer *fallback_choose(struct coat_client *c, const uint16_t *nodes,
+                             unsigned n, unsigned turn);
+/* Does a watch of this group need a relay to reach the leader? */
+bool fallback_needs_relay(struct coat_client *c, unsigned group);
+/* Should connections to this peer, which is not in the map, stay open? */
+bool fallback_keeps(const struct coat_client *c, const struct peer *p);
+/* A request on `l` was answered with this status, or met with silence. */
+void fallback_note(struct link *l, enum status status);
+void fallback_tick(struct coat_client *c);
+
+/* ---- handshake.c ---- */
+
+void handshake_begin(struct link *l, struct conn *conn);
+/* False: this frame is not part of the handshake. */
+bool handshake_take(struct link *l, const struct frame_header *header,
+                    struct slice payload);
+/* Has it said that it belongs to another cluster than our map? */
+bool link_is_foreign(const struct link *l);
+
 /* ---- settle.c ---- */
 
 /* The write `r` ends without anybody knowing what became of it. */
@@ -308,6 +348,8 @@ struct link *peer_watch_link(struct coat_client *c, struct peer *p,
 void link_start(struct link *l);
 /* Send `r` now or when the connection is up and has room. */
 void link_submit(struct link *l, struct request *r);
+/* Send the requests that wait for it. */
+void link_flush(struct link *l);
 /* Tell the node that no more is wanted of this watch. */
 void link_cancel(struct link *l, uint64_t id);
 /* Stop connections to a peer without work. */

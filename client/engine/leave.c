@@ -29,8 +29,8 @@ static bool key_of(const struct cluster_map *map, uint32_t group, char *key)
 static struct conn *conn_to(const struct coat_client *c, uint16_t slot)
 {
     uint16_t leader = c->routes.leader[c->routes.group_at[slot]];
-    const struct link *l =
-        leader ? peer_up_link(c->node_peers[leader - 1]) : NULL;
+    const struct peer *p = leader ? fallback_peer_of(c, leader - 1u) : NULL;
+    const struct link *l = p ? peer_up_link(p) : NULL;
 
     return l ? dialer_conn(l->dialer) : NULL;
 }

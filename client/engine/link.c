@@ -6,10 +6,9 @@
 #include "client/engine/engine.h"
 #include "client/stream/watch.h"
 #include "proto/codec/codec.h"
+#include "proto/codec/relay.h"
 #include "rpc/types.h"
 
-/* How long others are preferred after a failure, in ms. */
-enum { SUSPECT_FAILED = 500, SUSPECT_LOST = 200, SUSPECT_SILENT = 1000 };
 enum { HURRY_INTERVAL = 200, BYTES_PER_MS = 2048 };
 enum { LARGE = 16 * 1024 };  /* bytes; fewer hold nothing up */
 enum { WATCHES_MAX = 4096 }; /* that a node serves on one connection */
@@ -57,19 +56,23 @@ static bool link_send(struct link *l, struct request *r)
     struct frame_header header = {
         .id = r->id,
         .remaining = time_for_node(r, now),
-        .type = types[r->op],
+        .type = r->relayed ? MESSAGE_RELAY : types[r->op],
         .kind = FRAME_REQUEST,
     };
-    struct slice payload;
+    uint8_t relay[RELAY_HEADER_BYTES];
+    struct slice parts[2];
+    unsigned n = 0;
 
     if (!conn)
         return false;
     if (r->has_session)
         stamp(c, r, now, header.remaining);
-    payload = r->order.doubtful && order_wants_void(&r->order)
-                  ? settle_void_of(c, r)
-                  : buf_slice(&r->payload);
-    if (conn_send(conn, &header, &payload, 1, CONN_NORMAL))
+    if (r->relayed)
+        parts[n++] = relay_header(relay, RELAY_TO_LEADER, types[r->op]);
+    parts[n++] = r->order.doubtful && order_wants_void(&r->order)
+                     ? settle_void_of(c, r)
+                     : buf_slice(&r->payload);
+    if (conn_send(conn, &header, parts, n, CONN_NORMAL))
         return false;
     c->counters.retries += r->attempts > 0 && r->op != REQUEST_MAP;
     r->attempts++;
@@ -98,7 +101,7 @@ void link_submit(struct link *l, struct request *r)
 }
 
 /* Send what waited; what is behind a write of its key waits for that. */
-static void link_flush(struct link *l)
+void link_flush(struct link *l)
 {
     struct request *r;
 
@@ -216,66 +219,6 @@ static void on_part(struct link *l, const struct frame_header *header,
     engine_run(c);
 }
 
-static void let_in(struct link *l)
-{
-    l->up = true;
-    map_fetch_up(l->client, l);
-    link_flush(l);
-    engine_run(l->client);
-}
-
-/* Another try would be another wrong guess: only a new request makes one. */
-static void shut_out(struct link *l, const struct outcome *o)
-{
-    struct coat_client *c = l->client;
-
-    l->shut_out = true;
-    l->peer->shut_out = ++c->failures;
-    dialer_stop(l->dialer);
-    c->map_fetch.wanted = false;
-    for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)
-        engine_finish(c, l->queue.first, o);
-    map_fetch_denied(c, o);
-    engine_run(c);
-}
-
-/* No guess was made: another node may take the login. */
-static void pass_over(struct link *l, const struct outcome *o)
-{
-    struct coat_client *c = l->client;
-
-    l->shut_out = true;
-    l->peer->shut_out = ++c->failures;
-    dialer_stop(l->dialer);
-    peer_suspect(c, l->peer, SUSPECT_FAILED);
-    map_fetch_turned_away(c, l->peer, o);
-    for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)
-        engine_put_off(c, l->queue.first, o);
-    engine_run(c);
-}
-
-static void on_login(struct link *l, const struct frame_header *header,
-                     struct slice payload)
-{
-    struct outcome o = {0};
-    char why[120];
-
-    o.status = login_answer(header, payload, &o.detail);
-    if (o.status == STATUS_OK) {
-        let_in(l);
-    } else if (o.status == STATUS_UNAUTHENTICATED) {
-        if (login_met_no_users(header, payload))
-            pass_over(l, &o);
-        else
-            shut_out(l, &o);
-    } else if (dialer_conn(l->dialer)) {
-        snprintf(why, sizeof why, "%.*s",
-                 (int)MIN_OF(o.detail.size, sizeof why),
-                 o.detail.size ? (const char *)o.detail.data : "");
-        conn_close(dialer_conn(l->dialer), STATUS_BUSY, why);
-    }
-}
-
 /* A frame for `r` comes. Gives `r` if that waits for it here, else NULL. */
 static struct request *note_answer(struct link *l, struct request *r)
 {
@@ -304,6 +247,7 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         return;
     }
     if (header->kind == FRAME_PART) {
+        fallback_note(l, STATUS_OK);
         on_part(l, header, payload);
         return;
     }
@@ -313,10 +257,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
                    "this is a peer port, not a client port");
         return;
     }
-    if (!l->up && header->id == LOGIN_ID) {
-        on_login(l, header, payload);
+    if (handshake_take(l, header, payload))
         return;
-    }
     r = calls_find(&c->calls, header->id);
     if (header->kind != FRAME_REPLY || !read_reply(header, payload, &o) ||
         (r && !type_answers(r, header->type))) {
@@ -337,6 +279,7 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         return;
     }
     (void)note_answer(l, r);
+    fallback_note(l, o.status);
     engine_reply(c, l, header->id, &o);
     engine_run(c);
 }
@@ -350,13 +293,10 @@ static void on_up(struct dialer *d, struct conn *conn)
     l->heard = l->shut_out = false;
     l->refused = STATUS_OK;
     l->progress = (struct link_progress){0};
-    memset(l->cluster, 0, sizeof l->cluster);
+    l->failing_since = (instant){0};
     l->peer->suspect_until = (instant){0};
     l->client->counters.connects++;
-    if (l->client->login.user[0])
-        login_send(&l->client->login, conn);
-    else
-        let_in(l);
+    handshake_begin(l, conn);
 }
 
 static void on_drain(struct dialer *d)
@@ -384,6 +324,22 @@ static void delay_queue(struct link *l)
         dialer_stop(l->dialer);
 }
 
+static void link_failed(struct link *l, const char *detail, bool stranger)
+{
+    struct coat_client *c = l->client;
+
+    /* A hidden address keeps failing, which is no news. */
+    if (!peer_is_hidden(l->peer) || l->queue.count) {
+        note_trouble(l, detail);
+        map_fetch_hurry(c);
+    }
+    l->peer->unreachable = !peer_up_link(l->peer);
+    peer_suspect(c, l->peer, SUSPECT_FAILED);
+    delay_queue(l);
+    reach_failed(c, l->peer, stranger);
+    engine_run(c);
+}
+
 static void on_down(struct dialer *d, enum status why, const char *detail)
 {
     struct link *l = dialer_user(d);
@@ -400,6 +356,11 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
              stranger ? "%s is not a node that this library can talk to: %s"
                       : "the connection to %s broke: %s",
              l->peer->text, detail ? detail : "");
+    if (l->identifying && why != STATUS_CANCELLED && !l->refused) {
+        link_failed(l, text, stranger);
+        return;
+    }
+    l->peer->unreachable |= why == STATUS_DENIED && !peer_up_link(l->peer);
     note_trouble(l, text);
     peer_suspect(c, l->peer, SUSPECT_LOST);
     delay_queue(l);
@@ -415,15 +376,7 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
 
 static void on_failed(struct dialer *d, enum status why, const char *detail)
 {
-    struct link *l = dialer_user(d);
-    struct coat_client *c = l->client;
-
-    note_trouble(l, detail);
-    peer_suspect(c, l->peer, SUSPECT_FAILED);
-    delay_queue(l);
-    map_fetch_hurry(c);
-    reach_failed(c, l->peer, why == STATUS_DENIED);
-    engine_run(c);
+    link_failed(dialer_user(d), detail, why == STATUS_DENIED);
 }
 
 static const struct dialer_events events = {
@@ -649,6 +602,7 @@ static void link_check(struct link *l, instant too_old)
         if (request_is_write(r))
             order_doubt(&c->order, &r->order);
         peer_suspect(c, l->peer, SUSPECT_SILENT);
+        fallback_note(l, STATUS_TIMEOUT);
         map_fetch_want(c);
         engine_ready(c, r);
     }

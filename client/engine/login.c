@@ -130,3 +130,32 @@ bool login_met_no_users(const struct frame_header *h, struct slice payload)
     return h->type == MESSAGE_AUTH_REPLY &&
            auth_reply_decode(payload, &m) == STATUS_OK && !m.epoch;
 }
+
+/* The payload of a map request reads as an AuthRequest without fields, and
+ * makes servers of other protocols answer. */
+void login_identify(struct conn *c)
+{
+    const struct frame_header h = {.id = IDENTIFY_ID, .type = MESSAGE_AUTH,
+                                   .kind = FRAME_REQUEST};
+    struct buf payload = {0};
+    struct slice part;
+
+    map_request_encode(&(struct map_request){0}, &payload);
+    part = buf_slice(&payload);
+    if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
+        conn_close(c, STATUS_BUSY, "no buffer space for the first request");
+    buf_release(&payload);
+}
+
+uint32_t login_identity(const struct frame_header *h, struct slice payload,
+                        uint8_t *cluster)
+{
+    struct auth_reply m;
+
+    if (h->type != MESSAGE_AUTH_REPLY ||
+        auth_reply_decode(payload, &m) != STATUS_OK ||
+        m.cluster.size != ID_BYTES)
+        return 0;
+    memcpy(cluster, m.cluster.data, ID_BYTES);
+    return m.node;
+}

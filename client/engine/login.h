@@ -9,6 +9,7 @@
 
 /* Of its AUTH: no other request has it. */
 #define LOGIN_ID UINT64_MAX
+#define IDENTIFY_ID (UINT64_MAX - 1)
 
 struct login {
     char user[ACCESS_NAME_MAX + 1]; /* "": it does not log in */
@@ -34,5 +35,12 @@ MUST_CHECK enum status login_answer(const struct frame_header *h,
 /* Is that frame of a node without users, as a blank one is? It has not looked
  * at the password, and does not speak for other nodes. */
 bool login_met_no_users(const struct frame_header *h, struct slice payload);
+
+/* Ask which node of which cluster is at the other end. Needs no login. */
+void login_identify(struct conn *c);
+/* Reads the reply, whose id is IDENTIFY_ID, into cluster[ID_BYTES]. Returns the
+ * node's id, or 0 for a blank node or an earlier release. */
+uint32_t login_identity(const struct frame_header *h, struct slice payload,
+                        uint8_t *cluster);
 
 #endif

@@ -177,7 +177,7 @@ static struct peer *choose(struct coat_client *c)
         p = next_peer(c, p);
         if (!p->endpoint && !p->in_map)
             continue;
-        if (!peer_is_suspect(c, p))
+        if (!peer_is_suspect(c, p) && !peer_is_hidden(p))
             return p;
         suspect = suspect ? suspect : p;
     }
@@ -226,9 +226,10 @@ void peers_let_go(struct coat_client *c)
 
     c->peers_leaving = false;
     while ((p = *at)) {
-        bool busy = !p->in_map && is_busy(p);
+        bool needed = p->in_map || fallback_keeps(c, p);
+        bool busy = !needed && is_busy(p);
         c->peers_leaving |= busy;
-        if (!p->in_map && !busy)
+        if (!needed && !busy)
             peer_rest(p);
         if (p->in_map || p->endpoint || busy) {
             at = &p->next;
@@ -384,7 +385,7 @@ void map_fetch_failed(struct coat_client *c, const struct outcome *o)
 static bool is_successor(struct coat_client *c, struct peer *p)
 {
     struct map_round *round = &c->map_fetch.round;
-    bool was_ours = p->in_map || (p->ours && !p->left);
+    bool was_ours = p->in_map ? p->endpoint || p->ours : p->ours && !p->left;
 
     if (was_ours && !round->other) {
         round_end(c);

@@ -73,6 +73,7 @@ struct request {
     bool has_session;          /* a write that carries an id */
     bool modest;               /* it is, or sends, a modest void: given_up.h */
     bool follows;              /* a script behind one that crosses: across.h */
+    bool relayed;              /* a watch for a leader that is out of reach */
     struct identity *by;       /* whose; NULL: it was not sent yet */
     struct request_id session;
     struct buf payload; /* the encoded request */

@@ -142,8 +142,10 @@ void flow_silent(struct coat_client *c, uint64_t id)
 {
     const struct request *r = id ? calls_find(&c->calls, id) : NULL;
 
-    if (r && r->place == REQUEST_SENT)
+    if (r && r->place == REQUEST_SENT) {
         peer_suspect(c, r->link->peer, SUSPECT_MS);
+        fallback_note(r->link, STATUS_TIMEOUT);
+    }
     map_fetch_want(c);
 }
 

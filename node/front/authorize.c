@@ -395,11 +395,12 @@ void authorize_changed(const struct pass *p, const struct effect *e)
                    &e->reply.reply.operation);
 }
 
+#define ANY_KEYSPACE (UINT64_C(1) << 48) /* no id, and not RIGHTS_NO_KEYSPACE */
+
 struct watch_post {
     struct post post;
     struct request request;
-    bool particular;   /* it was allowed for ... */
-    uint64_t keyspace; /* ... this one only */
+    uint64_t scope;    /* the keyspace that it was allowed for */
     uint8_t bytes[];   /* the keyspace's name, then the operation's value */
 };
 
@@ -412,8 +413,8 @@ static void run_watch(struct loop *to, struct post *p)
                   .reply = {.status = STATUS_UNAVAILABLE}}};
 
     /* Loops get a map one after the other. */
-    if (x->particular &&
-        authorize_keyspace(to, x->request.keyspace) != x->keyspace)
+    if (x->scope != ANY_KEYSPACE &&
+        authorize_keyspace(to, x->request.keyspace) != x->scope)
         doors_reply(to, &again);
     else
         authorize_own(to, &x->request, node_now());
@@ -421,24 +422,27 @@ static void run_watch(struct loop *to, struct post *p)
 }
 
 enum status authorize_watch(struct pass *p, const struct request *q,
-                            struct loop *to, const char **why)
+                            uint64_t *scope, const char **why)
+{
+    *scope = p->who && p->who->rights & RIGHT_READ
+                 ? ANY_KEYSPACE
+                 : authorize_keyspace(p->guard->l, q->keyspace);
+    return check(p, q, why);
+}
+
+void authorize_begin_watch(struct loop *l, const struct request *q,
+                           uint64_t scope, struct loop *to)
 {
     struct slice name = q->keyspace, value = q->operation.value;
-    enum status st = check(p, q, why);
-    struct watch_post *x;
+    struct watch_post *x = xcalloc(1, sizeof *x + name.size + value.size);
 
-    if (st != STATUS_OK)
-        return st;
-    x = xcalloc(1, sizeof *x + name.size + value.size);
     x->post = (struct post){.run = run_watch, .bytes = name.size + value.size};
     x->request = *q;
-    x->keyspace = authorize_keyspace(p->guard->l, name);
-    x->particular = !(p->who->rights & RIGHT_READ);
+    x->scope = scope;
     if (name.size)
         memcpy(x->bytes, name.data, name.size);
     memcpy(x->bytes + name.size, value.data, value.size);
     x->request.keyspace = slice_of(x->bytes, name.size);
     x->request.operation.value = slice_of(x->bytes + name.size, value.size);
-    post_to(p->guard->l, to, &x->post);
-    return STATUS_OK;
+    post_to(l, to, &x->post);
 }

@@ -134,9 +134,13 @@ uint64_t authorize_keyspace(const struct loop *l, struct slice name);
 MUST_CHECK enum status authorize_request(struct pass *p,
                                          const struct request *q, instant now,
                                          const char **why);
-/* The same for a watch, whose group is on the loop `to`. Copies. */
+/* Is this watch allowed? `*scope` tells for which keyspace, because the loop or
+ * node that serves it may have another one under that name. */
 MUST_CHECK enum status authorize_watch(struct pass *p, const struct request *q,
-                                       struct loop *to, const char **why);
+                                       uint64_t *scope, const char **why);
+/* Step a watch that was allowed on the loop `to`, its group's. Copies. */
+void authorize_begin_watch(struct loop *l, const struct request *q,
+                           uint64_t scope, struct loop *to);
 /* What the node asks by itself, as part of something that was allowed. */
 void authorize_own(struct loop *l, const struct request *q, instant now);
 /* The REPLY to a change of the cluster that `p` had asked for. */

@@ -24,6 +24,8 @@ struct auth_reply {
     struct slice detail;
     struct slice user;
     uint64_t epoch;
+    struct slice cluster; /* empty: the node does not identify itself */
+    uint32_t node;
 };
 
 void auth_request_encode(const struct auth_request *m, struct buf *out);

@@ -175,6 +175,8 @@ struct simple_reply {
     enum status status;
     struct slice detail, body;
     uint64_t number;
+    struct slice cluster;
+    uint32_t node;
 };
 
 static void reply_encode(struct simple_reply m, struct buf *out)
@@ -185,6 +187,8 @@ static void reply_encode(struct simple_reply m, struct buf *out)
     SET_BYTES(r, detail, m.detail);
     SET_BYTES(r, body, m.body);
     SET_NUMBER(r, number, m.number);
+    SET_BYTES(r, cluster, m.cluster);
+    SET_NUMBER(r, node, m.node);
     pack(&r.base, out);
 }
 
@@ -198,13 +202,15 @@ static enum status reply_decode(struct slice bytes, struct simple_reply *m)
     if (r)
         *m = (struct simple_reply){(enum status)r->status,
                                    borrow(bytes, r->detail),
-                                   borrow(bytes, r->body), r->number};
+                                   borrow(bytes, r->body), r->number,
+                                   borrow(bytes, r->cluster), r->node};
     return finish(&a, r);
 }
 
 void init_reply_encode(const struct init_reply *m, struct buf *out)
 {
-    reply_encode((struct simple_reply){m->status, m->detail, m->map, 0}, out);
+    reply_encode((struct simple_reply){m->status, m->detail, .body = m->map},
+                 out);
 }
 
 enum status init_reply_decode(struct slice bytes, struct init_reply *m)
@@ -219,8 +225,8 @@ enum status init_reply_decode(struct slice bytes, struct init_reply *m)
 
 void join_reply_encode(const struct join_reply *m, struct buf *out)
 {
-    reply_encode((struct simple_reply){m->status, m->detail, m->map, m->node},
-                 out);
+    reply_encode((struct simple_reply){m->status, m->detail, m->map,
+                                       .number = m->node}, out);
 }
 
 enum status join_reply_decode(struct slice bytes, struct join_reply *m)
@@ -235,8 +241,8 @@ enum status join_reply_decode(struct slice bytes, struct join_reply *m)
 
 void auth_reply_encode(const struct auth_reply *m, struct buf *out)
 {
-    reply_encode((struct simple_reply){m->status, m->detail, m->user, m->epoch},
-                 out);
+    reply_encode((struct simple_reply){m->status, m->detail, m->user, m->epoch,
+                                       m->cluster, m->node}, out);
 }
 
 enum status auth_reply_decode(struct slice bytes, struct auth_reply *m)
@@ -245,7 +251,8 @@ enum status auth_reply_decode(struct slice bytes, struct auth_reply *m)
     enum status st = reply_decode(bytes, &r);
 
     *m = (struct auth_reply){.status = r.status, .detail = r.detail,
-                             .user = r.body, .epoch = r.number};
+                             .user = r.body, .epoch = r.number,
+                             .cluster = r.cluster, .node = r.node};
     return st;
 }
 

@@ -12,10 +12,11 @@ static const char earlier_release[] =
  * status, which needs the same right, the user's rights were not the cause. */
 static bool may_ask_status(const struct ask *denied, duration timeout)
 {
-    struct ask a = {.address = denied->address, .tls = denied->tls,
-                    .type = MESSAGE_STATUS};
+    struct ask a = *denied;
     bool may;
 
+    a.type = MESSAGE_STATUS;
+    a.payload = (struct slice){0};
     ask_all(&a, 1, timeout);
     may = a.status == STATUS_OK;
     ask_release(&a, 1);
@@ -85,10 +86,10 @@ void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
     struct buf question = {0};
 
     activity_request_encode(slow_max, &question);
-    for (unsigned i = 0; i < s->n_nodes; i++)
-        asks[i] = (struct ask){.address = s->nodes[i].address, .tls = s->tls,
-                               .type = MESSAGE_ACTIVITY,
-                               .payload = buf_slice(&question)};
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        asks[i] = survey_ask(s, &s->nodes[i], MESSAGE_ACTIVITY);
+        asks[i].payload = buf_slice(&question);
+    }
     ask_all(asks, s->n_nodes, timeout);
     *out = (struct cluster_activity){
         .nodes = xcalloc(s->n_nodes + 1, sizeof *out->nodes),

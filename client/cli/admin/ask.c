@@ -7,11 +7,13 @@
 
 #include "client/engine/login.h"
 #include "proto/codec/codec.h"
+#include "proto/codec/relay.h"
 #include "rpc/dialer.h"
 
 struct asking {
     uv_loop_t loop;
-    uv_timer_t timer;
+    uv_timer_t timer, head_start;
+    bool head_start_over;
     struct conn_set *set;
     struct tls_hub *tls;
     duration timeout;
@@ -25,6 +27,8 @@ struct asking {
 };
 
 enum { QUESTION_ID = 1, FIRST_ID = 2 };
+enum { HEAD_START_MS = 100 };
+enum { SOCKET_LEGS_MAX = 8 }; /* the admin socket takes few connections */
 
 static struct login login;
 
@@ -43,115 +47,185 @@ static void end_soon(struct asking *s)
     uv_timer_start(&s->timer, on_timer, s->grace.ms, s->grace.ms + 1);
 }
 
-static void done(struct ask *a, enum status status, struct slice detail)
+static void close_leg(struct ask_leg *leg)
 {
-    if (a->done)
-        return;
-    a->done = true;
+    leg->over = true;
+    if (leg->dialer)
+        dialer_stop(leg->dialer);
+}
+
+static void set_status(struct ask *a, enum status status, struct slice detail)
+{
     a->status = status;
     snprintf(a->detail, sizeof a->detail, "%.*s",
              (int)MIN_OF(detail.size, (size_t)255),
              detail.size ? (const char *)detail.data : "");
-    a->asking->left--;
-    dialer_stop(a->dialer);
+}
+
+static void done(struct ask *a)
+{
+    a->asking->left -= !a->done;
+    a->done = true;
+    close_leg(&a->direct);
+    close_leg(&a->fallback);
+}
+
+static void log_in(struct ask_leg *leg);
+
+/* If both fail, the node's own address tells more, unless rights are lacking.
+ */
+static void fail(struct ask_leg *leg, enum status status, struct slice detail)
+{
+    struct ask *a = leg->ask;
+    bool denied = status == STATUS_DENIED || status == STATUS_UNAUTHENTICATED;
+
+    if (leg->over)
+        return;
+    close_leg(leg);
+    if (leg == &a->direct || !a->status || denied || (a->sent && !a->node))
+        set_status(a, status, detail);
+    if (denied || (a->direct.over && a->fallback.over))
+        done(a);
+    else if (a->direct.held && !a->direct.over)
+        log_in(&a->direct);
 }
 
 /* A question without a payload gets that of one for the map: it makes servers
  * of other protocols answer, and nodes do not look at it. */
-static enum status send_to(struct conn *c, struct slice part,
-                           const struct frame_header *header)
+static void put_question(struct ask_leg *leg, bool first)
 {
-    const struct map_request line = {0};
-    struct buf payload = {0};
-    enum status rv;
-
-    map_request_encode(&line, &payload);
-    if (!part.size)
-        part = buf_slice(&payload);
-    rv = conn_send(c, header, &part, 1, CONN_NORMAL);
-    buf_release(&payload);
-    return rv;
-}
-
-static void put_question(struct ask *a, struct conn *c, bool first)
-{
+    struct ask *a = leg->ask;
+    struct conn *c = dialer_conn(leg->dialer);
     struct frame_header header = {
         .id = first ? FIRST_ID : QUESTION_ID,
         .remaining = a->asking->timeout,
         .type = first ? MESSAGE_OPERATE : a->type,
         .kind = FRAME_REQUEST,
     };
+    struct slice parts[2], payload = first ? a->first : a->payload;
+    uint8_t relay[RELAY_HEADER_BYTES];
+    struct buf line = {0};
+    unsigned n = 0;
 
-    if (send_to(c, first ? a->first : a->payload, &header))
-        done(a, STATUS_INVALID, slice_str("the request is too large"));
+    if (!c)
+        return;
+    if (leg == &a->fallback && a->node && a->node != leg->node) {
+        parts[n++] = relay_header(relay, a->node, header.type);
+        header.type = MESSAGE_RELAY;
+    }
+    map_request_encode(&(struct map_request){0}, &line);
+    parts[n++] = payload.size ? payload : buf_slice(&line);
+    if (conn_send(c, &header, parts, n, CONN_NORMAL))
+        fail(leg, STATUS_INVALID, slice_str("the request is too large"));
     else
         a->sent = true;
+    buf_release(&line);
+}
+
+static void log_in(struct ask_leg *leg)
+{
+    if (!login.user[0] || leg->ask->anonymous)
+        put_question(leg, leg->ask->goes_on);
+    else if (dialer_conn(leg->dialer))
+        login_send(&login, dialer_conn(leg->dialer));
 }
 
 static void on_up(struct dialer *d, struct conn *c)
 {
-    struct ask *a = dialer_user(d);
+    struct ask_leg *leg = dialer_user(d);
 
-    if (login.user[0] && !a->anonymous)
-        login_send(&login, c);
-    else
-        put_question(a, c, a->goes_on);
+    if (leg->ask->cluster || leg->ask->type == MESSAGE_MAP)
+        login_identify(c);
+    if (!leg->ask->cluster)
+        log_in(leg);
 }
 
-static void on_login(struct ask *a, const struct frame_header *header,
+static void on_identity(struct ask_leg *leg, const struct frame_header *header,
+                        struct slice payload)
+{
+    struct ask *a = leg->ask;
+    uint8_t cluster[ID_BYTES];
+    bool direct = leg == &a->direct, blank;
+
+    leg->identified = true;
+    leg->node = login_identity(header, payload, cluster);
+    if (!a->cluster)
+        return;
+    blank = !leg->node && a->level >= RELAY_LEVEL;
+    if (leg->node && memcmp(cluster, a->cluster, ID_BYTES) != 0) {
+        fail(leg, STATUS_CONNECTION,
+             slice_str("a node of another cluster answers at its address"));
+    } else if (blank && (!direct || !a->node)) {
+        fail(leg, STATUS_NOT_INITIALISED, slice_str(""));
+    } else if (!direct && a->node && a->node != leg->node &&
+               a->level < RELAY_LEVEL) {
+        fail(leg, STATUS_CONNECTION, slice_str(""));
+    } else if (direct && a->node && !a->fallback.over &&
+               (blank || (leg->node && leg->node != a->node))) {
+        leg->held = true;
+    } else {
+        /* A request to any node may be a write: it takes only one way. */
+        if (direct || !a->node)
+            close_leg(direct ? &a->fallback : &a->direct);
+        log_in(leg);
+    }
+}
+
+static void on_login(struct ask_leg *leg, const struct frame_header *header,
                      struct slice payload)
 {
     struct slice detail;
     enum status st = login_answer(header, payload, &detail);
 
     if (st != STATUS_OK)
-        done(a, st, detail);
-    else if (dialer_conn(a->dialer))
-        put_question(a, dialer_conn(a->dialer), a->goes_on);
+        fail(leg, st, detail);
+    else
+        put_question(leg, leg->ask->goes_on);
 }
 
-static void on_first(struct ask *a, const struct frame_header *header,
+static void on_error(struct ask_leg *leg, const struct frame_header *header,
                      struct slice payload)
 {
-    if (header->type != MESSAGE_OPERATE_REPLY || !a->goes_on(payload))
-        done(a, STATUS_UNAVAILABLE, slice_str(""));
-    else if (dialer_conn(a->dialer))
-        put_question(a, dialer_conn(a->dialer), false);
+    struct error_reply error;
+
+    if (error_reply_decode(payload, &error))
+        fail(leg, STATUS_BAD_MESSAGE, slice_str("unreadable reply"));
+    else if (!header->id && error.status == STATUS_DENIED && !leg->ask->tls)
+        fail(leg, STATUS_CONNECTION, error.detail); /* it requires TLS */
+    else
+        fail(leg, error.status, error.detail);
 }
 
 static void on_frame(struct dialer *d, const struct frame_header *header,
                      struct slice payload)
 {
-    struct ask *a = dialer_user(d);
-    struct error_reply error;
+    struct ask_leg *leg = dialer_user(d);
+    struct ask *a = leg->ask;
 
-    if (a->done)
+    if (leg->over)
         return;
-    if (header->id == LOGIN_ID) {
-        on_login(a, header, payload);
-        return;
-    }
-    if (header->type == MESSAGE_ERROR) {
-        if (error_reply_decode(payload, &error))
-            done(a, STATUS_BAD_MESSAGE, slice_str("unreadable reply"));
-        else if (!header->id && error.status == STATUS_DENIED && !a->tls)
-            done(a, STATUS_CONNECTION, error.detail); /* it requires TLS */
+    if (header->id == IDENTIFY_ID && !leg->identified &&
+        header->type != MESSAGE_HELLO_REPLY) {
+        on_identity(leg, header, payload);
+    } else if (header->id == LOGIN_ID) {
+        on_login(leg, header, payload);
+    } else if (header->type == MESSAGE_ERROR) {
+        on_error(leg, header, payload);
+    } else if (header->id == FIRST_ID && a->goes_on) {
+        if (header->type == MESSAGE_OPERATE_REPLY && a->goes_on(payload))
+            put_question(leg, false);
         else
-            done(a, error.status, error.detail);
-        return;
+            fail(leg, STATUS_UNAVAILABLE, slice_str(""));
+    } else if (header->id != QUESTION_ID || header->type != a->type + 1) {
+        fail(leg, STATUS_BAD_MESSAGE, slice_str("unexpected reply"));
+    } else {
+        buf_append(&a->reply, payload.data, payload.size);
+        a->answered_by = leg->node;
+        set_status(a, STATUS_OK, slice_str(""));
+        done(a);
+        if (a->asking->suffices && a->asking->suffices(a))
+            end_soon(a->asking);
     }
-    if (header->id == FIRST_ID && a->goes_on) {
-        on_first(a, header, payload);
-        return;
-    }
-    if (header->id != QUESTION_ID || header->type != a->type + 1) {
-        done(a, STATUS_BAD_MESSAGE, slice_str("unexpected reply"));
-        return;
-    }
-    buf_append(&a->reply, payload.data, payload.size);
-    done(a, STATUS_OK, slice_str(""));
-    if (a->asking->suffices && a->asking->suffices(a))
-        end_soon(a->asking);
 }
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
@@ -159,7 +233,7 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
     bool no_node = why == STATUS_CLOSED || why == STATUS_BAD_FRAME ||
                    why == STATUS_DENIED; /* by TLS */
 
-    done(dialer_user(d), no_node ? STATUS_CONNECTION : why,
+    fail(dialer_user(d), no_node ? STATUS_CONNECTION : why,
          slice_str(detail ? detail : ""));
 }
 
@@ -179,6 +253,56 @@ static void on_timer(uv_timer_t *timer)
         s->tell(s->n - s->left, s->user);
 }
 
+/* It repeats: a turn of the loop runs timers before it polls. */
+static void on_head_start(uv_timer_t *timer)
+{
+    struct asking *s = timer->data;
+
+    s->head_start_over = true;
+}
+
+static void dial(struct ask_leg *leg, const struct address *address)
+{
+    struct asking *s = leg->ask->asking;
+    struct dialer_options o = dialer_options_default(address, 1);
+
+    o.connect_timeout = s->timeout;
+    o.tls.hub = s->tls;
+    leg->dialer = dialer_new(s->set, &o, &events, leg);
+    dialer_start(leg->dialer);
+}
+
+static void dial_fallbacks(struct asking *s, struct ask *asks)
+{
+    unsigned open = 0;
+
+    for (struct ask *a = asks; a < asks + s->n; a++) {
+        if (a->fallback.over)
+            continue;
+        if (address_is_path(&a->via) && ++open > SOCKET_LEGS_MAX)
+            return;
+        if (!a->fallback.dialer &&
+            (a->direct.over || a->direct.held || s->head_start_over))
+            dial(&a->fallback, &a->via);
+    }
+}
+
+static void begin(struct asking *s, struct ask *a)
+{
+    /* The admin socket's user has no rights at other addresses. */
+    bool local =
+        address_is_path(&a->via) && (!a->node || a->level >= RELAY_LEVEL);
+
+    a->asking = s;
+    a->done = a->sent = false;
+    a->status = STATUS_OK;
+    a->reply = (struct buf){0};
+    a->direct = (struct ask_leg){.ask = a, .over = local};
+    a->fallback = (struct ask_leg){.ask = a, .over = !a->via.host[0]};
+    if (!local)
+        dial(&a->direct, &a->address);
+}
+
 static void run(struct asking *s, struct ask *asks, unsigned n,
                 duration timeout)
 {
@@ -188,35 +312,35 @@ static void run(struct asking *s, struct ask *asks, unsigned n,
 
     s->timeout = timeout;
     s->n = s->left = n;
-    if (uv_loop_init(&s->loop) || uv_timer_init(&s->loop, &s->timer))
+    if (uv_loop_init(&s->loop) || uv_timer_init(&s->loop, &s->timer) ||
+        uv_timer_init(&s->loop, &s->head_start))
         abort();
-    s->timer.data = s;
+    s->timer.data = s->head_start.data = s;
+    uv_timer_start(&s->head_start, on_head_start,
+                   MIN_OF(timeout.ms / 4, HEAD_START_MS), HEAD_START_MS);
     s->end = uv_now(&s->loop) + timeout.ms;
     uv_timer_start(&s->timer, on_timer, first, TELL_EVERY_MS);
     s->set = conn_set_new(&s->loop, conn_options_default());
     conn_set_drive(s->set);
     s->tls = n && asks->tls ? tls_hub_new(&s->loop, asks->tls) : NULL;
-    for (unsigned i = 0; i < n; i++) {
-        struct ask *a = &asks[i];
-        struct dialer_options o = dialer_options_default(&a->address, i + 1);
-        o.connect_timeout = timeout;
-        o.tls.hub = s->tls;
-        a->asking = s;
-        a->done = a->sent = false;
-        a->reply = (struct buf){0};
-        a->dialer = dialer_new(s->set, &o, &events, a);
-        dialer_start(a->dialer);
-    }
-    while (s->left && !s->late)
+    for (unsigned i = 0; i < n; i++)
+        begin(s, &asks[i]);
+    while (s->left && !s->late) {
+        dial_fallbacks(s, asks);
         uv_run(&s->loop, UV_RUN_ONCE);
-    for (unsigned i = 0; i < n; i++) {
-        done(&asks[i], STATUS_TIMEOUT, slice_str("no reply within the "
-                                                 "timeout"));
-        dialer_free(asks[i].dialer);
+    }
+    for (struct ask *a = asks; a < asks + n; a++) {
+        if (!a->done)
+            set_status(a, STATUS_TIMEOUT,
+                       slice_str("no reply within the timeout"));
+        done(a);
+        dialer_free(a->direct.dialer);
+        dialer_free(a->fallback.dialer);
     }
     conn_set_free(s->set);
     tls_hub_free(s->tls);
     uv_close((uv_handle_t *)&s->timer, NULL);
+    uv_close((uv_handle_t *)&s->head_start, NULL);
     while (uv_run(&s->loop, UV_RUN_DEFAULT))
         ;
     if (uv_loop_close(&s->loop))

@@ -1,7 +1,8 @@
 /* ask.h - ask named nodes one thing each, all at once, and wait.
  *
  * For what is not routed by key: map, status, init. One connection per node,
- * tried once. Blocking, on a loop of its own. */
+ * tried once. If its address fails, is slow or leads elsewhere, a second one
+ * goes to `via`, which relays the request. Blocking, on a loop of its own. */
 #ifndef CLIENT_CLI_ADMIN_ASK_H
 #define CLIENT_CLI_ADMIN_ASK_H
 
@@ -15,6 +16,15 @@
 
 struct login;
 
+/* One connection of a question; private. */
+struct ask_leg {
+    struct ask *ask;
+    struct dialer *dialer; /* NULL: not begun */
+    uint32_t node;         /* that has identified itself */
+    bool identified, over;
+    bool held; /* the wrong node: it is asked only if the relay fails */
+};
+
 struct ask {
     /* the question */
     struct address address;
@@ -27,15 +37,21 @@ struct ask {
     struct slice first;   /* borrowed */
     bool (*goes_on)(struct slice reply);
     const void *user;
+    /* for an address that the user has not named */
+    const uint8_t *cluster; /* borrowed; nothing is sent to another one */
+    unsigned level;         /* its feature level */
+    uint32_t node;          /* who has to answer; 0: any of its nodes */
+    struct address via;     /* an endpoint that works; no host: none */
     /* the answer */
     enum status status;   /* OK: `reply` is the answer's payload; CONNECTION,
                              TIMEOUT, or what an ErrorReply said */
     struct buf reply;
     char detail[256];     /* why, if not OK */
     bool sent;            /* the question has left */
+    uint32_t answered_by; /* of MESSAGE_MAP: the node's id, if it tells */
     /* private */
     struct asking *asking;
-    struct dialer *dialer;
+    struct ask_leg direct, fallback;
     bool done;
 };
 

@@ -68,7 +68,7 @@ static bool has_map(const struct ask *a)
     return has;
 }
 
-/* Fills in addresses, at most one for each node; gives how many. */
+/* Fills in the addresses of the endpoints and the nodes; gives how many. */
 static unsigned whom(struct cli *cli, const struct cluster_map *known,
                      struct ask *asks)
 {
@@ -76,21 +76,28 @@ static unsigned whom(struct cli *cli, const struct cluster_map *known,
     char error[ADDRESS_ERROR_SIZE];
     unsigned n;
 
-    if (cli_endpoints(cli, endpoints, &n) && address_is_path(endpoints)) {
-        asks->address = endpoints[0]; /* it has no rights elsewhere */
-        return 1;
+    if (!cli_endpoints(cli, endpoints, &n))
+        return 0;
+    for (unsigned i = 0; i < n; i++)
+        asks[i].address = endpoints[i];
+    if (address_is_path(endpoints))
+        return n; /* it has no rights elsewhere */
+    for (unsigned i = 0; i < known->n_nodes; i++) {
+        unsigned k = 0;
+        if (address_parse(slice_str(known->nodes[i].client_address), 7410,
+                          &asks[n].address, error))
+            continue;
+        while (!address_equal(&asks[k].address, &asks[n].address))
+            k++;
+        n += k == n;
     }
-    n = 0;
-    for (unsigned i = 0; i < known->n_nodes; i++)
-        n += !address_parse(slice_str(known->nodes[i].client_address), 7410,
-                            &asks[n].address, error);
     return n;
 }
 
 struct cluster_map *current_map(struct cli *cli,
                                 const struct cluster_map *known, uint64_t ms)
 {
-    struct ask *asks = xcalloc(known->n_nodes + 1, sizeof *asks);
+    struct ask *asks = xcalloc(known->n_nodes + CLI_NODES_MAX, sizeof *asks);
     uint64_t now = meta_request_now(), end = now + ms, try_ms = TRY_MS;
     unsigned n = whom(cli, known, asks);
     struct cluster_map *map = NULL;
@@ -103,6 +110,8 @@ struct cluster_map *current_map(struct cli *cli,
         asks[i].first = buf_slice(&question);
         asks[i].goes_on = knows_there_is_none;
         asks[i].user = known;
+        asks[i].cluster = known->cluster;
+        asks[i].level = known->level;
     }
     for (; !map && now < end; now = meta_request_now()) {
         ask_any(asks, n, MS(MIN_OF(try_ms, end - now)), has_map, MS(0));

@@ -66,11 +66,9 @@ void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
     struct operate_request q = {
         .operation = {.op = op, .key = slice_str("-"), .value = value}};
     const struct survey_node *n = whom(s, turn);
-    struct ask a = {.address = address_is_path(&s->socket) ? s->socket
-                                                           : n->address,
-                    .tls = s->tls,
-                    .type = MESSAGE_OPERATE};
+    struct ask a = survey_ask(s, n, MESSAGE_OPERATE);
 
+    a.node = 0; /* any node forwards it */
     operate_request_encode(&q, &payload);
     a.payload = buf_slice(&payload);
     ask_all(&a, 1, MS(ms));

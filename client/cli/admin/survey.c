@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <uv.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/codec/codec.h"
 #include "rpc/types.h"
@@ -115,11 +116,54 @@ static int refuse_mixed(struct cli *cli, const struct address *a,
                      "for each, and list the nodes of only one cluster", x, y);
 }
 
+/* Append the endpoints that the user has named, if they are missing. */
+static unsigned add_origin(const struct cli *cli, struct address *addresses,
+                           unsigned n)
+{
+    struct address named[CLI_NODES_MAX];
+    struct cli origin = *cli;
+    unsigned n_named;
+
+    origin.endpoints = cli->origin.endpoints;
+    if (!cli_endpoints(&origin, named, &n_named))
+        return n;
+    if (address_is_path(named) && !access(named->host, F_OK))
+        n = 0; /* its user has no rights elsewhere */
+    for (unsigned i = 0; i < n_named; i++) {
+        unsigned k = 0;
+        while (k < n && !address_equal(&addresses[k], &named[i]))
+            k++;
+        if (k == n)
+            addresses[n++] = named[i];
+    }
+    return n;
+}
+
+/* As read_map(), and remember the endpoint. */
+static enum status read_entry(struct survey *s, const struct ask *a)
+{
+    uint64_t epoch = s->map ? s->map->epoch : 0;
+    enum status rv = read_map(s, a);
+    unsigned at = s->n_entries;
+
+    if (rv || !s->map)
+        return rv;
+    s->entries = xrealloc(s->entries, ++s->n_entries * sizeof *s->entries);
+    if (at && s->map->epoch > epoch) {
+        s->entries[at] = s->entries[0];
+        at = 0;
+    }
+    s->entries[at] = (struct survey_entry){a->address, a->answered_by};
+    return STATUS_OK;
+}
+
 int survey_map(struct cli *cli, struct survey *s)
 {
-    struct address addresses[CLI_NODES_MAX];
-    struct ask asks[CLI_NODES_MAX] = {0};
+    struct address addresses[2 * CLI_NODES_MAX];
+    struct ask *asks;
     enum status answered = STATUS_CONNECTION;
+    bool advertised =
+        cli->origin.endpoints && cli->origin.endpoints != cli->endpoints;
     unsigned n, first = 0;
     int code = 0;
 
@@ -127,19 +171,22 @@ int survey_map(struct cli *cli, struct survey *s)
     arena_init(&s->arena, NULL, 0, SIZE_MAX);
     if (!cli_endpoints(cli, addresses, &n))
         return EXIT_USAGE;
+    if (advertised)
+        n = add_origin(cli, addresses, n);
     if (address_is_path(addresses))
         s->socket = addresses[0];
-    for (unsigned i = 0; i < n; i++) {
-        asks[i].address = addresses[i];
-        asks[i].type = MESSAGE_MAP;
-        asks[i].tls = cli->secure;
-    }
+    asks = xcalloc(n, sizeof *asks);
+    for (unsigned i = 0; i < n; i++)
+        asks[i] = (struct ask){
+            .address = addresses[i], .type = MESSAGE_MAP, .tls = cli->secure,
+            .cluster = advertised ? cli->origin.cluster : NULL,
+            .level = cli->origin.level};
     ask_any(asks, n, MS(cli->timeout), has_map,
             MS(cli->timeout / GRACE_PARTS));
     for (unsigned i = 0; i < n; i++) {
         enum status rv;
         first = s->map ? first : i;
-        rv = read_map(s, &asks[i]);
+        rv = read_entry(s, &asks[i]);
         if (rv == STATUS_WRONG_CLUSTER && !code)
             code = refuse_mixed(cli, &addresses[first], &addresses[i]);
         if (rv == STATUS_OK || rv == STATUS_NOT_INITIALISED)
@@ -166,7 +213,13 @@ int survey_map(struct cli *cli, struct survey *s)
     for (unsigned i = 0; i < n; i++)
         if (asks[i].status == STATUS_TIMEOUT)
             note_mute(s, &asks[i].address);
+    if (s->map && !advertised) {
+        cli->origin.endpoints = cli->endpoints;
+        cli->origin.level = s->map->level;
+        memcpy(cli->origin.cluster, s->map->cluster, ID_BYTES);
+    }
     ask_release(asks, n);
+    free(asks);
     return code;
 }
 
@@ -199,7 +252,7 @@ int survey_endpoints(struct cli *cli, struct survey *s)
     char text[ADDRESS_MAX + 1];
     unsigned n;
 
-    *s = (struct survey){0};
+    *s = (struct survey){.tls = cli->secure};
     arena_init(&s->arena, NULL, 0, SIZE_MAX);
     if (!cli_endpoints(cli, addresses, &n))
         return EXIT_USAGE;
@@ -214,6 +267,23 @@ int survey_endpoints(struct cli *cli, struct survey *s)
 }
 
 /* ---- the nodes ---- */
+
+struct ask survey_ask(const struct survey *s, const struct survey_node *n,
+                      uint16_t type)
+{
+    struct ask a = {.address = n->address, .tls = s->tls, .type = type};
+
+    if (!n->in_map || !s->n_entries)
+        return a;
+    a.cluster = s->map->cluster;
+    a.level = s->map->level;
+    a.node = n->in_map->id;
+    a.via = s->entries[0].address;
+    for (unsigned i = 0; i < s->n_entries; i++)
+        if (s->entries[i].node == a.node)
+            a.via = s->entries[i].address;
+    return a;
+}
 
 static void read_node(struct survey *s, struct survey_node *n, struct ask *a)
 {
@@ -254,9 +324,7 @@ void survey_nodes(struct cli *cli, struct survey *s)
     status_request_encode(&(struct status_request){.claims = s->claims},
                           &question);
     for (unsigned i = 0; i < s->n_nodes; i++) {
-        asks[i].address = s->nodes[i].address;
-        asks[i].type = MESSAGE_STATUS;
-        asks[i].tls = cli->secure;
+        asks[i] = survey_ask(s, &s->nodes[i], MESSAGE_STATUS);
         asks[i].payload = buf_slice(&question);
     }
     ask_all(asks, s->n_nodes, MS(cli->timeout));
@@ -279,6 +347,7 @@ void survey_release(struct survey *s)
     map_free(s->map);
     free(s->leaders);
     free(s->nodes);
+    free(s->entries);
     arena_release(&s->arena);
     *s = (struct survey){0};
 }

@@ -20,6 +20,12 @@ struct survey_node {
     char trouble[256];             /* if not */
 };
 
+/* An endpoint that has given a map. */
+struct survey_entry {
+    struct address address;
+    uint32_t node; /* that answered there; 0: unknown */
+};
+
 struct survey {
     struct tls_context *tls; /* by which its nodes are asked; borrowed */
     struct cluster_map *map; /* NULL: no cluster yet */
@@ -28,6 +34,8 @@ struct survey {
     struct survey_node *nodes;
     unsigned n_nodes;
     struct address socket;   /* the endpoint, if it is an admin socket */
+    struct survey_entry *entries; /* the one with the newest map is first */
+    unsigned n_entries;
     bool uninformed;         /* some endpoint knows no leader of some group */
     bool claims;             /* survey_nodes() asks replicas for their groups'
                                 slots, too: proto/map/claims.h */
@@ -37,7 +45,11 @@ struct survey {
 /* 0, or the exit code when no endpoint answered; the error has been printed.
  * Endpoints of different clusters are an error, too.
  * survey_release() in either case. Once an endpoint has given a map the others
- * have a tenth of the timeout for a newer one. */
+ * have a tenth of the timeout for a newer one.
+ *
+ * If `cli` is a copy whose endpoints were replaced by advertised addresses,
+ * only nodes of the same cluster count, and the user's endpoints are asked as
+ * well. */
 MUST_CHECK int survey_map(struct cli *cli, struct survey *s);
 /* After it has found a map: go by this later one, and by its nodes. Takes it.
  * Pointers into the former map and nodes end. */
@@ -48,6 +60,9 @@ MUST_CHECK int survey_endpoints(struct cli *cli, struct survey *s);
 /* After one of them: ask every node. If that is denied it is said, once, and
  * cli->denied is set. */
 void survey_nodes(struct cli *cli, struct survey *s);
+/* A question to this node, with an endpoint to fall back to. Borrows `s`. */
+struct ask survey_ask(const struct survey *s, const struct survey_node *n,
+                      uint16_t type);
 /* Wait until a cluster that expects a blank node, which has been up for so
  * long, would have called it. False: there was no need. */
 bool survey_await_callers(uint64_t uptime_ms);

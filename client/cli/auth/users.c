@@ -109,10 +109,10 @@ static void wait_for_nodes(struct cli *cli, const struct survey *s,
     uint64_t end = meta_request_now() + cli->timeout;
     unsigned n = s->n_nodes;
 
-    for (unsigned i = 0; i < n; i++)
-        asks[i] = (struct ask){.address = s->nodes[i].address,
-                               .tls = cli->secure, .type = MESSAGE_AUTH,
-                               .anonymous = true};
+    for (unsigned i = 0; i < n; i++) {
+        asks[i] = survey_ask(s, &s->nodes[i], MESSAGE_AUTH);
+        asks[i].anonymous = true;
+    }
     while ((n = look(cli, c, asks, n, meta_request_now() >= end)))
         meta_request_pause(LOOK_MS);
     free(asks);

@@ -100,10 +100,8 @@ static int give(struct forcing *f, const struct survey *s)
         if (is_lost(f, s->nodes[i].in_map->id))
             continue;
         whom[n] = i;
-        asks[n++] = (struct ask){.address = s->nodes[i].address,
-                                 .tls = f->cli->secure,
-                                 .type = MESSAGE_INIT,
-                                 .payload = buf_slice(&payload)};
+        asks[n] = survey_ask(s, &s->nodes[i], MESSAGE_INIT);
+        asks[n++].payload = buf_slice(&payload);
     }
     ask_all(asks, n, MS(f->cli->timeout));
     for (unsigned i = 0; i < n && !code; i++)

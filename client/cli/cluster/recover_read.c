@@ -81,12 +81,11 @@ static int look(struct reading *r, const struct survey *s)
 
     for (unsigned i = 0; i < s->n_nodes; i++) {
         put_question(r, s->nodes[i].in_map->id, &questions[i]);
-        if (questions[i].size)
-            asks[n++] = (struct ask){.address = s->nodes[i].address,
-                                     .tls = r->cli->secure,
-                                     .type = MESSAGE_STATUS,
-                                     .payload = buf_slice(&questions[i]),
-                                     .user = &s->nodes[i]};
+        if (!questions[i].size)
+            continue;
+        asks[n] = survey_ask(s, &s->nodes[i], MESSAGE_STATUS);
+        asks[n].payload = buf_slice(&questions[i]);
+        asks[n++].user = &s->nodes[i];
     }
     ask_all(asks, n, MS(r->cli->timeout));
     for (unsigned i = 0; i < n && !code; i++)

@@ -20,22 +20,31 @@ static void limit(struct client *c)
                c->pass.stranger ? STRANGER_BYTES_MAX : FRAME_PAYLOAD_MAX);
 }
 
+void auth_send(struct loop *l, uint64_t conn, uint64_t id, struct auth_reply m)
+{
+    struct buf out = {0};
+
+    m.epoch = rights_access(l->rights)->epoch;
+    if (l->shard) {
+        m.cluster = slice_of(shard_map(l->shard)->cluster, ID_BYTES);
+        m.node = l->node->id;
+    }
+    auth_reply_encode(&m, &out);
+    native_send(l, conn, id, MESSAGE_AUTH_REPLY, buf_slice(&out));
+    buf_release(&out);
+}
+
 static void answer(struct client *c, uint64_t id, enum status st,
                    const char *why)
 {
-    struct loop *l = c->native->l;
-    struct auth_reply m = {.status = st,
-                           .epoch = rights_access(l->rights)->epoch};
-    struct buf out = {0};
+    struct auth_reply m = {.status = st};
 
     if (st == STATUS_OK)
         m.user = pass_name(&c->pass);
     else
         m.detail = slice_str(why);
     limit(c);
-    auth_reply_encode(&m, &out);
-    native_send(l, native_number(c), id, MESSAGE_AUTH_REPLY, buf_slice(&out));
-    buf_release(&out);
+    auth_send(c->native->l, native_number(c), id, m);
 }
 
 static void on_decided(struct pass *p, enum status st, const char *why)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "node/front/audit.h"
+#include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
@@ -40,6 +41,7 @@ static void *make(struct loop *l)
     d->l = l;
     l->guard = authorize_new(l); /* for all doors: this one is made first */
     d->watch_door = watch_door_new();
+    relay_init(d);
     TAILQ_INIT(&d->holding);
     TAILQ_INIT(&d->guests);
     return d;
@@ -94,12 +96,18 @@ static void refuse(struct client *c, const struct request *q, enum status why,
     native_reply(c->native->l, &e);
 }
 
+static instant deadline_of(const struct frame_header *h, instant now)
+{
+    uint64_t ms = h->remaining.ms ? h->remaining.ms : DEADLINE_DEFAULT_MS;
+
+    return instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
+}
+
 static void on_data(struct client *c, const struct frame_header *h,
                     struct request *q, enum status st, const char *why)
 {
     struct loop *l = c->native->l;
     instant now = node_now();
-    uint64_t ms = h->remaining.ms ? h->remaining.ms : DEADLINE_DEFAULT_MS;
 
     c->under_way++;
     if (!native_may_ask(c)) {
@@ -119,7 +127,7 @@ static void on_data(struct client *c, const struct frame_header *h,
          !memory_limit_admits(q->operation.value.size)))
         st = STATUS_BUSY;
     if (st == STATUS_OK) {
-        q->deadline = instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
+        q->deadline = deadline_of(h, now);
         q->memory = conn_memory(c->conn, q->operation.value);
         native_note_request(c, q);
         st = authorize_request(&c->pass, q, now, &why);
@@ -138,9 +146,6 @@ static void on_data(struct client *c, const struct frame_header *h,
 static void on_watch(struct client *c, const struct frame_header *h,
                      struct request *q, struct slice payload)
 {
-    uint64_t ms = h->remaining.ms ? h->remaining.ms : DEADLINE_DEFAULT_MS;
-    instant deadline =
-        instant_add(node_now(), MS(MIN_OF(ms, DEADLINE_MAX_MS)));
     enum status st = STATUS_TOO_MANY;
     const char *why = NULL;
 
@@ -157,7 +162,8 @@ static void on_watch(struct client *c, const struct frame_header *h,
         st = STATUS_CLOSED;
         why = dismissal;
     } else if (c->watches <= CONN_WATCHES_MAX) {
-        st = watch_ask(c, q->from, deadline, payload, &why);
+        st = watch_ask(c, q->from, deadline_of(h, node_now()), payload,
+                       h->type == MESSAGE_RELAY, &why);
     }
     if (st != STATUS_OK)
         refuse(c, q, st, why);
@@ -270,6 +276,29 @@ static void on_asked(struct client *c, const struct frame_header *h,
     }
 }
 
+static void on_relay(struct client *c, const struct frame_header *h,
+                     struct request *q, struct slice payload)
+{
+    const char *why = "not a relay request";
+    enum status st = STATUS_BAD_MESSAGE;
+    struct relay_request m;
+
+    if (relay_request_decode(payload, &m)) {
+        if (m.type == MESSAGE_WATCH) {
+            on_watch(c, h, q, m.payload);
+            return;
+        }
+        st = may_ask_node(c, m.type, &why);
+    }
+    c->asked++;
+    if (st == STATUS_OK && m.type == MESSAGE_STATUS)
+        st = authorize_allows(&c->pass, RIGHT_OPERATE, "STATUS", &why);
+    if (st == STATUS_OK)
+        st = relay_ask(c, h->id, deadline_of(h, node_now()), &m, &why);
+    if (st != STATUS_OK)
+        admin_error(c->native->l, q->from.conn, h->id, st, why);
+}
+
 static void on_frame(struct conn *conn, const struct frame_header *h,
                      struct slice payload)
 {
@@ -282,6 +311,7 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
     q.from.conn = native_number(c);
     q.from.id = h->id;
     if (h->type == MESSAGE_WATCH_CANCEL && h->kind == FRAME_ONEWAY) {
+        relay_cancel(c, h->id);
         watch_cancel(l, q.from, false);
         return;
     }
@@ -290,6 +320,8 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
     else if (h->kind == FRAME_REQUEST &&
              translate_request(h->type, payload, &q, &st, &why))
         on_data(c, h, &q, st, why);
+    else if (h->kind == FRAME_REQUEST && h->type == MESSAGE_RELAY)
+        on_relay(c, h, &q, payload);
     else
         on_asked(c, h, payload);
     if (c->pass.stranger && conn_pending(conn) > STRANGER_BYTES_MAX)
@@ -326,6 +358,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
                  detail);
     if (c->watches)
         watch_cancel(d->l, (struct origin){.conn = native_number(c)}, true);
+    relay_forget(c);
     native_guest_leaves(c);
     pass_end(&c->pass);
     c->conn = NULL;
@@ -419,7 +452,7 @@ static bool start_listening(struct loop *l, char *error)
 
 /* ---- replies ---- */
 
-static struct hint hint_of(struct loop *l, const struct reply *r)
+struct hint native_hint(struct loop *l, const struct reply *r)
 {
     struct hint h = {0};
     const struct map_node *m;
@@ -483,6 +516,8 @@ void native_send(struct loop *l, uint64_t conn, uint64_t id, uint16_t type,
     struct client *c = native_client(native_of(l), conn);
     struct buf *out = c ? begin_reply(c, id, type, CONN_NORMAL) : NULL;
 
+    if (relay_is_remote(conn))
+        relay_target_reply(l, conn, id, type, payload);
     if (!c)
         return;
     c->asked--;
@@ -561,7 +596,7 @@ void native_reply(struct loop *l, const struct effect *e)
         cut_off(c);
         return;
     }
-    hint = hint_of(l, &e->reply.reply);
+    hint = native_hint(l, &e->reply.reply);
     translate_reply(asked, &e->reply.reply, &hint, out);
     end_reply(c);
     end_if_answered(c);
@@ -595,6 +630,7 @@ static void tick(struct loop *l)
     struct native *d = native_of(l);
 
     authorize_tick(l);
+    relay_tick(l);
     if (l->ticks % ROOM_LOOK_TICKS)
         return;
     native_tell_turned_away(d);
@@ -664,6 +700,7 @@ const struct door native_door = {
     .reading = native_reading,
     .watch_part = watch_part,
     .watch_reply = watch_reply,
+    .mail = relay_on_mail,
     .turn = turn,
     .wants_turn = native_wants_turn,
     .tick = tick,

@@ -10,6 +10,7 @@
 #include "node/front/backpressure.h"
 #include "node/front/doors.h"
 #include "node/shell/node.h"
+#include "rpc/calls.h"
 #include "rpc/conn.h"
 
 enum {
@@ -47,6 +48,7 @@ struct client {
     size_t usual;        /* size of values it was sent lately */
     struct room_taking taking;
     TAILQ_HEAD(, request_key) keys; /* for the slow log: activity.c */
+    LIST_HEAD(, relayed) relayed;   /* relay.c */
 };
 
 struct watch_door; /* watch.c */
@@ -68,6 +70,9 @@ struct native {
     uint64_t turned_away, told_turned_away;
     char full[NATIVE_FULL_SIZE]; /* what is wrong when there are guests */
     struct buf refusal;   /* the same as a frame, for one guest too many */
+    struct calls relayed; /* requests that other nodes serve: relay.c */
+    uint64_t ticket_salt; /* keeps their tickets apart from an earlier run's */
+    struct calls unacked; /* parts sent to other nodes: relay_target.c */
 };
 
 static inline struct native *native_of(const struct loop *l)
@@ -95,6 +100,8 @@ bool native_part(struct loop *l, uint64_t conn, uint64_t id,
                  struct slice part);
 /* Bytes that wait to be sent to it; 0 when it has gone. */
 size_t native_waiting(const struct loop *l, uint64_t conn);
+/* Where a request with this reply should go next time. */
+struct hint native_hint(struct loop *l, const struct reply *r);
 /* As struct door has it. */
 void native_reply(struct loop *l, const struct effect *e);
 
@@ -132,15 +139,35 @@ void native_tell_turned_away(struct native *d);
 void auth_begin(struct client *c, enum pass_way way);
 /* Answered by native_send(), once. */
 void auth_asked(struct client *c, uint64_t id, struct slice payload);
+/* Send `m` with this node's identity and the epoch of its users. */
+void auth_send(struct loop *l, uint64_t conn, uint64_t id, struct auth_reply m);
 
 /* ---- watch.c ---- */
 
+enum {
+    WATCH_LOOP_SHIFT = 24,
+    WATCH_PENDING = 1 << 20,
+};
+
+struct taken {
+    uint64_t token;
+    uint64_t conn;
+    unsigned loop; /* who waits to hear of it */
+};
+
 struct watch_door *watch_door_new(void);
 void watch_door_free(struct watch_door *d);
-/* A WATCH request of a client. On anything but OK it has not been asked. */
+/* A WATCH request of a client. On anything but OK it has not been asked. With
+ * `relay`, it is relayed if another node leads the group. */
 MUST_CHECK enum status watch_ask(struct client *c, struct origin from,
                                  instant deadline, struct slice payload,
-                                 const char **why);
+                                 bool relay, const char **why);
+/* The same for one that another node has allowed and relayed. */
+MUST_CHECK enum status watch_ask_relayed(struct loop *l, struct origin from,
+                                         instant deadline, uint64_t scope,
+                                         struct slice payload);
+/* The watch may send its next part. */
+void watch_tell_taken(struct loop *l, const struct taken *t);
 /* The client wants no more of a watch, or has gone with all of them. */
 void watch_cancel(struct loop *l, struct origin from, bool whole);
 /* As struct door has them. */
@@ -159,6 +186,9 @@ void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
                  const char *detail);
 /* Checks the client's rights itself. */
 void status_ask(struct client *c, uint64_t id, struct slice payload);
+/* Another node has checked them. It is answered if this returns OK. */
+MUST_CHECK enum status status_ask_relayed(struct loop *l, uint64_t conn,
+                                          uint64_t id, struct slice payload);
 
 /* ---- activity.c ---- */
 

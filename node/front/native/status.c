@@ -384,3 +384,18 @@ void status_ask(struct client *c, uint64_t id, struct slice payload)
         admin_error(c->native->l, native_number(c), id, st, why);
     arena_release(&arena);
 }
+
+enum status status_ask_relayed(struct loop *l, uint64_t conn, uint64_t id,
+                               struct slice payload)
+{
+    struct status_request q;
+    struct arena arena;
+    enum status st;
+
+    arena_init(&arena, NULL, 0, ARENA_STATUS_REQUEST_MAX);
+    st = status_request_decode(payload, &arena, &q);
+    if (st == STATUS_OK)
+        begin(l, conn, id, &q, false);
+    arena_release(&arena);
+    return st;
+}

@@ -8,7 +8,7 @@
  *
  * A part is taken when what waits for the client is less than WATCH_PENDING:
  * one that does not read gets no further parts, and falls behind. */
-#include "node/front/native/native.h"
+#include "node/front/native/relay.h"
 #include "node/shell/post.h"
 
 #include <stdlib.h>
@@ -16,17 +16,6 @@
 #include "proto/codec/codec.h"
 #include "proto/op/watch.h"
 #include "rpc/types.h"
-
-enum {
-    LOOP_SHIFT = 24,
-    WATCH_PENDING = 1 << 20,
-};
-
-struct taken {
-    uint64_t token;
-    uint64_t conn;
-    unsigned loop; /* who waits to hear of it */
-};
 
 struct watch_door {
     struct taken *v; /* parts that were sent and found no room behind them */
@@ -40,34 +29,29 @@ struct watch_door *watch_door_new(void)
 
 static uint64_t conn_mark(const struct loop *l, uint64_t conn)
 {
-    return conn | (uint64_t)l->index << LOOP_SHIFT;
+    return conn | (uint64_t)l->index << WATCH_LOOP_SHIFT;
 }
 
 static uint64_t conn_plain(uint64_t conn)
 {
-    return conn & ~(UINT64_C(0xff) << LOOP_SHIFT);
+    return conn & ~(UINT64_C(0xff) << WATCH_LOOP_SHIFT);
 }
 
 static struct loop *door_of(struct loop *l, uint64_t conn)
 {
-    return &l->node->loops[conn >> LOOP_SHIFT & 0xff];
+    return &l->node->loops[conn >> WATCH_LOOP_SHIFT & 0xff];
 }
 
 /* ---- asking ---- */
 
-enum status watch_ask(struct client *c, struct origin from, instant deadline,
-                      struct slice payload, const char **why)
+/* Fills in `q`, except for its deadline. */
+static enum status decode(struct loop *l, struct origin from,
+                          struct slice payload, struct request *q,
+                          uint32_t *group)
 {
-    struct loop *l = c->native->l;
     struct stream_request m;
     struct watch_request w;
     enum status st = stream_request_decode(payload, &m);
-    struct request q = {
-        .from = {.conn = conn_mark(l, from.conn), .id = from.id,
-                 .tag = MESSAGE_WATCH},
-        .operation = {.op = OP_WATCH},
-        .deadline = deadline,
-    };
 
     if (st == STATUS_OK)
         st = watch_decode(m.body, &w);
@@ -77,9 +61,45 @@ enum status watch_ask(struct client *c, struct origin from, instant deadline,
         st = STATUS_BUSY;
     if (st != STATUS_OK)
         return st;
-    q.keyspace = m.keyspace;
-    q.operation.value = m.body;
-    return authorize_watch(&c->pass, &q, loop_of(l->node, w.group), why);
+    q->from = (struct origin){.conn = conn_mark(l, from.conn), .id = from.id,
+                              .tag = MESSAGE_WATCH};
+    q->keyspace = m.keyspace;
+    q->operation = (struct operation){.op = OP_WATCH, .value = m.body};
+    *group = w.group;
+    return STATUS_OK;
+}
+
+enum status watch_ask(struct client *c, struct origin from, instant deadline,
+                      struct slice payload, bool relay, const char **why)
+{
+    struct loop *l = c->native->l;
+    struct request q = {.deadline = deadline};
+    uint32_t group, leader;
+    uint64_t scope;
+    enum status st = decode(l, from, payload, &q, &group);
+
+    if (st == STATUS_OK)
+        st = authorize_watch(&c->pass, &q, &scope, why);
+    if (st != STATUS_OK)
+        return st;
+    leader = relay ? shard_leader_node(l->shard, group) : 0;
+    if (leader && leader != l->node->id)
+        return relay_watch(c, from.id, group, scope, payload, why);
+    authorize_begin_watch(l, &q, scope, loop_of(l->node, group));
+    return STATUS_OK;
+}
+
+enum status watch_ask_relayed(struct loop *l, struct origin from,
+                              instant deadline, uint64_t scope,
+                              struct slice payload)
+{
+    struct request q = {.deadline = deadline};
+    uint32_t group;
+    enum status st = decode(l, from, payload, &q, &group);
+
+    if (st == STATUS_OK)
+        authorize_begin_watch(l, &q, scope, loop_of(l->node, group));
+    return st;
 }
 
 void watch_cancel(struct loop *l, struct origin from, bool whole)
@@ -95,7 +115,7 @@ void watch_cancel(struct loop *l, struct origin from, bool whole)
 
 /* ---- parts ---- */
 
-static void tell_taken(struct loop *l, const struct taken *t)
+void watch_tell_taken(struct loop *l, const struct taken *t)
 {
     struct event e = {.type = EVENT_WATCH_TAKEN, .now = node_now()};
 
@@ -110,13 +130,17 @@ static void part_here(struct loop *l, const struct taken *t, uint64_t id,
     struct watch_door *d = native_of(l)->watch_door;
     struct origin from = {.conn = t->conn, .id = id};
 
+    if (relay_is_remote(t->conn)) {
+        relay_target_part(l, t, id, part);
+        return;
+    }
     if (!native_part(l, t->conn, id, part)) {
         watch_cancel(l, from, true); /* it has gone */
-        tell_taken(l, t);
+        watch_tell_taken(l, t);
         return;
     }
     if (native_waiting(l, t->conn) < WATCH_PENDING) {
-        tell_taken(l, t);
+        watch_tell_taken(l, t);
         return;
     }
     if (d->n == d->cap) {
@@ -172,7 +196,7 @@ void watch_turn(struct loop *l)
     for (unsigned i = 0; i < n; i++) {
         struct taken t = d->v[i];
         if (native_waiting(l, t.conn) < WATCH_PENDING)
-            tell_taken(l, &t);
+            watch_tell_taken(l, &t);
         else
             d->v[kept++] = t;
     }
@@ -192,7 +216,10 @@ static void run_end(struct loop *to, struct post *p)
 {
     struct end_post *x = CONTAINER_OF(p, struct end_post, post);
 
-    native_reply(to, &x->effect);
+    if (relay_is_remote(x->effect.reply.to.conn))
+        relay_target_watch_ended(to, &x->effect);
+    else
+        native_reply(to, &x->effect);
     free(x);
 }
 

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "client/engine/login.h"
+#include "proto/codec/relay.h"
 #include "proto/auth/login.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
@@ -243,6 +245,39 @@ static void on_map(struct fake_node *n, struct conn *c,
     buf_release(&b);
 }
 
+static void on_identify(struct fake_node *n, struct conn *c,
+                        const struct frame_header *h)
+{
+    const struct cluster_map *map = n->map ? n->map : n->cluster->map;
+    struct auth_reply m = {0};
+    struct buf b = {0};
+
+    if (!n->not_initialised) {
+        m.cluster = slice_of(map->cluster, ID_BYTES);
+        m.node = n->id;
+    }
+    auth_reply_encode(&m, &b);
+    fake_send(c, h, MESSAGE_AUTH_REPLY, &b);
+    buf_release(&b);
+}
+
+/* Fake nodes have no connections to each other. */
+static void on_relay(struct fake_node *n, struct conn *c,
+                     const struct frame_header *h, struct slice payload)
+{
+    struct relay_request m;
+    struct buf b = {0};
+
+    assert_true(relay_request_decode(payload, &m));
+    if (m.type == MESSAGE_WATCH) {
+        fake_watch(n, c, h, m.payload);
+        return;
+    }
+    error_reply_encode(&(struct error_reply){.status = STATUS_UNAVAILABLE}, &b);
+    fake_send(c, h, MESSAGE_ERROR, &b);
+    buf_release(&b);
+}
+
 static void on_login(struct fake_node *n, struct conn *c,
                      const struct frame_header *h)
 {
@@ -311,8 +346,12 @@ static void on_frame(struct conn *c, const struct frame_header *h,
     assert_int_equal(h->kind, FRAME_REQUEST);
     if (h->type == MESSAGE_WATCH)
         fake_watch(n, c, h, payload);
+    else if (h->type == MESSAGE_RELAY)
+        on_relay(n, c, h, payload);
     else if (h->type == MESSAGE_MAP)
         on_map(n, c, h, payload);
+    else if (h->type == MESSAGE_AUTH && h->id == IDENTIFY_ID)
+        on_identify(n, c, h);
     else if (h->type == MESSAGE_AUTH)
         on_login(n, c, h);
     else if (h->type == MESSAGE_STATUS)

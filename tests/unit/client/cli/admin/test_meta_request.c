@@ -5,28 +5,21 @@
 #include "client/cli/admin/meta_request.h"
 
 /* Broken: one node that is down makes a command fail. */
-static void the_next_one_is_asked_when_one_is_away(void **state)
+static void an_endpoint_is_asked_when_one_is_away(void **state)
 {
     struct nodes *t = nodes_prepare(3);
     struct cli cli = {.endpoints = t->f.endpoints, .timeout = 1000,
                       .out = stdout, .err = stderr};
     struct meta_request_answer a = {0};
     struct survey s;
-    unsigned away = t->f.leaders[0], answered = 0;
+    unsigned away = t->f.leaders[0];
 
     (void)state;
     fake_stop(&t->f.nodes[away - 1]);
     fake_thread_start(&t->f);
     assert_int_equal(survey_map(&cli, &s), 0);
     meta_request_ask(&s, 0, OP_PLAN, slice_of("", 0), 1000, &a);
-    assert_true(meta_request_is_open(&a));
-    assert_true(a.why[0]);
-    assert_int_equal(a.node, away);
-    for (unsigned turn = 1; turn <= 3; turn++) {
-        meta_request_ask(&s, turn, OP_PLAN, slice_of("", 0), 1000, &a);
-        answered += a.status == STATUS_OK;
-    }
-    assert_true(answered || s.leaders[0] == away);
+    assert_int_equal(a.status, STATUS_OK);
     buf_release(&a.value);
     survey_release(&s);
     nodes_stop(t);
@@ -35,7 +28,7 @@ static void the_next_one_is_asked_when_one_is_away(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_next_one_is_asked_when_one_is_away),
+        cmocka_unit_test(an_endpoint_is_asked_when_one_is_away),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,232 @@
+/* fallback.c - routes around advertised addresses that do not work.
+ *
+ * A request goes to the first of these that exists:
+ *   1. its node's advertised address, unless that is unreachable or leads to
+ *      another node;
+ *   2. another address at which that node has answered;
+ *   3. the same for the group's other replicas;
+ *   4. any node that answers. It forwards the request, or relays the watch.
+ *
+ * Advertised addresses are dialed in the background, and used again once they
+ * work. A change of route is a change of connection, so order.h covers it. */
+#include "client/engine/engine.h"
+#include "proto/codec/relay.h"
+
+enum {
+    HEAD_START_MS = 100, /* of an address that has never worked */
+    FAILING_MS = 2000,   /* then a load balancer is asked for another node */
+    RESUME_TICKS = 100,
+};
+
+/* Is it another cluster's? Only a map can say that this has changed. */
+static bool is_usable(struct coat_client *c, const struct peer *p)
+{
+    if (p->foreign)
+        map_fetch_want(c);
+    return !p->foreign && !peer_is_suspect(c, p);
+}
+
+/* A dialer that runs keeps its own pace. A refused login is not repeated. */
+static void keep_dialing(struct coat_client *c, struct peer *p)
+{
+    struct link *l = peer_link(c, p, 0);
+
+    if (!l->shut_out && !peer_up_link(p) &&
+        dialer_state(l->dialer) == DIALER_STOPPED)
+        link_start(l);
+}
+
+/* ---- choosing ---- */
+
+struct peer *fallback_peer_of(const struct coat_client *c, unsigned node)
+{
+    uint32_t id = c->routes.map->nodes[node].id;
+    struct peer *advertised = c->node_peers[node];
+    bool up = peer_up_link(advertised);
+
+    if (up && (advertised->node == id || !advertised->node) &&
+        !advertised->foreign)
+        return advertised;
+    for (struct peer *p = c->peers; p; p = p->next)
+        if (p->node == id && (p->endpoint || p->in_map) && peer_up_link(p) &&
+            !peer_is_suspect(c, p))
+            return p;
+    return up || advertised->unreachable ? NULL : advertised;
+}
+
+/* The same, and look for a better way meanwhile. */
+static struct peer *find_node(struct coat_client *c, unsigned node)
+{
+    struct peer *p = fallback_peer_of(c, node);
+    struct peer *advertised = c->node_peers[node];
+
+    if (p == advertised)
+        return p;
+    keep_dialing(c, advertised);
+    if (is_usable(c, advertised) && advertised->unreachable &&
+        !peer_is_hidden(advertised) && !advertised->links[0]->shut_out)
+        link_start(advertised->links[0]); /* it may have restarted */
+    for (struct peer *e = c->peers; !p && e; e = e->next)
+        if (e->endpoint && !e->left)
+            keep_dialing(c, e);
+    return p;
+}
+
+/* How good it is for forwarding; 0: useless. */
+static unsigned rank(const struct coat_client *c, const struct peer *p)
+{
+    bool up = peer_up_link(p);
+
+    if (p->foreign || p->unreachable || !(p->endpoint || (p->in_map && up)))
+        return 0;
+    return peer_is_suspect(c, p) ? 1 : 2u + up;
+}
+
+static struct peer *any_peer(const struct coat_client *c, unsigned turn)
+{
+    unsigned best = 1, n = 0;
+
+    for (const struct peer *p = c->peers; p; p = p->next) {
+        unsigned its = rank(c, p);
+        n = its > best ? 1 : n + (its == best);
+        best = MAX_OF(best, its);
+    }
+    turn = n ? turn % n : 0;
+    for (struct peer *p = c->peers; p; p = p->next)
+        if (rank(c, p) == best && !turn--)
+            return p;
+    return NULL;
+}
+
+struct peer *fallback_choose(struct coat_client *c, const uint16_t *nodes,
+                             unsigned n, unsigned turn)
+{
+    struct peer *p, *suspect = NULL;
+    bool hidden = false; /* then untried addresses are not worth a wait */
+
+    for (unsigned i = 0; i < n; i++) {
+        p = find_node(c, nodes[i]);
+        if (!p)
+            hidden |= peer_is_hidden(c->node_peers[nodes[i]]);
+        else if (hidden && !p->ours && !peer_up_link(p))
+            keep_dialing(c, p);
+        else if (is_usable(c, p))
+            return p;
+        else if (!suspect)
+            suspect = p;
+    }
+    p = any_peer(c, turn);
+    if (suspect && (!p || peer_is_suspect(c, p)))
+        return suspect;
+    if (p)
+        return p;
+    map_fetch_want(c);
+    for (p = c->peers; p && hidden; p = p->next)
+        if (p->endpoint) /* its failure is the one to report */
+            return p;
+    return c->node_peers[nodes[0]];
+}
+
+bool fallback_needs_relay(struct coat_client *c, unsigned group)
+{
+    unsigned leader = c->routes.leader[group];
+    const struct peer *p;
+
+    if (!leader || c->routes.map->level < RELAY_LEVEL)
+        return false;
+    p = find_node(c, leader - 1);
+    /* Each connection to an endpoint may lead to another node. */
+    return p != c->node_peers[leader - 1] || !is_usable(c, p);
+}
+
+/* ---- connections ---- */
+
+bool fallback_keeps(const struct coat_client *c, const struct peer *p)
+{
+    bool direct = false;
+
+    if (!p->endpoint || p->foreign)
+        return false;
+    for (const struct peer *q = c->peers; q; q = q->next) {
+        if (q->in_map && q->unreachable)
+            return true;
+        direct |= q->in_map && peer_up_link(q);
+    }
+    return !direct;
+}
+
+/* An endpoint that is not in the map may be a load balancer, which has given us
+ * a node that hangs or is cut off. */
+void fallback_note(struct link *l, enum status status)
+{
+    struct conn *conn;
+    instant now;
+
+    if (l->peer->in_map || status == STATUS_CANCELLED)
+        return;
+    if (status != STATUS_TIMEOUT && status != STATUS_UNAVAILABLE &&
+        status != STATUS_NOT_LEADER && status != STATUS_NOT_INITIALISED) {
+        l->failing_since = (instant){0};
+        return;
+    }
+    now = engine_active_now(l->client);
+    conn = dialer_conn(l->dialer);
+    if (!l->failing_since.ms)
+        l->failing_since = now;
+    if (!conn || instant_since(now, l->failing_since).ms < FAILING_MS)
+        return;
+    for (const struct request *r = l->sent.first; r; r = r->next)
+        if (!request_is_repeatable(r) && l->sent.count > 1)
+            return; /* its outcome would become unknown */
+    conn_close(conn, STATUS_CANCELLED, "its node serves no requests");
+}
+
+/* Packets to it may be dropped silently: do not wait for the timeout. */
+static void check_head_start(struct link *l)
+{
+    struct coat_client *c = l->client;
+    struct peer *p = l->peer;
+    const struct request *r = l->queue.first;
+    uint64_t limit = MIN_OF(c->settings.timeout.ms / 4, HEAD_START_MS);
+
+    if (!r || p->ours || p->endpoint ||
+        instant_since(engine_now(c), r->since).ms < limit || !any_peer(c, 0))
+        return;
+    p->unreachable = true;
+    while (l->queue.first)
+        engine_ready(c, l->queue.first);
+}
+
+/* A cancelled watch continues where it was, by the best route. */
+static void resume_watches(struct link *l)
+{
+    struct coat_client *c = l->client;
+    const struct cluster_map *map = c->routes.map;
+
+    for (const struct request *r = l->sent.first; r; r = r->next) {
+        const struct map_group *g =
+            r->relayed ? map_group_find(map, r->group) : NULL;
+        unsigned leader = g ? c->routes.leader[g - map->groups] : 0;
+        struct peer *p = leader ? find_node(c, leader - 1) : NULL;
+        if (!p || p == l->peer)
+            continue;
+        keep_dialing(c, p);
+        if (peer_up_link(p) && is_usable(c, p))
+            link_cancel(l, r->id);
+    }
+}
+
+void fallback_tick(struct coat_client *c)
+{
+    bool resume = c->watches && c->ticks % RESUME_TICKS == 0;
+
+    for (struct peer *p = c->peers; p; p = p->next) {
+        bool up = peer_up_link(p);
+        for (unsigned i = 0; (resume || !up) && i < p->n_links; i++) {
+            if (p->links[i] && up)
+                resume_watches(p->links[i]);
+            else if (p->links[i])
+                check_head_start(p->links[i]);
+        }
+    }
+}

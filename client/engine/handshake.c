@@ -1,0 +1,138 @@
+/* handshake.c - identifies the node behind a new connection, and logs in.
+ *
+ * An advertised address may lead anywhere from the client's machine. So once
+ * the client has a map, it sends neither its password nor a request before the
+ * node has named its cluster. Until then it only talks to the caller's own
+ * endpoints, and does not wait for that reply. */
+#include <stdio.h>
+
+#include "client/engine/engine.h"
+#include "proto/codec/relay.h"
+
+static void let_in(struct link *l)
+{
+    l->up = true;
+    l->peer->unreachable = false;
+    l->client->peers_leaving |= l->peer->in_map; /* see fallback_keeps() */
+    map_fetch_up(l->client, l);
+    link_flush(l);
+    engine_run(l->client);
+}
+
+/* Another try would be another wrong guess: only a new request makes one. */
+static void shut_out(struct link *l, const struct outcome *o)
+{
+    struct coat_client *c = l->client;
+
+    l->shut_out = true;
+    l->peer->shut_out = ++c->failures;
+    dialer_stop(l->dialer);
+    c->map_fetch.wanted = false;
+    for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)
+        engine_finish(c, l->queue.first, o);
+    map_fetch_denied(c, o);
+    engine_run(c);
+}
+
+/* No guess was made: another node may take the login. */
+static void pass_over(struct link *l, const struct outcome *o)
+{
+    struct coat_client *c = l->client;
+
+    l->shut_out = true;
+    l->peer->shut_out = ++c->failures;
+    dialer_stop(l->dialer);
+    peer_suspect(c, l->peer, SUSPECT_FAILED);
+    map_fetch_turned_away(c, l->peer, o);
+    for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)
+        engine_put_off(c, l->queue.first, o);
+    engine_run(c);
+}
+
+static void on_login(struct link *l, const struct frame_header *header,
+                     struct slice payload)
+{
+    struct outcome o = {0};
+    char why[120];
+
+    o.status = login_answer(header, payload, &o.detail);
+    if (o.status == STATUS_OK) {
+        let_in(l);
+    } else if (o.status == STATUS_UNAUTHENTICATED) {
+        if (login_met_no_users(header, payload))
+            pass_over(l, &o);
+        else
+            shut_out(l, &o);
+    } else if (dialer_conn(l->dialer)) {
+        snprintf(why, sizeof why, "%.*s",
+                 (int)MIN_OF(o.detail.size, sizeof why),
+                 o.detail.size ? (const char *)o.detail.data : "");
+        conn_close(dialer_conn(l->dialer), STATUS_BUSY, why);
+    }
+}
+
+static void log_in(struct link *l, struct conn *conn)
+{
+    l->identifying = false;
+    if (l->client->login.user[0])
+        login_send(&l->client->login, conn);
+    else
+        let_in(l);
+}
+
+bool link_is_foreign(const struct link *l)
+{
+    const struct cluster_map *map = l->client->routes.map;
+
+    return map && l->node && memcmp(l->cluster, map->cluster, ID_BYTES) != 0;
+}
+
+/* Another cluster may have replaced ours, but only at an endpoint or where ours
+ * has answered before. There it is asked for its map: see map_fetch.c. */
+static void on_identity(struct link *l, struct conn *conn)
+{
+    const struct cluster_map *map = l->client->routes.map;
+    struct peer *p = l->peer;
+    bool foreign = link_is_foreign(l);
+
+    p->node = foreign ? 0 : l->node;
+    if (!l->identifying)
+        return;
+    if (!p->endpoint && !p->ours &&
+        (foreign || (!l->node && map->level >= RELAY_LEVEL))) {
+        dialer_refused(l->dialer);
+        conn_close(conn, STATUS_WRONG_CLUSTER,
+                   "the node there is not a member of this cluster");
+        return;
+    }
+    if (l->node) {
+        p->foreign = foreign;
+        p->ours |= !foreign;
+    }
+    log_in(l, conn);
+}
+
+void handshake_begin(struct link *l, struct conn *conn)
+{
+    memset(l->cluster, 0, sizeof l->cluster);
+    l->node = 0;
+    l->identifying = true;
+    login_identify(conn);
+    if (!l->client->routes.map)
+        log_in(l, conn);
+}
+
+bool handshake_take(struct link *l, const struct frame_header *header,
+                    struct slice payload)
+{
+    if (header->id == IDENTIFY_ID) {
+        l->node = login_identity(header, payload, l->cluster);
+        if (dialer_conn(l->dialer))
+            on_identity(l, dialer_conn(l->dialer));
+        return true;
+    }
+    if (l->up || l->identifying || header->id != LOGIN_ID)
+        return false;
+    on_login(l, header, payload);
+    return true;
+}
