@@ -15,7 +15,8 @@ add_library(coat_cli STATIC
   auth/cmd_role.c auth/cmd_user.c auth/user_list.c auth/users.c
   backup/backup_chain.c backup/backup_create.c backup/backup_dir.c
   backup/backup_proof.c backup/backup_restore.c backup/backup_session.c
-  backup/backup_users.c backup/cmd_backup.c backup/cmd_restore.c
+  backup/backup_series.c backup/backup_users.c
+  backup/cmd_backup.c backup/cmd_restore.c
   cluster/cmd_cluster.c cluster/cmd_group.c cluster/cmd_group_change.c
   cluster/cmd_group_list.c cluster/cmd_group_replicas.c cluster/cmd_health.c
   cluster/cmd_map.c cluster/cmd_move.c cluster/cmd_node.c cluster/cmd_node_add.c

@@ -69,3 +69,23 @@ def a_second_restore_repeats_no_version_and_brings_scripts():
                 expect(r.ask("EVALSHA", sha, "0") == 7, "the script is loaded")
                 expect(r.ask("CONFIG", "GET", "notify-keyspace-events") ==
                        events, "notifications are on")
+
+
+@test
+def a_series_of_backups_keeps_the_newest():
+    """Breaks if --keep deletes too much or nothing, or prunes after failure."""
+    with Cluster(1, 1) as c:
+        parent, paths = os.path.join(c.folder, "series"), []
+        os.makedirs(os.path.join(parent, "monday"))
+        for value in (b"1", b"2", b"3"):
+            c.set("k", value)
+            paths.append(json.loads(ask(c, "-o", "json", "backup", parent,
+                                        "--keep", "2"))["path"])
+        expect(c.cli("backup", parent, "--keep", "0").code == 2, "--keep 0")
+        c.nodes[1].stop()
+        expect(c.cli("--timeout", "200", "backup", parent, "--keep", "1").code,
+               "a backup of a stopped cluster")
+        left = sorted(os.listdir(parent))
+        expect(left == [*map(os.path.basename, paths[1:]), "monday"], f"{left}")
+        with restored(paths[-1]) as new:
+            expect(new.get("k") == b"3", "the newest value")

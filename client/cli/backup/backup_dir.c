@@ -70,8 +70,9 @@ static const struct dirent *next_entry(struct backup_dir *d, DIR *list,
     return e;
 }
 
-/* Nothing but what an unfinished backup has left, which goes. */
-static bool make_empty(struct backup_dir *d)
+/* Nothing but what an unfinished backup has left, which goes. When `deleting`,
+ * a complete one goes too, its manifest first. */
+static bool make_empty(struct backup_dir *d, bool deleting)
 {
     int fd = openat(d->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
@@ -86,13 +87,19 @@ static bool make_empty(struct backup_dir *d)
     while (good && (e = next_entry(d, list, &good))) {
         if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, ".."))
             continue;
-        if (!strcmp(e->d_name, manifest))
+        if (deleting)
+            good = is_ours(e->d_name) || !strcmp(e->d_name, manifest) ||
+                   fail(d, "%s was not deleted, because it contains %s",
+                        d->path, e->d_name);
+        else if (!strcmp(e->d_name, manifest))
             good = fail(d, "%s already contains a backup: choose another "
                         "directory",
                         d->path);
         else if (!is_ours(e->d_name))
             good = fail(d, "%s is not empty: choose a new directory", d->path);
     }
+    if (good && deleting && unlinkat(d->fd, manifest, 0) && errno != ENOENT)
+        good = fail_at(d, "delete", manifest);
     rewinddir(list);
     while (good && (e = next_entry(d, list, &good)))
         if (is_ours(e->d_name) && unlinkat(d->fd, e->d_name, 0))
@@ -118,7 +125,7 @@ bool backup_dir_make(struct backup_dir *d, const char *path)
         return false;
     if (flock(d->fd, LOCK_EX | LOCK_NB))
         return fail(d, "another backup is being written to %s", path);
-    if (!make_empty(d))
+    if (!make_empty(d, false))
         return false;
     return !fchmod(d->fd, 0700) || fail_at(d, "protect", NULL);
 }
@@ -169,6 +176,17 @@ bool backup_dir_finish(struct backup_dir *d)
            !renameat(d->fd, unfinished, d->fd, manifest) && !fsync(d->fd) &&
            sync_parent(d->path);
     return good || fail_at(d, "write", manifest);
+}
+
+bool backup_dir_is_unfinished(const struct backup_dir *d)
+{
+    return d->fd >= 0 && faccessat(d->fd, manifest, F_OK, 0) && errno == ENOENT;
+}
+
+bool backup_dir_delete(struct backup_dir *d)
+{
+    return make_empty(d, true) &&
+           (!rmdir(d->path) || fail_at(d, "delete", NULL));
 }
 
 void backup_dir_close(struct backup_dir *d)

@@ -14,18 +14,19 @@
 #include "client/cli/backup/backup_chain.h"
 #include "client/cli/backup/backup_create.h"
 #include "client/cli/backup/backup_restore.h"
+#include "client/cli/backup/backup_series.h"
 #include "client/cli/backup/backup_users.h"
 #include "client/cli/parse.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
 
-enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_RATE };
+enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_KEEP, KEY_RATE };
 enum { CONFIRM_MS_MAX = 15000 }; /* nobody asks for the views meanwhile */
 
 struct backup_args {
     const char *path, *base;
     bool verify, consistent;
-    uint64_t rate;
+    uint64_t rate, keep;
 };
 
 static const struct argp_option options[] = {
@@ -36,6 +37,9 @@ static const struct argp_option options[] = {
      "Capture all groups at one point in time: if a write is in the backup, so "
      "is every write acknowledged before it began. Writes pause for a few "
      "milliseconds", 0},
+    {"keep", KEY_KEEP, "N", 0,
+     "Write the backup to a subdirectory of DIR that is named by the time, "
+     "verify it, and delete all but the newest N such backups", 0},
     {"rate", KEY_RATE, "SIZE", 0,
      "Read at most SIZE bytes per second, such as 20M (default: no limit)", 0},
     {0},
@@ -52,6 +56,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_CONSISTENT:
         a->consistent = true;
         return 0;
+    case KEY_KEEP:
+        if (!parse_u64(arg, &a->keep) || !a->keep)
+            argp_error(state, "--keep must be at least 1, not '%.50s'", arg);
+        return 0;
     case KEY_RATE:
         if (!parse_size(arg, &a->rate) || a->rate < 1024)
             argp_error(state, "--rate must be a size of at least 1K, such as "
@@ -66,7 +74,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_END:
         if (!a->path || (!a->verify && !strcmp(a->path, "verify")))
             argp_error(state, "missing backup directory");
-        if (a->verify && (a->base || a->consistent || a->rate))
+        if (a->keep && a->base)
+            argp_error(state, "--keep takes full backups: leave out --base");
+        if (a->verify && (a->base || a->consistent || a->rate || a->keep))
             argp_error(state, "verify takes only a directory");
         return 0;
     default:
@@ -443,7 +453,7 @@ static void tell_whole(struct cli *cli, const struct backup_chain *c)
     json_print(j, cli->out);
 }
 
-static int verify(struct cli *cli, const char *path)
+static int verify(struct cli *cli, const char *path, bool quiet)
 {
     struct verifying v = {.cli = cli};
     struct backup_chain c;
@@ -465,9 +475,25 @@ static int verify(struct cli *cli, const char *path)
         code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
     else
         code = backup_restore_unlisted(cli, "backup verify", &c, false);
-    if (!code)
+    if (!code && !quiet)
         tell_whole(cli, &c);
     backup_chain_close(&c);
+    return code;
+}
+
+static int make_and_prune(struct cli *cli, struct backup_args a)
+{
+    struct backup_series s;
+    int code = backup_series_open(cli, &s, a.path, wall_ms());
+
+    a.path = s.next;
+    if (!code)
+        code = make(cli, &a);
+    if (!code)
+        code = verify(cli, a.path, true);
+    if (!code)
+        code = backup_series_prune(cli, &s, a.keep);
+    backup_series_close(&s);
     return code;
 }
 
@@ -480,5 +506,7 @@ int cmd_backup(struct cli *cli, int argc, char **argv)
     if (cli->keyspace)
         return cli_error(cli, EXIT_USAGE, "backup: -k does not apply: a backup "
                          "contains all keyspaces; use dump to export one");
-    return a.verify ? verify(cli, a.path) : make(cli, &a);
+    if (a.keep)
+        return make_and_prune(cli, a);
+    return a.verify ? verify(cli, a.path, false) : make(cli, &a);
 }

@@ -61,7 +61,7 @@ coat_unit_tests(
   cli/backup/backup_create cli/backup/backup_restore cli/backup/cmd_backup
   LIBS coat_daemon_test coat_cli)
 coat_unit_tests(
-  cli/backup/backup_chain cli/backup/backup_dir
+  cli/backup/backup_chain cli/backup/backup_dir cli/backup/backup_series
   WITH ${root}/tests/unit/node/shell/scratch.c
   LIBS coat_cli)
 coat_unit_tests(

@@ -1,0 +1,26 @@
+/* backup_series.h - a directory of backups that are named by their UTC time,
+ * of which `backup --keep` retains the newest. Functions return exit codes. */
+#ifndef CLIENT_CLI_BACKUP_BACKUP_SERIES_H
+#define CLIENT_CLI_BACKUP_BACKUP_SERIES_H
+
+#include <limits.h>
+
+#include "client/cli/cli.h"
+
+struct backup_series {
+    const char *parent;
+    int fd;              /* holds the lock */
+    char next[PATH_MAX]; /* the path for the new backup */
+};
+
+/* Create and lock `parent`, and delete the unfinished backups in it. Close the
+ * series after a failure too. */
+int backup_series_open(struct cli *cli, struct backup_series *s,
+                       const char *parent, uint64_t now_ms);
+/* s->next is complete: keep it and the newest `keep` - 1 others. Backups of
+ * other clusters stay, so an empty successor never displaces them. */
+int backup_series_prune(struct cli *cli, const struct backup_series *s,
+                        uint64_t keep);
+void backup_series_close(struct backup_series *s);
+
+#endif

@@ -1,0 +1,67 @@
+/* test_backup_series.c - which backups retention deletes. */
+#include <unistd.h>
+
+#include "client/cli/backup/backup_series.h"
+#include "tests/unit/client/cli/backup_made.h"
+
+/* A backup at this millisecond that keeps two. Cluster 0: it is interrupted. */
+static int take(const char *parent, unsigned ms, int cluster)
+{
+    struct cli cli = {.out = stdout, .err = stderr};
+    struct backup_series s, second;
+    struct buf items = {0};
+    struct backup_dir d;
+    int code;
+
+    assert_int_equal(backup_series_open(&cli, &s, parent, ms), 0);
+    assert_int_equal(backup_series_open(&cli, &second, parent, ms + 1),
+                     EXIT_REFUSED);
+    backup_series_close(&second);
+    assert_true(backup_dir_make(&d, s.next));
+    memset(d.m.id, 5, ID_BYTES);
+    made_item(&items, "k", 1, "v");
+    made_keyspaces(&d);
+    made_groups(&d, &items, 1, false);
+    memset(d.m.cluster, cluster, ID_BYTES);
+    assert_true(!cluster || backup_dir_finish(&d));
+    backup_dir_close(&d);
+    code = cluster ? backup_series_prune(&cli, &s, 2) : 0;
+    backup_series_close(&s);
+    buf_release(&items);
+    return code;
+}
+
+static void must_remain(const char *parent, const char *times)
+{
+    for (int ms = '0'; ms <= '9'; ms++) {
+        char name[64];
+        snprintf(name, sizeof name, "19700101T000000.00%cZ/group-1", ms);
+        assert_int_equal(!access(path_of(parent, name), F_OK),
+                         !!strchr(times, ms));
+    }
+}
+
+/* Broken: the disk fills up, or a backup that is still needed is deleted. */
+static void only_old_backups_of_this_cluster_are_deleted(void **state)
+{
+    assert_int_equal(take(*state, 2, 9), 0);
+    for (unsigned ms = 3; ms <= 7; ms++)
+        assert_int_equal(take(*state, ms, ms <= 5), 0);
+    must_remain(*state, "2457");
+    assert_int_equal(take(*state, 1, 1), 0); /* the clock was set back */
+    must_remain(*state, "125");
+    file_put(path_of(*state, "19700101T000000.001Z/notes"), slice_str("x"));
+    assert_int_equal(take(*state, 8, 1), EXIT_REFUSED);
+    must_remain(*state, "1258");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            only_old_backups_of_this_cluster_are_deleted, scratch_setup,
+            scratch_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
