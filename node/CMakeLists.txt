@@ -5,10 +5,12 @@ add_subdirectory(core)
 add_subdirectory(script)
 
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+pkg_check_modules(NODE_JSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 
 add_library(coat_shell STATIC
-  shell/background.c shell/doors.c shell/failpoint.c shell/log_limit.c
-  shell/log_writer.c shell/loop.c shell/node.c shell/scripts.c shell/start.c
+  shell/background.c shell/doors.c shell/failpoint.c
+  shell/log/log_json.c shell/log/log_limit.c shell/log/log_writer.c
+  shell/loop.c shell/node.c shell/scripts.c shell/start.c
   shell/libraries.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/loop_tour.c
@@ -41,6 +43,7 @@ add_library(coat_shell STATIC
   shell/wal/logread.c shell/wal/walfiles.c shell/wal/walopen.c)
 target_link_libraries(coat_shell PUBLIC coat_script coat_secret coat_core
   coat_store coat_rpc coat_proto resolv) # resolv: base64, for the frontends
+target_link_libraries(coat_shell PRIVATE PkgConfig::NODE_JSON)
 if(COAT_SYSTEMD)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
   target_compile_definitions(coat_shell PRIVATE COAT_SYSTEMD)

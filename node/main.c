@@ -10,7 +10,7 @@
 #include "node/front/doors.h"
 #include "node/settings.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 #include "node/shell/loop.h"
 #include "node/shell/security/initial_admin.h"
 #include "node/shell/security/plaintext_check.h"
@@ -72,6 +72,7 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN); /* until there is a loop to answer it */
     log_writer_open(STDERR_FILENO);
+    log_writer_use_json(c.log_json);
     log_set(log_writer_line, c.log_level);
     log_versions();
     settings_warn_of_unknown();

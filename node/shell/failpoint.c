@@ -130,7 +130,7 @@ bool failpoint_reached(enum failpoint point)
     n = atomic_fetch_add(&points[point].reached, 1) + 1;
     if (n < points[point].from || n > points[point].to)
         return false;
-    log_warn("failpoint_acts", "name=%s time=%lu", names[point].name, n);
+    log_warn("failpoint_acts", "name=%s count=%lu", names[point].name, n);
     switch (points[point].action) {
     case ACTION_CRASH:
         kill(getpid(), SIGKILL);

@@ -17,7 +17,7 @@
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/doors.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
@@ -251,7 +251,7 @@ static bool listen_all(struct node *n)
     for (unsigned i = 0; ok && i < n->n_loops; i++)
         ok = doors_listen(&n->loops[i], error);
     if (!ok)
-        fprintf(stderr, "coatcheckd: %s\n", error);
+        log_writer_fatal(error);
     return ok;
 }
 
@@ -376,6 +376,6 @@ int node_run(const struct node_options *o)
     stop_node(n);
     return 0;
 refuse:
-    fprintf(stderr, "coatcheckd: %s\n", error);
+    log_writer_fatal(error);
     return 1;
 }

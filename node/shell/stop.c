@@ -25,7 +25,7 @@
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/doors.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"

@@ -247,7 +247,7 @@ struct store_env *store_env_new(const struct store_env_options *options)
     e->rows.bytes_max = e->options.row_cache_bytes;
     if (getrandom(&e->row_seed, sizeof e->row_seed, 0) !=
         sizeof e->row_seed) {
-        log_error("store_random", "no random numbers");
+        log_error("store_random", "why=\"no random numbers\"");
         abort();
     }
     return e;

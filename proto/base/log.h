@@ -5,6 +5,9 @@
  * simulator's records it); without one it is dropped. Usage:
  *
  *     log_info("group_leader", "group=%u term=%" PRIu64, id, term);
+ *
+ * Put free text in quotes. Quotes, backslashes and newlines in the arguments
+ * are escaped with a backslash.
  */
 #ifndef PROTO_BASE_LOG_H
 #define PROTO_BASE_LOG_H

@@ -1,4 +1,5 @@
 """test_start.py - starting: what is refused, and what the error names."""
+import json
 import os
 import socket
 import subprocess
@@ -185,3 +186,30 @@ def sigterm_before_cluster_init_ends_with_0():
     with Cluster(nodes=1, groups=1, start=False) as c:
         c.nodes[1].start().wait_ready()
         expect(c.nodes[1].stop() == 0, "exit code 0")
+
+
+@test
+def the_environment_configures_a_node_that_logs_json():
+    """Breaks if a variable is ignored or overrides an option, or if a line of
+    the log, even that of a failed start, is not JSON."""
+    with Cluster(1, 1) as c:
+        node, path = c.nodes[1], os.path.join(c.folder, "node.yaml")
+        with open(path, "w") as f:
+            f.write(f"data: {node.data}\nlog-format: text\n")
+        node.stop()
+        node.environment = {
+            "COATCHECKD_CONFIG": path, "COATCHECKD_LOG_FORMAT": "json",
+            "COATCHECKD_LISTEN": "not used", "COATCHECKD_THREADS": "",
+            "COATCHECKD_TREADS": "2"}
+        node.start().wait_ready()
+        env = {**os.environ, **node.environment}
+        code, out = daemon(env=env)
+        expect(code == 2 and "COATCHECKD_LISTEN: listen:" in out, out)
+        code, out = daemon("--listen", node.endpoint, "--peer-listen",
+                           f"127.0.0.1:{node.peer_port}", env=env)
+        last = json.loads(out.splitlines()[-1])
+        expect(code == 1 and node.data in last["message"], out)
+        node.stop()
+        lines = [json.loads(line) for line in node.said().splitlines()]
+        ignored = [x["name"] for x in lines if x["event"] == "variable_ignored"]
+        expect(ignored == ["COATCHECKD_TREADS"], f"{ignored}")

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 #include "node/shell/node.h"
 #include "proto/base/log.h"
 

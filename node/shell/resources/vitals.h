@@ -6,7 +6,7 @@
 #define NODE_SHELL_RESOURCES_VITALS_H
 
 #include "node/core/vitals.h"
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 #include "node/shell/resources/meter.h"
 #include "node/shell/security/certificates.h"
 #include "proto/codec/message.h"

@@ -61,7 +61,7 @@ void store_pool_init(struct store_env *e)
     e->pool.last = &e->pool.first;
     thread_add(e);
     if (!e->pool.thread_count) {
-        log_error("store_thread", "cannot make a thread");
+        log_error("store_thread", "why=\"cannot make a thread\"");
         abort();
     }
 }

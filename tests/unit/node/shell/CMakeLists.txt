@@ -24,7 +24,7 @@ coat_unit_tests(
   store/stores_failing
   LIBS coat_daemon_test)
 coat_unit_tests(
-  background log_limit log_writer turns
+  background log/log_json log/log_limit log/log_writer turns
   datadir/datadir datadir/files
   peer/send_limit
   resources/cgroup resources/memory_share resources/openfiles resources/usage

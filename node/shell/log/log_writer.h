@@ -4,8 +4,8 @@
  * socket stands still, lines are queued; when the queue is full they are
  * dropped and counted. Audit lines have a larger share of it. Once the queue is
  * empty again a `log_dropped` line has the count. Any thread. */
-#ifndef NODE_SHELL_LOG_WRITER_H
-#define NODE_SHELL_LOG_WRITER_H
+#ifndef NODE_SHELL_LOG_LOG_WRITER_H
+#define NODE_SHELL_LOG_LOG_WRITER_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,10 +25,14 @@ struct log_drops {
 
 /* Write to `fd` from now on; until then it is standard error, as it is. */
 void log_writer_open(int fd);
+/* Choose the format (log_json.h), before threads start. */
+void log_writer_use_json(bool json);
 /* A sink for log_set(). */
 void log_writer_line(enum log_level level, const char *line);
-/* A message for people, with its newline. */
+/* Why the node exits, for people, with its newline. */
 void log_writer_text(const char *text);
+/* The same for an error, which is given the program's name and flushed. */
+void log_writer_fatal(const char *error);
 /* Write what is queued, waiting for at most so long. */
 void log_writer_flush(unsigned wait_ms);
 struct log_drops log_writer_drops(void);

@@ -6,8 +6,8 @@
  * over the budget are counted, and the event's next line reports the count.
  *
  * Threads: one at a time. */
-#ifndef NODE_SHELL_LOG_LIMIT_H
-#define NODE_SHELL_LOG_LIMIT_H
+#ifndef NODE_SHELL_LOG_LOG_LIMIT_H
+#define NODE_SHELL_LOG_LOG_LIMIT_H
 
 #include <stdbool.h>
 

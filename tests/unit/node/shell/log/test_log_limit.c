@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/shell/log_limit.h"
+#include "node/shell/log/log_limit.h"
 
 static const instant start = {1000};
 static struct log_limit lines;

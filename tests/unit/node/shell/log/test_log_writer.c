@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 #include "proto/base/bytes.h"
 
 enum { LINE = 1000 };

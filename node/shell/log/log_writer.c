@@ -1,5 +1,5 @@
 /* log_writer.c - see log_writer.h. */
-#include "node/shell/log_writer.h"
+#include "node/shell/log/log_writer.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/shell/log_limit.h"
+#include "node/shell/log/log_json.h"
+#include "node/shell/log/log_limit.h"
 #include "node/shell/loop.h"
 
 enum { LINE_BYTES = 4096 };
@@ -22,7 +23,8 @@ enum { LINE_BYTES = 4096 };
 static struct {
     pthread_mutex_t lock;
     int fd;
-    bool is_socket, may_block;
+    bool is_socket, may_block, json;
+    struct buf text; /* the line that was formatted last */
     struct log_limit lines;
     struct buf queue;
     size_t written; /* of it */
@@ -50,6 +52,11 @@ void log_writer_open(int fd)
     }
 }
 
+void log_writer_use_json(bool json)
+{
+    w.json = json;
+}
+
 /* As write(), with EAGAIN in place of a wait. A pipe takes PIPE_BUF bytes whole
  * or not at all, so lines of several processes do not mix. */
 static ssize_t write_now(const uint8_t *bytes, size_t size)
@@ -69,11 +76,12 @@ static ssize_t write_now(const uint8_t *bytes, size_t size)
     return write(w.fd, bytes, size);
 }
 
-static void format(enum log_level level, const char *line, unsigned left_out,
-                   char *out)
+/* The result is valid until the next call. Only JSON has a `message`. */
+static const char *format(enum log_level level, const char *line,
+                          unsigned left_out, const char *message)
 {
     static const char *const names[] = {"debug", "info", "warn", "error"};
-    char when[32], others[32] = "";
+    char when[32], others[32] = "", out[LINE_BYTES];
     struct timeval tv;
     struct tm tm;
 
@@ -82,20 +90,30 @@ static void format(enum log_level level, const char *line, unsigned left_out,
     gettimeofday(&tv, NULL);
     gmtime_r(&tv.tv_sec, &tm);
     strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%S", &tm);
-    snprintf(out, LINE_BYTES, "%s.%03dZ %-5s %.*s%s\n", when,
-             (int)(tv.tv_usec / 1000), names[level], LINE_BYTES - 128, line,
-             others);
+    snprintf(when + strlen(when), 6, ".%03dZ", (int)(tv.tv_usec / 1000));
+    w.text.size = 0;
+    if (w.json) {
+        snprintf(out, sizeof out, "%s%s", line, others);
+        log_json(when, names[level], out, message, &w.text);
+    } else {
+        snprintf(out, sizeof out, "%s %-5s %.*s%s", when, names[level],
+                 LINE_BYTES - 128, line, others);
+        buf_append(&w.text, out, strlen(out));
+    }
+    buf_append(&w.text, "\n", 2);
+    return (const char *)w.text.data;
 }
 
 static void queue_count(void)
 {
-    char line[128], text[LINE_BYTES];
+    char line[128];
+    const char *text;
 
     snprintf(line, sizeof line,
              "log_dropped lines=%" PRIu64 " audit_lines=%" PRIu64,
              w.drops.lines - w.told.lines,
              w.drops.audit_lines - w.told.audit_lines);
-    format(LOG_LEVEL_WARN, line, 0, text);
+    text = format(LOG_LEVEL_WARN, line, 0, NULL);
     buf_append(&w.queue, text, strlen(text));
     w.told = w.drops;
 }
@@ -141,22 +159,28 @@ static void put(const char *text, bool audit)
 
 void log_writer_line(enum log_level level, const char *line)
 {
-    char text[LINE_BYTES];
     unsigned left_out;
 
     pthread_mutex_lock(&w.lock);
-    if (log_limit_pass(&w.lines, line, node_now(), &left_out)) {
-        format(level, line, left_out, text);
-        put(text, !strncmp(line, "audit_", 6));
-    }
+    if (log_limit_pass(&w.lines, line, node_now(), &left_out))
+        put(format(level, line, left_out, NULL), !strncmp(line, "audit_", 6));
     pthread_mutex_unlock(&w.lock);
 }
 
 void log_writer_text(const char *text)
 {
     pthread_mutex_lock(&w.lock);
-    put(text, false);
+    put(w.json ? format(LOG_LEVEL_ERROR, "node_exit", 0, text) : text, false);
     pthread_mutex_unlock(&w.lock);
+}
+
+void log_writer_fatal(const char *error)
+{
+    char text[2 * LINE_BYTES];
+
+    snprintf(text, sizeof text, "coatcheckd: %s\n", error);
+    log_writer_text(text);
+    log_writer_flush(1000);
 }
 
 void log_writer_flush(unsigned wait_ms)

@@ -1,5 +1,5 @@
 /* log_limit.c - see log_limit.h. */
-#include "node/shell/log_limit.h"
+#include "node/shell/log/log_limit.h"
 
 #include <string.h>
 
