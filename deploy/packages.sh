@@ -24,7 +24,11 @@ TEST_PACKAGES=(
     php-illuminate-events
     prometheus-redis-exporter php-symfony-messenger php-symfony-redis-messenger
     clang-tidy shellcheck pyflakes3
-    autoconf automake libtool liblz4-dev dpkg-dev zsh fish
+    autoconf automake libtool liblz4-dev libcyaml-dev dpkg-dev zsh fish
+)
+# For tests/packages/containers, which only `tests/run --full` runs.
+CONTAINER_PACKAGES=(
+    podman runc netavark aardvark-dns iptables iproute2 python3 redis-tools
 )
 # Tests use promtool alone; in Debian 12 it comes with the server.
 if grep -qs '^VERSION_ID="12"' /etc/os-release; then

@@ -5,6 +5,7 @@ is started here ends with it. Booted machines have a network among themselves
 and no other."""
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 
@@ -56,6 +57,20 @@ class Machine:
         os.makedirs(os.path.dirname(self.root + path), exist_ok=True)
         with open(self.root + path, "w") as f:
             f.write(text)
+
+
+def unpack(base, root):
+    """A machine from the archive of a bare Debian, ready for apt."""
+    m = Machine(root)
+    os.mkdir(m.root)
+    run("tar", "-C", m.root, "-xf", base)
+    os.chmod(m.root, 0o755)
+    for name in ("/etc/resolv.conf", "/etc/hosts",
+                 "/etc/ssl/certs/ca-certificates.crt"):
+        if os.path.isdir(os.path.dirname(m.root + name)):
+            shutil.copy(name, m.root + name)
+    m.write("/etc/dpkg/dpkg.cfg.d/test", "force-unsafe-io\n")
+    return m
 
 
 class Booted(Machine):

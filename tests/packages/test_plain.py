@@ -1,26 +1,17 @@
 """test_plain.py - the packages on a bare Debian that has no systemd. Leaves
 w.model: that machine with systemd, what the packages need, and none of them."""
-import os
 import re
 import shutil
 
 from cluster import expect
-from machine import Machine, run
+from machine import run, unpack
 
 INSTALL = "cd /srv/packages; apt-get install -qy --no-install-recommends"
 
 
 def the_client_installs_without_the_daemons_libraries(w):
     """Breaks if a dependency is missing, or one of the daemon has crept in."""
-    m = w.model = Machine(f"{w.scratch}/node")
-    os.mkdir(m.root)
-    run("tar", "-C", m.root, "-xf", w.base)
-    os.chmod(m.root, 0o755)
-    for name in ("/etc/resolv.conf", "/etc/hosts",
-                 "/etc/ssl/certs/ca-certificates.crt"):
-        if os.path.isdir(os.path.dirname(m.root + name)):
-            shutil.copy(name, m.root + name)
-    m.write("/etc/dpkg/dpkg.cfg.d/test", "force-unsafe-io\n")
+    m = w.model = unpack(w.base, f"{w.scratch}/node")
     shutil.copytree(w.packages, f"{m.root}/srv/packages")
     m.sh(f"apt-get -q update; {INSTALL} ./coatcheck-client_*.deb "
          "./libcoatcheck0_*.deb ./libcoatcheck-dev_*.deb pkgconf", network=True)

@@ -19,24 +19,8 @@ SEND_SOCKET = ("import socket; s = socket.socket(); "
                "socket.send_fds(socket.socket(fileno=0), [b'.'], [s.fileno()])")
 
 
-class NetCluster(Cluster):
-    """As Cluster, with addresses 10.201.0.n; ends the namespaces too."""
-
-    def __init__(self, **how):
-        super().__init__(start=False, **how)
-        self.cuts = set()
-        self.holder = None
-        try:
-            self._enter()
-            self._wire()
-        except OSError as e:
-            self.__exit__(None)
-            raise Skipped(f"no network namespaces here: {e}") from None
-        try:
-            self.start()
-        except BaseException:
-            self.__exit__(Exception)
-            raise
+class Namespaces:
+    """A private network and mount namespace."""
 
     def _enter(self):
         """Start the process that holds the namespaces; `inside` is the prefix
@@ -53,7 +37,6 @@ class NetCluster(Cluster):
         self.inside = ["nsenter", f"--target={self.holder.pid}", "--mount",
                        "--net", "--root", "--wd",
                        *(["--user", "--preserve-credentials"] if user else [])]
-        self.prefix = [*self.inside, *self.prefix]
         self._run("ip link set lo up")
 
     def _run(self, command):
@@ -63,6 +46,36 @@ class NetCluster(Cluster):
             env={**os.environ, "PATH": os.environ["PATH"] + ":/usr/sbin"})
         if done.returncode:
             raise OSError(f"{command}: {done.stderr.strip()}")
+
+    def socket(self):
+        """A process in the clients' namespace makes it and passes it to us; a
+        socket stays in the namespace in which it was made."""
+        ours, theirs = socket.socketpair()
+        with ours, theirs:
+            subprocess.run([*self.inside, sys.executable, "-S", "-c",
+                            SEND_SOCKET], stdin=theirs, check=True)
+            return socket.socket(fileno=socket.recv_fds(ours, 1, 1)[1][0])
+
+
+class NetCluster(Namespaces, Cluster):
+    """As Cluster, with addresses 10.201.0.n; ends the namespaces too."""
+
+    def __init__(self, **how):
+        super().__init__(start=False, **how)
+        self.cuts = set()
+        self.holder = None
+        try:
+            self._enter()
+            self.prefix = [*self.inside, *self.prefix]
+            self._wire()
+        except OSError as e:
+            self.__exit__(None)
+            raise Skipped(f"no network namespaces here: {e}") from None
+        try:
+            self.start()
+        except BaseException:
+            self.__exit__(Exception)
+            raise
 
     def _wire(self):
         self._run("ip link add hub type bridge")
@@ -86,15 +99,6 @@ class NetCluster(Cluster):
         finally:
             if self.holder:
                 self.holder.communicate()
-
-    def socket(self):
-        """A process in the clients' namespace makes it and passes it to us; a
-        socket stays in the namespace in which it was made."""
-        ours, theirs = socket.socketpair()
-        with ours, theirs:
-            subprocess.run([*self.inside, sys.executable, "-S", "-c",
-                            SEND_SOCKET], stdin=theirs, check=True)
-            return socket.socket(fileno=socket.recv_fds(ours, 1, 1)[1][0])
 
     def cut(self, source, target):
         """Lose what source sends to target; the other way stays open."""

@@ -21,8 +21,13 @@ def server_program(package):
     """The server of a package, such as "redis-server=8"."""
     if package == REDIS_7:
         return redis_suite.server(build_folder())
-    place = os.path.join(build_folder(), "servers", package)
-    program = os.path.join(place, "bin", package.split("=")[0])
+    return conda_program(package, package.split("=")[0])
+
+
+def conda_program(package, name, build=None):
+    """A program of a conda-forge package."""
+    place = os.path.join(build or build_folder(), "servers", package)
+    program = os.path.join(place, "bin", name)
     os.makedirs(os.path.dirname(place), exist_ok=True)
     with open(place + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
