@@ -1,0 +1,55 @@
+{{/* The settings of coatcheckd that the chart decides. */}}
+{{- define "coatcheck.settings" -}}
+{{- $host := print "$(POD_NAME)." (include "coatcheck.domain" .) -}}
+name: {{ $host }}
+zone: $(POD_ZONE)
+data: /var/lib/coatcheck/data
+admin-socket: /run/coatcheck/admin.sock
+listen: "{{ include "coatcheck.any" . }}:7410"
+peer-listen: "{{ include "coatcheck.any" . }}:7411"
+redis-listen: "{{ include "coatcheck.any" . }}:7412"
+http-listen: "{{ include "coatcheck.any" . }}:7413"
+redis-cluster-listen: "{{ include "coatcheck.any" . }}:7414"
+advertise-client: {{ $host }}:7410
+advertise-peer: {{ $host }}:7411
+advertise-redis: {{ $host }}:7412
+advertise-redis-cluster: {{ $host }}:7414
+{{- if not .Values.restore.claim }}
+founders: {{ include "coatcheck.founders" . }}
+auto-replace: true
+initial-groups: {{ .Values.groups }}
+{{- if gt (int .Values.replicas) 1 }}
+initial-replicas: {{ .Values.replicationFactor }}
+{{- end }}
+{{- end }}
+{{- if .Values.auth.enabled }}
+initial-admin-password-file: /run/secrets/admin/password
+{{- end }}
+{{- if include "coatcheck.tlsSecret" . }}
+tls-cert: /run/secrets/tls/tls.crt
+tls-key: /run/secrets/tls/tls.key
+tls-ca: /run/secrets/tls/ca.crt
+{{- else }}
+insecure: true
+{{- end }}
+{{- if and .Values.serviceMonitor.enabled (not .Values.serviceMonitor.existingSecret) }}
+metrics-open: true
+{{- end }}
+{{- end }}
+
+{{- define "coatcheck.any" }}{{ ternary "[::]" "0.0.0.0" .Values.ipv6 }}{{ end }}
+
+{{/* Those and the user's, as environment variables. */}}
+{{- define "coatcheck.settingsEnv" -}}
+{{- $all := include "coatcheck.settings" . | fromYaml }}
+{{- range $key, $value := .Values.settings }}
+{{- if hasKey $all $key }}
+{{- fail (printf "settings.%s: the chart sets this itself" $key) }}
+{{- end }}
+{{- $_ := set $all $key $value }}
+{{- end }}
+{{- range $key, $value := $all }}
+- name: COATCHECKD_{{ $key | upper | replace "-" "_" }}
+  value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+{{- end }}
+{{- end }}

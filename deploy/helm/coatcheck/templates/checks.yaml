@@ -1,0 +1,24 @@
+{{- /* Rules that involve several values. values.schema.json has the others. */}}
+{{- $v := .Values }}
+{{- $name := include "coatcheck.name" . }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,43}[a-z0-9])?$" $name) }}
+{{- fail (printf "the name %q must start with a letter and have at most 45 characters from a-z 0-9 -: set fullnameOverride" $name) }}
+{{- end }}
+{{- if and (ne (int $v.replicas) 1) (lt (int $v.replicas) (int $v.replicationFactor)) }}
+{{- fail (printf "replicas must be 1, or at least replicationFactor (%v)" $v.replicationFactor) }}
+{{- end }}
+{{- if and $v.tls.existingSecret $v.tls.certManager.issuerRef }}
+{{- fail "set tls.existingSecret or tls.certManager.issuerRef, not both" }}
+{{- end }}
+{{- if and (include "coatcheck.tlsSecret" .) (not $v.auth.enabled) }}
+{{- fail "TLS requires auth.enabled: without users, nodes with TLS reject other pods" }}
+{{- end }}
+{{- if and (or $v.auth.existingSecret $v.serviceMonitor.existingSecret) (not $v.auth.enabled) }}
+{{- fail "auth.existingSecret and serviceMonitor.existingSecret require auth.enabled" }}
+{{- end }}
+{{- if ne (empty $v.restore.claim) (empty $v.restore.directory) }}
+{{- fail "set both restore.claim and restore.directory, or neither" }}
+{{- end }}
+{{- if and $v.restore.claim (gt (int $v.replicas) (int $v.replicationFactor)) }}
+{{- fail "restore needs replicas to be at most replicationFactor: scale up after clearing it" }}
+{{- end }}

@@ -1,0 +1,121 @@
+# See docs/how-to/kubernetes.md.
+
+image:
+  # Required: where you pushed the image of deploy/container.
+  repository: ""
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of secrets.
+  pullSecrets: []
+
+# The number of nodes: at least `replicationFactor`, or 1 for development.
+replicas: 3
+
+# These two apply only when the cluster is formed.
+groups: 6
+replicationFactor: 3
+
+# More settings of coatcheckd (docs/reference/configuration.md).
+settings:
+  log-format: json
+
+# The node sizes its caches by the memory limit.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+# Each node's volume. Kubernetes does not let an upgrade change these.
+storage:
+  size: 10Gi
+  className: ""
+
+auth:
+  # Form the cluster with the user `admin`. TLS requires this.
+  enabled: true
+  # A secret with the key `password`. By default, the chart generates one.
+  existingSecret: ""
+
+# Set one of these to use TLS on all ports.
+tls:
+  # A secret with the keys tls.crt, tls.key and ca.crt.
+  existingSecret: ""
+  certManager:
+    # Such as {name: my-ca, kind: ClusterIssuer}. It must provide ca.crt.
+    issuerRef: {}
+    # More names by which clients reach the cluster.
+    dnsNames: []
+
+# At most one node per machine: required, preferred or none.
+antiAffinity: required
+
+zones:
+  # Spread the pods evenly across zones: required, preferred or none.
+  spread: preferred
+  # The label of the machines that names their zone.
+  topologyKey: topology.kubernetes.io/zone
+  # The label of a pod from which the node takes its zone.
+  podLabel: topology.kubernetes.io/zone
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+networkPolicy:
+  # Only the nodes may reach the peer port.
+  enabled: true
+  # Who may reach the other ports, as a policy's `from` list. Empty: anyone.
+  clients: []
+
+serviceMonitor:
+  # Needs the Prometheus Operator.
+  enabled: false
+  interval: 15s
+  labels: {}
+  # A secret with the `username` and `password` of a user with the role
+  # `operator`. Without it, the metrics need no login.
+  existingSecret: ""
+
+backup:
+  enabled: false
+  schedule: "17 3 * * *"
+  # The number of backups to keep.
+  keep: 7
+  # Capture all groups at the same point.
+  consistent: true
+  # A backup that takes longer is stopped.
+  deadlineSeconds: 21600
+  # The volume for backups. By default, the chart creates one.
+  existingClaim: ""
+  size: 50Gi
+  className: ""
+
+# Set both when installing to form the cluster from a backup.
+restore:
+  # The volume that has the backup, and the backup's directory in it.
+  claim: ""
+  directory: ""
+
+# For the backup, restore and scale-down jobs.
+jobResources:
+  requests: {cpu: 100m, memory: 256Mi}
+
+# Set the three numbers to null where the platform assigns them.
+podSecurityContext:
+  runAsUser: 7410
+  runAsGroup: 7410
+  fsGroup: 7410
+  fsGroupChangePolicy: OnRootMismatch
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+
+# Listen on IPv6, for clusters whose pods have such addresses.
+ipv6: false
+clusterDomain: cluster.local
+fullnameOverride: ""
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+nodeAffinity: {}
+tolerations: []
+priorityClassName: ""
