@@ -227,7 +227,8 @@ def whole_life(tls):
     with release(tls) as r:
         r.helm("replicas=3")
         members = r.settle(3)
-        expect({node["zone"] for node in members} == set("abc"), f"{members}")
+        nodes = r.ask("node", "list")["nodes"]
+        expect({node["zone"] for node in nodes} == set("abc"), f"{nodes}")
         r.wait_service()
         stranger = r.pod(0).exec("coatcheck", "-e", r.endpoints, "get", "key",
                                  *["--ca=/run/secrets/tls/ca.crt"] * tls)
