@@ -227,7 +227,7 @@ def whole_life(tls):
     with release(tls) as r:
         r.helm("replicas=3")
         members = r.settle(3)
-        nodes = r.ask("node", "list")["nodes"]
+        nodes = r.ask("node", "list")
         expect({node["zone"] for node in nodes} == set("abc"), f"{nodes}")
         r.wait_service()
         stranger = r.pod(0).exec("coatcheck", "-e", r.endpoints, "get", "key",
