@@ -152,8 +152,8 @@ struct coat_options {
     size_t size; /* set by COAT_OPTIONS */
 
     /* Nodes to contact first, as "host:port,[v6]:port", at most 64. The others
-     * are learned from them. Default "127.0.0.1:7410". Or "unix:/PATH", a
-     * node's admin socket: then all goes through that node. */
+     * are learned from them, and reached through them if need be. Default
+     * "127.0.0.1:7410". With "unix:/PATH", all goes through an admin socket. */
     const char *endpoints;
     const char *keyspace; /* default "default" */
     enum coat_consistency consistency;

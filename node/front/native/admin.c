@@ -21,6 +21,26 @@ void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
     buf_release(&out);
 }
 
+struct hint native_hint(struct loop *l, const struct reply *r)
+{
+    struct hint h = {0};
+    const struct map_node *m;
+
+    if (!r->hint_node && r->status != STATUS_NOT_LEADER &&
+        r->status != STATUS_MOVED && r->status != STATUS_UNAVAILABLE)
+        return h;
+    h.group = r->hint_group;
+    h.node = r->hint_node;
+    if (!l->shard)
+        return h;
+    h.epoch = shard_map(l->shard)->epoch;
+    m = r->hint_node ? map_node_find(shard_map(l->shard), r->hint_node)
+                     : NULL;
+    if (m)
+        h.address = slice_str(m->client_address);
+    return h;
+}
+
 void admin_map(struct loop *l, uint64_t conn, uint64_t id,
                struct slice payload)
 {

@@ -452,26 +452,6 @@ static bool start_listening(struct loop *l, char *error)
 
 /* ---- replies ---- */
 
-struct hint native_hint(struct loop *l, const struct reply *r)
-{
-    struct hint h = {0};
-    const struct map_node *m;
-
-    if (!r->hint_node && r->status != STATUS_NOT_LEADER &&
-        r->status != STATUS_MOVED && r->status != STATUS_UNAVAILABLE)
-        return h;
-    h.group = r->hint_group;
-    h.node = r->hint_node;
-    if (!l->shard)
-        return h;
-    h.epoch = shard_map(l->shard)->epoch;
-    m = r->hint_node ? map_node_find(shard_map(l->shard), r->hint_node)
-                     : NULL;
-    if (m)
-        h.address = slice_str(m->client_address);
-    return h;
-}
-
 struct client *native_client(const struct native *d, uint64_t conn)
 {
     uint32_t place = (uint32_t)conn >> DOOR_BITS;

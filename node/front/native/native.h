@@ -100,8 +100,6 @@ bool native_part(struct loop *l, uint64_t conn, uint64_t id,
                  struct slice part);
 /* Bytes that wait to be sent to it; 0 when it has gone. */
 size_t native_waiting(const struct loop *l, uint64_t conn);
-/* Where a request with this reply should go next time. */
-struct hint native_hint(struct loop *l, const struct reply *r);
 /* As struct door has it. */
 void native_reply(struct loop *l, const struct effect *e);
 
@@ -178,6 +176,8 @@ void watch_turn(struct loop *l);
 
 /* ---- admin.c, status.c: requests to the node itself, from `conn` ---- */
 
+/* Where a request with this reply should go next time. */
+struct hint native_hint(struct loop *l, const struct reply *r);
 void admin_map(struct loop *l, uint64_t conn, uint64_t id,
                struct slice payload);
 void admin_init(struct loop *l, uint64_t conn, uint64_t id,

@@ -170,8 +170,10 @@ static void a_newer_map_is_fetched_when_a_slot_has_moved(void **state)
         t->f.map->owner[s] = 1 + t->f.map->owner[s] % 8;
     assert_int_equal(set(t, "k", "w").status, COAT_OK);
     assert_int_equal(t->f.log[1].node, fake_leader(&t->f, "k")->id);
-    coat_client_counters(t->c, &after);
-    assert_true(after.map_fetches > before.map_fetches);
+    do { /* the hint may have been quicker than the map */
+        uv_run(&t->loop, UV_RUN_ONCE);
+        coat_client_counters(t->c, &after);
+    } while (after.map_fetches == before.map_fetches);
     stop(t);
 }
 

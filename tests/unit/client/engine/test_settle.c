@@ -588,7 +588,8 @@ static void the_voids_of_a_pipeline_go_together(void **state)
     assert_true(routes_set_leader(
         &t->c->routes, fake_hint(&t->f, fake_group(&t->f, "k")).group,
         next->id));
-    too_long(t);
+    while (t->c->ready.count < WRITES) /* bytes in flight count as movement */
+        too_long(t);
     for (unsigned round = 0; round < 3; round++) { /* voids, first, rest */
         while (next->n_held < (round == 1 ? 1 : WRITES - 1))
             uv_run(&t->loop, UV_RUN_ONCE);
