@@ -16,7 +16,7 @@ coat_fuzz(fuzz_await SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_await.c
 coat_fuzz(fuzz_question SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_question.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/pubsub/broadcast_message.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/pubsub/channels.c
-  LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/question)
+  LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/question)
 coat_fuzz(fuzz_pieces SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_pieces.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/answer.c
   LIBS coat_rpc coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/pieces)
