@@ -3,6 +3,7 @@
 #include "tests/unit/node/shell/with_users.h"
 
 #include "node/front/authorize.h"
+#include "proto/codec/relay.h"
 #include "proto/op/watch.h"
 
 /* Every reply begins with its status; that to an operation has it inside. */
@@ -57,6 +58,8 @@ static void request_of(uint16_t type, struct buf *out)
         watch_of("k", 1, out);
     else if (type == MESSAGE_JOIN)
         join_request_encode(&join, out);
+    else if (type == MESSAGE_RELAY)
+        relay_header(buf_grow(out, RELAY_HEADER_BYTES), 1, MESSAGE_INIT);
 }
 
 static enum status try(struct ask *a, uint16_t type)
