@@ -22,9 +22,9 @@ struct relay_request {
 
 /* Writes the header to `out`, and returns it. */
 static inline struct slice relay_header(uint8_t out[RELAY_HEADER_BYTES],
-                                        uint32_t node, uint16_t type)
+                                        uint32_t to, uint16_t type)
 {
-    put_u32(out, node);
+    put_u32(out, to);
     put_u16(out + 4, type);
     return slice_of(out, RELAY_HEADER_BYTES);
 }
