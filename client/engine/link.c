@@ -610,6 +610,7 @@ static void link_check(struct link *l, instant too_old)
            !is_moving(l, too_old)) {
         peer_suspect(c, l->peer, SUSPECT_SILENT);
         engine_delay(c, l->queue.first);
+        fallback_note(l, STATUS_TIMEOUT);
     }
 }
 

@@ -1,5 +1,6 @@
 """test_forwarded.py - clients that cannot reach the advertised addresses."""
 import contextlib
+import itertools
 import json
 import os
 import socket
@@ -8,8 +9,9 @@ import struct
 import wire
 from cluster import Cluster, expect, wait_until
 from harness import test
-from proxy import Proxies
+from proxy import Proxies, Proxy
 from test_backup import WAITING, ask
+from test_moves import counting
 from test_users import add, done, log_in
 from test_watch import Watch, _begin, _same, _stored
 
@@ -25,14 +27,30 @@ class Forwarded(Cluster):
         return self.entry or super().endpoints
 
 
+class Balancer(Proxy):
+    """Gives each connection to the next node."""
+
+    def __init__(self, c):
+        self.ports = itertools.cycle([n.port for n in c.nodes.values()])
+        super().__init__(None, 0, 0)
+
+    target = property(lambda self: next(self.ports), lambda *_: None)
+
+
 @contextlib.contextmanager
 def hidden(**how):
     """A cluster, and the proxies that it advertises. They refuse clients."""
     with Forwarded(groups=3, start=False, **how) as c, Proxies(c, 0) as proxies:
-        for proxy in proxies.all:
-            proxy.refuses = True
+        hide(proxies.all)
         c.start()
         yield c, proxies.all
+
+
+def hide(proxies):
+    for proxy in proxies:
+        proxy.refuses = True
+        for pair in list(proxy.pairs):
+            proxy._cut(pair)
 
 
 def catch_up(c, watch):
@@ -93,6 +111,38 @@ def silent_addresses_are_not_waited_for():
         for words in (*(["set", key, "1"] for key in "abc"), ["scan"],
                       ["node", "list"], ["node", "drain", "2", "--wait"]):
             ask(c, "--timeout", "3600000", *words, seconds=15)
+
+
+@test(full=True)
+def order_holds_while_routes_change():
+    """Breaks if a write or an event is lost, repeated or reordered when a route
+    changes, or if the client stays with the balancer for good."""
+    with hidden() as (c, proxies), contextlib.closing(Balancer(c)) as balancer:
+        c.entry = balancer.endpoint
+        watch = Watch(c)
+        _begin(c, watch)
+
+        def progress():
+            seen = watch.take()
+            wait_until(lambda: watch.take() > seen + 500, 60, "more events")
+
+        with counting(c, "n"):
+            for number in c.nodes:
+                progress()
+                with c.without(number, asleep=number == 2):
+                    progress()
+            for shift in (1, 0):
+                hide(proxies)
+                progress()
+                for i, proxy in enumerate(proxies):
+                    proxy.target = c.nodes[(i + shift) % 3 + 1].port
+                    proxy.refuses = False
+                wait_until(lambda: all(p.pairs for p in proxies), 60, "dialed")
+                progress()
+            wait_until(lambda: not balancer.pairs, 60, "all routes are direct")
+            progress()
+        catch_up(c, watch)
+        watch.interrupt()
 
 
 @test(plain="it has users of its own")
