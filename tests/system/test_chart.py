@@ -169,6 +169,90 @@ def release(tls):
         yield Release(kubelet, tls)
 
 
+def replace_pods(r, members):
+    """A rolling update, an empty volume, and all at once."""
+    old = [r.pod(n) for n in range(3)]
+    r.wait_service(3)
+    r.helm("settings.slow-ms=200")
+    expect(r.settle(3) == members, "the rolling update changed the members")
+    for pod in old:
+        expect(pod.exits == [0] and pod.hook.returncode == 0,
+               f"{pod.name} stopped with {pod.exits} after {pod.hook}")
+
+    r.kubectl("delete pvc/data-coatcheck-0 pod/coatcheck-0")
+    replaced = r.settle(3)
+    expect(replaced[0]["node"] != members[0]["node"] and
+           replaced[1:] == members[1:], f"after an empty volume: {replaced}")
+    expect(min(r.kubelet.serving) == 2,
+           f"the Service had {r.kubelet.serving} pods")
+
+    r.kubelet.rotate([pod.name for pod in old])
+    expect(r.settle(3) == replaced, "the restart changed the members")
+
+
+def scale(r):
+    first = [r.pod(n) for n in range(3)]
+    r.helm("settings.slow-ms=200,replicas=5")
+    nodes = {node["node"] for node in r.settle(5)}
+    r.kubelet.wait(lambda: nodes == {
+        replica["node"] for group in r.ask("map")["groups"][1:]
+        for replica in group["replicas"]}, "all five nodes have data")
+    notes = r.helm("settings.slow-ms=200,replicas=3")
+    r.settle(3)
+    r.kubectl(re.search(r"kubectl (.* delete pvc .*)", notes)[1])
+    r.helm("settings.slow-ms=200,replicas=4")
+    r.settle(4)
+    expect(first == [r.pod(n) for n in range(3)], "scaling restarted a node")
+
+
+def back_up_and_restore(r):
+    r.helm("settings.slow-ms=200,replicas=4,backup.enabled=true,backup.keep=2,"
+           "backup.schedule=@yearly")
+    for job in ("first", "second", "third"):
+        r.kubectl(f"create job {job} --from=cronjob/coatcheck-backup")
+        r.wait_job(job)
+    backups = os.listdir(r.kubelet.volume("coatcheck-backup") + "/coatcheck")
+    expect(len(backups) == 2, f"backups: {backups}")
+    r.k.run("helm", "uninstall", "coatcheck")
+    r.kubectl("delete pvc -l app.kubernetes.io/instance=coatcheck,"
+              "app.kubernetes.io/component=node")
+    r.helm("restore.claim=coatcheck-backup,"
+           f"restore.directory=coatcheck/{max(backups)}")
+    r.wait_job("coatcheck-restore")
+    r.helm("replicas=3")
+    r.settle(3)
+
+
+def whole_life(tls):
+    with release(tls) as r:
+        r.helm("replicas=3")
+        members = r.settle(3)
+        nodes = r.ask("node", "list")
+        expect({node["zone"] for node in nodes} == set("abc"), f"{nodes}")
+        r.wait_service()
+        stranger = r.pod(0).exec("coatcheck", "-e", r.endpoints, "get", "key",
+                                 *["--ca=/run/secrets/tls/ca.crt"] * tls)
+        expect(stranger.returncode == 4, f"without a login: {stranger}")
+        with r.under_load() as load:
+            replace_pods(r, members)
+            scale(r)
+        back_up_and_restore(r)
+        load.verify()
+
+
+@test(slow=True)
+def pods_of_the_chart_move_lose_volumes_and_scale():
+    """Breaks if any of this loses an acknowledged write, or needs a command
+    other than helm and kubectl."""
+    whole_life(tls=False)
+
+
+@test(slow=True)
+def pods_of_the_chart_do_the_same_with_tls():
+    """Breaks if a node, probe or job cannot use the shared certificate."""
+    whole_life(tls=True)
+
+
 @test(slow=True)
 def one_pod_grows_to_three_which_kubernetes_keeps_available():
     """Breaks if new founders form a second cluster, or if scaling down or
