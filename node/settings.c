@@ -178,6 +178,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         break;
     case OPT_CHECK: s->check = true; break;
     case ARGP_KEY_ARG:
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
         argp_failure(state, 2, 0, "unexpected argument '%s'", arg);
         break;
     default:
@@ -191,6 +192,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
 /* Templates produce empty variables for values that are not set. */
 static const char *variable(const char *name)
 {
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
     const char *value = getenv(name);
 
     return value && *value ? value : NULL;
@@ -223,6 +225,7 @@ bool settings_read(int argc, char **argv, struct settings *s)
 
     *s = (struct settings){.config = variable(PREFIX "CONFIG")};
     argp_err_exit_status = 2;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
     if (argp_parse(&argp, argc, argv, 0, NULL, s) ||
         (s->config && !read_file(s->config)))
         return false;
