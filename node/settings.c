@@ -174,6 +174,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     switch (key) {
     case 'c': s->config = arg; break;
     case 'h':
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
         argp_state_help(state, state->out_stream, ARGP_HELP_STD_HELP);
         break;
     case OPT_CHECK: s->check = true; break;
