@@ -1,9 +1,11 @@
 """test_metrics.py - what Prometheus gets of real nodes, judged by its own tool,
 and compared with the manual and the alert rules."""
+import json
 import os
 import re
 import shutil
 import subprocess
+import tempfile
 
 from cluster import BUSY, Cluster, authority_of, expect, wait_until
 from harness import skip, test
@@ -51,24 +53,40 @@ def compare_with_manual(text):
                f"{family} has {len(seen)} values of {label}")
 
 
-def compare_with_rules(text):
-    """Each metric that a rule names is served, with those labels' values."""
+def compare_with_queries(text, file, queries):
+    """Each metric that a query names is served, with those labels' values."""
     served = samples(text)
-    named = re.findall(r"\b(coatcheck_\w+)(\{[^}]*\})?",
-                       text_of(MONITORING, "alerts.yml"))
-    expect(len(named) > 15, f"alerts.yml names only {named}")
+    named = re.findall(r"\b((?:coatcheck|process)_\w+)(\{[^}]*\})?", queries)
+    expect(len(named) > 15, f"{file} names only {named}")
     for name, matchers in named:
         series = [labels for n, labels, _ in served if n == name]
-        expect(series, f"alerts.yml names {name}, which is not served")
-        for label, values in re.findall(r'(\w+)[=!~]+"([^"]*)"', matchers):
+        expect(series, f"{file} names {name}, which is not served")
+        for label, values in re.findall(r'(\w+)[=!~]+"([^"$]*)"', matchers):
             unknown = set(values.split("|")) - {s.get(label) for s in series}
             expect(not unknown, f"{name} has no {label} {unknown}")
+
+
+def check_dashboard(text):
+    """Its queries are PromQL, and group by labels that their metrics have."""
+    panels = json.loads(text_of(MONITORING, "dashboard.json"))["panels"]
+    queries = [target["expr"].replace("$__rate_interval", "1m")
+               for panel in panels for target in panel.get("targets", ())]
+    compare_with_queries(text, "dashboard.json", "\n".join(queries))
+    served = {name: {"instance", *labels} for name, labels, _ in samples(text)}
+    for labels, name in re.findall(r"by \((.*?)\).*?(coatcheck_\w+)",
+                                   "\n".join(queries)):
+        expect(set(labels.split(", ")) <= served[name], f"{name} by {labels}")
+    rules = [{"record": f"q{i}", "expr": q} for i, q in enumerate(queries)]
+    with tempfile.NamedTemporaryFile("w") as f:
+        json.dump({"groups": [{"name": "dashboard", "rules": rules}]}, f)
+        f.flush()
+        promtool("check", "rules", f.name)
 
 
 @test
 def metrics_tell_what_happened_and_are_those_of_the_manual():
     """Breaks if Prometheus refuses the page, if a figure does not move with
-    what it counts, or if manual or alert rules name what is not there."""
+    what it counts, or if manual, rules or dashboard name what is missing."""
     with Cluster(groups=3, secure=True, options=("--threads", "2")) as c:
         c.wait_homes()
         nodes, first = c.nodes.values(), c.nodes[1]
@@ -106,7 +124,8 @@ def metrics_tell_what_happened_and_are_those_of_the_manual():
         text = fetch(first, "/metrics?groups=1")[1]
     expect('op="lock"' not in text, "an operation between nodes has a series")
     compare_with_manual(text)
-    compare_with_rules(text)
+    compare_with_queries(text, "alerts.yml", text_of(MONITORING, "alerts.yml"))
+    check_dashboard(text)
     promtool("check", "metrics", stdin=text)
 
 
