@@ -108,11 +108,13 @@ and its service.")
     DESTINATION /etc/needrestart/conf.d)
   install(FILES ${debian}/sysusers.conf RENAME coatcheck.conf
     DESTINATION lib/sysusers.d)
-  # Debian 12 has it below /lib, Debian 13 below /usr/lib.
+  set(units ${debian}/coatcheckd.service ${debian}/coatcheck-backup.service
+    ${debian}/coatcheck-backup.timer)
+  # Debian 12 has them below /lib, Debian 13 below /usr/lib.
   if(release VERSION_EQUAL 12)
-    install(FILES ${debian}/coatcheckd.service DESTINATION /lib/systemd/system)
+    install(FILES ${units} DESTINATION /lib/systemd/system)
   else()
-    install(FILES ${debian}/coatcheckd.service DESTINATION lib/systemd/system)
+    install(FILES ${units} DESTINATION lib/systemd/system)
   endif()
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/
     DESTINATION share/doc/coatcheck-server FILES_MATCHING PATTERN *.md

@@ -110,6 +110,25 @@ def three_nodes_run_as_the_manual_says(w):
             expect(re.search(part, status), f"no {part}: {status}")
 
 
+def the_timer_keeps_a_series_of_backups(w):
+    """Breaks if the timer runs unasked, if its unit cannot reach a secure
+    cluster, or if the manual's drop-in does not work."""
+    m = w.nodes[1]  # the one that is purged later
+    m.sh("systemctl is-enabled coatcheck-backup.timer", fails=True)
+    m.sh("systemctl enable --now coatcheck-backup.timer;"
+         "systemctl list-timers | grep coatcheck-backup.service;"
+         "systemctl start coatcheck-backup;"
+         "coatcheck backup verify /var/lib/coatcheck-backups/2*")
+    with open(f"{w.root}/docs/how-to/backup.md") as f:
+        block = re.search(r"^    \[Service\]\n(    .*\n)+", f.read(), re.M)[0]
+    m.write("/etc/systemd/system/coatcheck-backup.service.d/override.conf",
+            textwrap.dedent(block))
+    m.sh("install -d -o coatcheck /mnt/backups; systemctl daemon-reload;"
+         "for i in 1 2 3; do systemctl start coatcheck-backup; done")
+    kept = m.sh("ls /mnt/backups/*/manifest").split()
+    expect(len(kept) == 2, f"kept: {kept}")
+
+
 def still_the_same_processes(w):
     pids = [m.unit("MainPID") for m in w.nodes]
     expect(pids == w.pids, f"{w.pids} have become {pids}")
