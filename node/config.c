@@ -311,40 +311,43 @@ static bool take_security(const struct settings *f, struct node_options *o)
            take_flag("insecure", f->insecure, &s->insecure);
 }
 
-/* A list of client addresses; `*n` counts them. */
+/* A list of client addresses. */
+struct address_list {
+    struct address v[JOIN_MEMBERS_MAX];
+    unsigned n;
+};
+
 static bool take_members(const char *name, const char *text, char *out,
-                         size_t size, unsigned *n)
+                         size_t size, struct address_list *m)
 {
-    struct address members[JOIN_MEMBERS_MAX];
     char error[ADDRESS_ERROR_SIZE];
 
-    *n = 0;
+    m->n = 0;
     if (!text)
         return true;
     if (strlen(text) >= size)
         return bad(name, "the value is too long");
-    if (address_parse_list(slice_str(text), 7410, members, JOIN_MEMBERS_MAX, n,
+    if (address_parse_list(slice_str(text), 7410, m->v, JOIN_MEMBERS_MAX, &m->n,
                            error) != STATUS_OK)
         return bad(name, error);
     snprintf(out, size, "%s", text);
     return true;
 }
 
-static bool take_bootstrap(const struct settings *f, struct node_options *o)
+static bool take_bootstrap(const struct settings *f, struct node_options *o,
+                           struct address_list *founders)
 {
-    unsigned n;
-
     if (!take_members("founders", f->founders, o->founders, sizeof o->founders,
-                      &n) ||
+                      founders) ||
         !take_number("initial-groups", f->initial_groups, 1, GROUP_COUNT_MAX,
                      &o->initial_groups) ||
         !take_number("initial-replicas", f->initial_replicas, 1,
                      REPLICA_COUNT_MAX, &o->initial_replicas))
         return false;
-    if (!n && (o->initial_groups || o->initial_replicas))
+    if (!founders->n && (o->initial_groups || o->initial_replicas))
         return bad(o->initial_groups ? "initial-groups" : "initial-replicas",
                    "requires founders to be set");
-    if (o->initial_replicas > n)
+    if (o->initial_replicas > founders->n)
         return bad("initial-replicas", "must not exceed the number of "
                                        "founders");
     return take_path("initial-admin-password-file",
@@ -352,16 +355,40 @@ static bool take_bootstrap(const struct settings *f, struct node_options *o)
                      o->initial_admin_password_file);
 }
 
+/* Extend `join` by the founders that it lacks. */
+static bool add_founders(struct node_options *o, struct address_list *join,
+                         const struct address_list *founders)
+{
+    for (unsigned i = 0; i < founders->n; i++) {
+        size_t used = strlen(o->join), room = sizeof o->join - used;
+        char text[ADDRESS_MAX + 1];
+        bool listed = false;
+
+        for (unsigned k = 0; k < join->n; k++)
+            listed |= address_equal(&join->v[k], &founders->v[i]);
+        if (listed)
+            continue;
+        address_format(&founders->v[i], text);
+        if (join->n == JOIN_MEMBERS_MAX ||
+            snprintf(o->join + used, room, "%s%s", used ? "," : "", text) >=
+                (int)room)
+            return bad("founders", "together with join, the list is too long");
+        join->v[join->n++] = founders->v[i];
+    }
+    return true;
+}
+
 /* Whom to join, and as what. */
 static bool take_joining(const struct settings *f, struct node_options *o)
 {
-    unsigned n;
+    struct address_list founders, join;
 
-    if (!take_members("join", f->join ? f->join : f->founders, o->join,
-                      sizeof o->join, &n) ||
+    if (!take_bootstrap(f, o, &founders) ||
+        !take_members("join", f->join, o->join, sizeof o->join, &join) ||
+        !add_founders(o, &join, &founders) ||
         !take_flag("auto-replace", f->auto_replace, &o->auto_replace))
         return false;
-    if (o->auto_replace && !n)
+    if (o->auto_replace && !join.n)
         return bad("auto-replace", "requires founders or join to be set");
     if (f->zone && !zone_name_fits(slice_str(f->zone)))
         return bad("zone", "use up to 32 characters from A-Z a-z 0-9 . _ -");
@@ -398,7 +425,7 @@ static bool take(const struct settings *f, struct config *c)
         !take_refused(f->refused_data, &o->refused_data) ||
         !take_skipped(f->skip_entry, o->skipped))
         return false;
-    return take_bootstrap(f, o) && take_joining(f, o) && take_numbers(f, o);
+    return take_joining(f, o) && take_numbers(f, o);
 }
 
 int config_read(int argc, char **argv, struct config *c)

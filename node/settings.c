@@ -132,7 +132,7 @@ static const struct argp_option options[] = {
      "--name", 0},
     {"join", OPT_JOIN, "HOST:PORT,...", 0,
      "client addresses of other nodes: an empty node joins their cluster, and "
-     "a member looks for its peers there (default: --founders)", 0},
+     "a member looks for its peers there; --founders are included", 0},
     {"zone", OPT_ZONE, "NAME", 0,
      "for a new node: its failure domain, such as a rack (default: none)", 0},
     {"weight", OPT_WEIGHT, "N", 0,

@@ -29,6 +29,7 @@ struct dialer {
      * used as soon as it is there. */
     struct lookup *lookup;
     struct lookup_found found; /* CONNECTING; from `next` on still to try */
+    unsigned address_count;
     unsigned next;
     instant begun;         /* of the latest try */
     instant give_up_at;    /* CONNECTING: the time for all of them is over */
@@ -281,8 +282,19 @@ static void try_next(struct dialer *d, const char *why)
     fail(d, why);
 }
 
+static int compare_addresses(const void *a, const void *b)
+{
+    const union lookup_address *x = a;
+
+    return memcmp(a, b, x->any.sa_family == AF_INET ? sizeof x->v4
+                                                    : sizeof x->v6);
+}
+
 static void begin_connecting(struct dialer *d)
 {
+    d->address_count = d->found.n;
+    if (d->options.rotate) /* name servers shuffle their answers */
+        qsort(d->found.at, d->found.n, sizeof *d->found.at, compare_addresses);
     move(d, DIALER_CONNECTING);
     d->give_up_at = instant_add((instant){uv_now(d->loop)},
                                 d->options.connect_timeout);
@@ -504,6 +516,11 @@ void *dialer_user(const struct dialer *d)
 const struct address *dialer_address(const struct dialer *d)
 {
     return &d->options.address;
+}
+
+unsigned dialer_address_count(const struct dialer *d)
+{
+    return d->address_count;
 }
 
 duration dialer_try_age(const struct dialer *d)

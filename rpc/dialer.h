@@ -43,7 +43,8 @@ struct dialer_options {
     duration backoff_min;     /* above 0 */
     duration backoff_max;
     uint64_t seed; /* of the jitter */
-    uint16_t rotate; /* start so far into the list of a name's addresses */
+    uint16_t rotate; /* above 0: sort a name's addresses, and start so far into
+                        the list */
     struct tls_dialling tls;
     struct dial_queue *line; /* it is WAITING until it has a place there; NULL:
                                it takes no turns. Borrowed until dialer_free */
@@ -106,6 +107,8 @@ duration dialer_pause(const struct dialer *d);
 
 /* How long ago the latest try began. */
 duration dialer_try_age(const struct dialer *d);
+/* How many addresses the name had when it last resolved; 0: it never has. */
+unsigned dialer_address_count(const struct dialer *d);
 
 /* The connection while UP and not being closed, else NULL. */
 struct conn *dialer_conn(const struct dialer *d);

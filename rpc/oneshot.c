@@ -30,6 +30,8 @@ static void end(struct oneshot *e, enum status st, const char *detail,
 {
     struct oneshot_how how = e->how;
 
+    if (how.address_count)
+        *how.address_count = dialer_address_count(e->dialer);
     oneshot_free(e);
     how.done(how.arg, st, detail, h, payload);
 }

@@ -16,6 +16,7 @@ struct oneshot_how {
     struct address to;
     duration timeout;   /* for all of it */
     uint16_t rotate;    /* see dialer_options */
+    unsigned *address_count; /* optional: set for `to`, before `done` */
     struct tls_dialling tls;
     /* Connected: send one request. */
     void (*say)(struct conn *c, void *arg);

@@ -283,6 +283,8 @@ class Kubelet(threading.Thread):
                     host = f"{e['hostname']}." if "hostname" in e else ""
                     serving += not host
                     text += f"{e['addresses'][0]} {host}{service}.{DOMAIN}\n"
+                    if host:
+                        text += f"{e['addresses'][0]} {service}.{DOMAIN}\n"
         with open(self.hosts, "r+") as f:  # in place: it is mounted
             f.write(text.ljust(2048, "\n"))
         self.serving.add(serving)

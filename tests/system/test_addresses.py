@@ -252,6 +252,23 @@ class NamedCluster(NetCluster):
 
 
 @test(full=True)
+def an_empty_founder_asks_every_address_of_a_name():
+    """No member knows its new address, and `db` also leads to itself."""
+    with NamedCluster(groups=1, secure=False) as c:
+        node = c.nodes[2]
+        node.kill()
+        shutil.rmtree(node.data)
+        node.move(7420)
+        c.nodes[1].kill()
+        c.nodes[1].move(7420)
+        c.nodes[1].extra = []
+        c.nodes[1].start().wait_ready()
+        node.extra = ["--founders", node.endpoint, "--join", "db:7420"]
+        node.start()
+        wait_until(lambda: "node_joined" in node.said(), 60, "it joins")
+
+
+@test(full=True)
 def names_stay_while_their_ip_addresses_change():
     with NamedCluster(groups=1, secure=False) as c:
         c.set("a", b"1")

@@ -235,6 +235,29 @@ def empty_founders_do_not_form_a_second_cluster():
 
 
 @test(full=True)
+def survivors_stop_an_empty_founder_at_a_new_address():
+    """Only their `founders` setting leads there; the map does not."""
+    for tls in False, True:
+        with Declared(4, founders=1, admin=tls, tls=tls) as c:
+            c.run(1, 2, 3)
+            for n in 2, 3:
+                c.wait_log(n, "node_joined")
+            for n in 1, 2, 3:
+                c.nodes[n].kill()
+            for node in c.nodes.values():
+                node.extra += ["--founders", c.nodes[4].endpoint]
+            for n in 2, 3:
+                c.nodes[n].extra += ["--join", c.nodes[2].endpoint]
+            c.run(2, 3)
+            for threads in "1", "2":  # a restart makes it forget
+                c.nodes[4].extra += ["--threads", threads]
+                c.run(4)
+                c.wait_log(4, "a cluster already exists")
+                c.nodes[4].kill()
+                c.expect_blank(4)
+
+
+@test(full=True)
 def a_namesake_replaces_only_a_silent_node_and_only_if_configured():
     with Declared(4) as c:
         c.run(1, 2, 3)

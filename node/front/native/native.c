@@ -12,6 +12,7 @@
 #include "node/front/audit.h"
 #include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
+#include "node/shell/bootstrap/bootstrap.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
@@ -215,6 +216,12 @@ static void on_locate(struct client *c, uint64_t id, struct slice payload)
 {
     struct buf reply = {0};
 
+    /* Without an answer, the member keeps asking at short intervals. */
+    if (bootstrap_located(c->native->l, &c->pass.arrival, c->pass.from,
+                          payload)) {
+        conn_finish(c->conn, STATUS_CLOSED, NULL);
+        return;
+    }
     links_locate(c->native->l, payload, &reply);
     native_send(c->native->l, native_number(c), id, MESSAGE_LOCATE_REPLY,
                 buf_slice(&reply));

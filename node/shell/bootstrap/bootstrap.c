@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/peer/discovery_message.h"
 #include "node/shell/bootstrap/admin_request.h"
 #include "node/shell/bootstrap/init_step.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/join.h"
+#include "node/shell/post.h"
+#include "proto/auth/login.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "proto/map/founding.h"
@@ -18,8 +21,9 @@
 enum {
     ASK_MS = 5000,
     PAUSE_MS = 1000,  /* between surveys while nothing happens */
-    LISTEN_MS = 3000, /* for calls from a surviving member; longer than its
-                         connection timeout plus PEER_REDIAL_MS */
+    LISTEN_MS = 3000, /* for calls from a surviving member; longer than
+                         DISCOVERY_PROBE_MS, and than its connection timeout
+                         plus PEER_REDIAL_MS */
     EAGER_MS = 3 * LISTEN_MS,
     REMIND_MS = 60000,
 };
@@ -152,7 +156,7 @@ static void act(struct node *n)
     struct founding_action a = founding_next(b->founders, b->n, true);
     const struct founder *self = NULL;
     const struct query *failed = NULL;
-    bool exists = n->expected_by[0];
+    bool exists;
 
     for (unsigned i = b->n; i-- > 0;) {
         const struct founder *f = &b->founders[i];
@@ -160,14 +164,15 @@ static void act(struct node *n)
             failed = &b->queries[i];
         if (!memcmp(f->row.directory, n->dir.directory, ID_BYTES))
             self = f;
-        exists |= f->state == INIT_STATE_ACTIVE;
+        if (f->state == INIT_STATE_ACTIVE)
+            join_note_member(n, f->address);
     }
-    exists &= n->dir.init == INIT_STATE_BLANK;
+    exists = n->dir.init == INIT_STATE_BLANK && n->expected_by[0];
     b->next = instant_add(node_now(), MS(PAUSE_MS));
     update_plan(n, self && !failed && !exists);
     if (exists)
-        report(b, "a cluster already exists, so this node will not form one "
-                  "and has to join it (docs/how-to/bootstrap.md)");
+        report(b, "a cluster already exists (heard from %s), so this node "
+                  "has to join it (docs/how-to/bootstrap.md)", n->expected_by);
     else if (self && a.verdict == FOUNDING_STEP)
         follow(n, &a, self);
     else if (failed && failed->rejected)
@@ -281,6 +286,41 @@ void bootstrap_tick(struct node *n)
     } else if (instant_reached(node_now(), b->next)) {
         survey(n, b);
     }
+}
+
+/* ---- calls from members ---- */
+
+struct caller {
+    struct post post;
+    char address[ADDRESS_MAX + 1];
+};
+
+static void note_caller(struct loop *main, struct post *p)
+{
+    struct caller *c = CONTAINER_OF(p, struct caller, post);
+
+    join_note_member(main->node, c->address);
+    free(c);
+}
+
+bool bootstrap_located(struct loop *l, const struct arrival *way,
+                       const char *from, struct slice request)
+{
+    const struct node_options *o = &l->node->o;
+    /* The same trust as on the peer port. */
+    bool trusted = way->certified == CERTIFIED_NODE || !o->security.cert[0] ||
+                   o->security.plain_too;
+    struct discovery_message m;
+    struct caller *c;
+
+    if (l->shard || !o->founders[0] || !trusted ||
+        !discovery_message_decode(request, &m) || m.kind != DISCOVERY_LOCATE)
+        return false;
+    c = xcalloc(1, sizeof *c);
+    c->post.run = note_caller;
+    snprintf(c->address, sizeof c->address, "%s", from);
+    post_to(l, &l->node->loops[0], &c->post);
+    return true;
 }
 
 /* ---- status ---- */

@@ -33,8 +33,10 @@ struct joining {
     enum status told;          /* the last trouble, ... */
     char trouble[TROUBLE_SIZE]; /* ... in words */
     bool lasting;              /* --join */
-    bool rejected;             /* this attempt's admin password was */
-    unsigned misses;           /* attempts in a row that found no member */
+    bool rejected;             /* the admin password, in this attempt */
+    unsigned addresses, asked; /* of the host name of members[at] */
+    bool refused;              /* by one of those addresses */
+    unsigned misses;           /* entries in a row that led to no member */
 
     join_done *done;           /* of who has invited us; NULL: nobody waits */
     void *arg;
@@ -142,16 +144,19 @@ static bool is_a_members(enum status st)
            st != STATUS_BAD_MESSAGE;
 }
 
+static bool is_miss(enum status st)
+{
+    return st == STATUS_CONNECTION || st == STATUS_TIMEOUT ||
+           st == STATUS_NOT_INITIALISED;
+}
+
 static void note_trouble(struct node *n, enum status st, const char *detail)
 {
     struct joining *j = n->joining;
-    bool miss = st == STATUS_CONNECTION || st == STATUS_TIMEOUT ||
-                st == STATUS_NOT_INITIALISED;
     char member[ADDRESS_MAX + 1];
 
-    j->misses = miss ? MIN_OF(j->misses + 1, j->n_members) : 0;
     /* A member's refusal says more than a miss, and so does the bootstrap. */
-    if (miss && j->lasting &&
+    if (is_miss(st) && j->lasting &&
         ((j->told && j->misses < j->n_members) ||
          (n->o.founders[0] && !n->expected_by[0] && !j->told)))
         return;
@@ -166,8 +171,16 @@ static void note_trouble(struct node *n, enum status st, const char *detail)
 static void in_trouble(struct node *n, enum status st, const char *detail)
 {
     struct joining *j = n->joining;
+    /* A name in `join` may stand for many nodes, this one included. */
+    bool last = !j->lasting || ++j->asked >= j->addresses;
 
+    j->refused |= !is_miss(st);
+    j->misses = j->refused ? 0 : MIN_OF(j->misses + last, j->n_members);
     note_trouble(n, st, detail);
+    if (!last)
+        return;
+    j->asked = 0;
+    j->refused = false;
     j->at = (j->at + 1) % j->n_members;
     j->next = instant_add(node_now(),
                           MS(j->at && may_change(st) ? 0 : PAUSE_MS));
@@ -185,7 +198,7 @@ static void on_reply(void *arg, enum status st, const char *detail,
     struct cluster_map *map = NULL;
     struct join_reply m = {0};
     struct error_reply e;
-    char text[TROUBLE_SIZE];
+    char text[TROUBLE_SIZE], member[ADDRESS_MAX + 1];
 
     j->oneshot = NULL;
     if (n->dir.init != INIT_STATE_BLANK || n->stopping)
@@ -200,8 +213,9 @@ static void on_reply(void *arg, enum status st, const char *detail,
         m = (struct join_reply){.status = STATUS_BAD_MESSAGE};
     snprintf(text, sizeof text, "%.*s", (int)MIN_OF(m.detail.size, 500u),
              m.detail.size ? (const char *)m.detail.data : "");
+    address_format(&j->members[j->at], member);
     if (j->lasting && h->type == MESSAGE_JOIN_REPLY && is_a_members(m.status))
-        address_format(&j->members[j->at], n->expected_by);
+        join_note_member(n, member);
     if (m.status == STATUS_UNAUTHENTICATED && j->rejected)
         snprintf(text, sizeof text,
                  "the password in initial-admin-password-file was rejected: "
@@ -266,6 +280,8 @@ void join_tick(struct node *n)
     if (j->oneshot || !instant_reached(node_now(), j->next))
         return;
     how.to = j->members[j->at];
+    how.rotate = j->lasting ? (uint16_t)(j->asked + 1) : 0;
+    how.address_count = &j->addresses;
     how.tls = certificates_dialling(n, ""); /* no map says who is there */
     j->oneshot = oneshot_new(n->peer_conns, &how);
 }
@@ -346,9 +362,17 @@ enum status join_invited(struct node *n, const struct invite *i, instant until,
     return STATUS_OK;
 }
 
+void join_note_member(struct node *n, const char *who)
+{
+    if (n->dir.init == INIT_STATE_BLANK && !n->expected_by[0])
+        snprintf(n->expected_by, sizeof n->expected_by, "%s", who);
+}
+
 bool join_found_no_cluster(const struct node *n)
 {
-    return n->joining && n->joining->misses >= n->joining->n_members;
+    const struct joining *j = n->joining;
+
+    return j && j->lasting && j->misses >= j->n_members;
 }
 
 const char *join_trouble(const struct node *n)

@@ -33,6 +33,9 @@ MUST_CHECK enum status join_invited(struct node *n, const struct invite *i,
                                     char *error);
 
 void join_tick(struct node *n);
+/* `who` is a member of a running cluster. A blank node remembers the first one
+ * in node.expected_by, and then takes no part in forming a cluster. */
+void join_note_member(struct node *n, const char *who);
 /* Has it tried every address in `join` without a sign of a cluster? */
 bool join_found_no_cluster(const struct node *n);
 /* What keeps it from joining, for status; NULL: nothing, or it does not. */

@@ -331,7 +331,8 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
 
     if (st == STATUS_WRONG_VERSION)
         why = "the peer speaks another version";
-    if (st == STATUS_OK && l->n->dir.init == INIT_STATE_BLANK)
+    if (st == STATUS_OK && l->n->dir.init == INIT_STATE_BLANK &&
+        !l->n->expected_by[0])
         snprintf(l->n->expected_by, sizeof l->n->expected_by, "node %u",
                  hello.node);
     if (st == STATUS_OK && heal_wants(l, &hello)) {

@@ -562,6 +562,74 @@ static void http_cert_is_used_or_named(void **state)
         "http-key: hk\n"), NULL);
 }
 
+static void bootstrap_settings_must_fit_together(void **state)
+{
+    struct config c = read_good("", "-c", file_with(*state,
+        "data: /x\nfounders: [a, b]\ninitial-groups: 5\ninitial-replicas: 2\n"
+        "initial-admin-password-file: /p\nauto-replace: yes\n"), NULL);
+
+    assert_int_equal(c.node.initial_groups, 5);
+    assert_int_equal(c.node.initial_replicas, 2);
+    assert_string_equal(c.node.initial_admin_password_file, "/p");
+    assert_true(c.node.auto_replace);
+    read_bad("founders", "twice", "--data=/x", "--founders=a,a:7410", NULL);
+    read_bad("initial-groups", "requires founders", "--data=/x", "--join=a",
+             "--initial-groups=1", NULL);
+    read_bad("initial-replicas", "requires founders", "--data=/x",
+             "--initial-replicas=1", NULL);
+    read_bad("initial-groups", "1..1024", "--data=/x", "--founders=a",
+             "--initial-groups=1025", NULL);
+    read_bad("initial-replicas", "number of founders", "--data=/x",
+             "--founders=a,b", "--initial-replicas=3", NULL);
+    read_bad("auto-replace", "founders or join", "--data=/x", "--auto-replace",
+             NULL);
+    read_bad("initial-admin-password-file", "file name", "--data=/x",
+             "--initial-admin-password-file=", NULL);
+}
+
+static void join_includes_the_founders(void **state UNUSED)
+{
+    struct config c = read_good("", "--data=/x", "--founders=a,b:1", NULL);
+    char full[512] = "--join=a";
+
+    assert_string_equal(c.node.join, "a:7410,b:1");
+    c = read_good("", "--data=/x", "--founders=a:7410,b:1", "--join=c,a", NULL);
+    assert_string_equal(c.node.join, "c,a,b:1");
+    for (unsigned i = 1; i < 64; i++)
+        snprintf(full + strlen(full), sizeof full - strlen(full), ",n%u", i);
+    read_good("", "--data=/x", "--founders=a", full, NULL);
+    read_bad("founders", "too long", "--data=/x", "--founders=b", full, NULL);
+}
+
+static void variables_rank_between_options_and_file(void **state)
+{
+    static char zone[] = "COATCHECKD_ZONE=variable",
+                name[] = "COATCHECKD_NAME=variable",
+                weight[] = "COATCHECKD_WEIGHT=",
+                insecure[] = "COATCHECKD_INSECURE=false",
+                json[] = "COATCHECKD_LOG_FORMAT=JSON",
+                xml[] = "COATCHECKD_LOG_FORMAT=xml", config[4096];
+    static char *variables[] = {json, zone, name, weight, insecure, config,
+                                NULL};
+    char **before = environ;
+    struct config c;
+
+    snprintf(config, sizeof config, "COATCHECKD_CONFIG=%s", file_with(*state,
+             "data: /x\nzone: file\nname: file\nweight: 7\ninsecure: true\n"));
+    environ = variables;
+    c = read_good("", "--name=option", NULL);
+    assert_string_equal(c.node.security.name, "option");
+    assert_string_equal(c.node.zone, "variable");
+    assert_int_equal(c.node.weight, 7); /* an empty variable is not set */
+    assert_false(c.node.security.insecure);
+    assert_true(c.log_json);
+    variables[0] = xml;
+    read_bad("COATCHECKD_LOG_FORMAT: log-format", "text or json", NULL);
+    read_bad("coatcheckd: log-format", "text or json", "--log-format=x", NULL);
+    assert_false(read_good("", "--log-format=text", NULL).log_json);
+    environ = before;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -586,6 +654,9 @@ int main(void)
         T(the_cluster_port_is_a_second_redis_address),
         T(settings_of_tls_are_whole_or_named),
         T(http_cert_is_used_or_named),
+        T(bootstrap_settings_must_fit_together),
+        T(join_includes_the_founders),
+        T(variables_rank_between_options_and_file),
         T(data_directory_has_to_be_given),
         T(check_config_reads_all_and_starts_nothing),
     };

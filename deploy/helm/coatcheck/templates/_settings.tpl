@@ -16,6 +16,7 @@ advertise-redis: {{ $host }}:7412
 advertise-redis-cluster: {{ $host }}:7414
 {{- if not .Values.restore.claim }}
 founders: {{ include "coatcheck.founders" . }}
+join: {{ include "coatcheck.domain" . }}:7410
 auto-replace: true
 initial-groups: {{ .Values.groups }}
 {{- if gt (int .Values.replicas) 1 }}
