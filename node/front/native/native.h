@@ -72,7 +72,8 @@ struct native {
     struct buf refusal;   /* the same as a frame, for one guest too many */
     struct calls relayed; /* requests that other nodes serve: relay.c */
     uint64_t ticket_salt; /* keeps their tickets apart from an earlier run's */
-    struct calls unacked; /* parts sent to other nodes: relay_target.c */
+    struct calls unacked; /* parts for other nodes: relay_target.c */
+    TAILQ_HEAD(, unacked) unsent; /* those that wait for room, oldest first */
 };
 
 static inline struct native *native_of(const struct loop *l)

@@ -36,6 +36,7 @@ void relay_init(struct native *d)
 {
     calls_init(&d->relayed, RELAYED_MAX);
     calls_init(&d->unacked, RELAYED_MAX);
+    TAILQ_INIT(&d->unsent);
     secret_random((uint8_t *)&d->ticket_salt, sizeof d->ticket_salt);
 }
 
@@ -67,9 +68,8 @@ bool relay_send(struct loop *l, const struct relay_mail *m)
     buf_u64(&b, m->number);
     buf_append(&b, m->payload.data, m->payload.size);
     sent = links_mail(l->node, m->node, DOOR_NATIVE, buf_slice(&b),
-                      m->kind == RELAY_PART || m->kind == RELAY_REQUEST
-                          ? budget(BUDGET_PEER_OUTPUT)
-                          : MAIL_PENDING_MAX);
+                      m->kind == RELAY_REQUEST ? budget(BUDGET_PEER_OUTPUT)
+                                               : MAIL_PENDING_MAX);
     buf_release(&b);
     return sent;
 }

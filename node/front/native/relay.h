@@ -9,7 +9,8 @@
  * Mail is lost when a peer connection breaks. A watch still has no gaps: its
  * next part is sent only after the last one was acknowledged, and it ends if
  * that takes too long. The entry node holds an acknowledgement back while the
- * client is slow to read.
+ * client is slow to read. The target holds parts back while the peer connection
+ * is busy; they count against the shard's budget for watch output.
  *
  * For node/front/native/ only. */
 #ifndef NODE_FRONT_NATIVE_RELAY_H

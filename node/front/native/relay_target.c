@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/core/peer/hello.h"
+#include "node/shell/peer/links.h"
 #include "proto/codec/codec.h"
 
 enum {
@@ -13,10 +15,13 @@ enum {
     ACK_MS = 30000,
 };
 
-/* A part that was sent. */
+/* A part of a watch, until the entry node acknowledges it. */
 struct unacked {
     struct taken taken;
     uint64_t ticket;
+    uint64_t number;  /* in native.unacked */
+    struct buf bytes; /* not empty: it is in native.unsent */
+    TAILQ_ENTRY(unacked) in_unsent;
 };
 
 static uint64_t conn_of(const struct relay_mail *m)
@@ -30,9 +35,14 @@ bool relay_is_remote(uint64_t conn)
     return (uint32_t)conn >> DOOR_BITS == REMOTE_PLACE;
 }
 
+static uint32_t node_of(uint64_t conn)
+{
+    return (uint32_t)(conn >> 32) / HELLO_SHARDS_MAX;
+}
+
 static bool send_to(struct loop *l, uint64_t conn, struct relay_mail m)
 {
-    m.node = (uint32_t)(conn >> 32) / HELLO_SHARDS_MAX;
+    m.node = node_of(conn);
     m.loop = (uint32_t)(conn >> 32) % HELLO_SHARDS_MAX;
     return relay_send(l, &m);
 }
@@ -62,39 +72,90 @@ void relay_target_watch_ended(struct loop *l, const struct effect *e)
     buf_release(&out);
 }
 
-static void release_part(struct loop *l, uint64_t number, struct unacked *u)
+static void dequeue(struct loop *l, struct unacked *u)
 {
-    (void)calls_take(&native_of(l)->unacked, number);
+    if (u->bytes.size)
+        TAILQ_REMOVE(&native_of(l)->unsent, u, in_unsent);
+    buf_release(&u->bytes);
+}
+
+static void release_part(struct loop *l, struct unacked *u)
+{
+    (void)calls_take(&native_of(l)->unacked, u->number);
+    dequeue(l, u);
     watch_tell_taken(l, &u->taken);
     free(u);
 }
 
 /* The watch ends first, so that no part follows the lost one. */
-static void on_part_lost(void *loop, uint64_t number, void *user)
+static void lose_part(struct loop *l, struct unacked *u)
 {
-    struct unacked *u = user;
-
-    watch_cancel(loop, (struct origin){.conn = u->taken.conn, .id = u->ticket},
+    watch_cancel(l, (struct origin){.conn = u->taken.conn, .id = u->ticket},
                  false);
-    release_part(loop, number, u);
+    release_part(l, u);
+}
+
+/* The other half is left to replication and to requests. */
+static bool has_room(const struct loop *l, const struct unacked *u)
+{
+    return links_mail_backlog(l->node, node_of(u->taken.conn)) <=
+           budget(BUDGET_PEER_OUTPUT) / 2;
+}
+
+static void send_part(struct loop *l, struct unacked *u, struct slice part)
+{
+    const struct relay_mail m = {.kind = RELAY_PART, .ticket = u->ticket,
+                                 .number = u->number, .payload = part};
+
+    if (send_to(l, u->taken.conn, m))
+        dequeue(l, u);
+    else
+        lose_part(l, u);
+}
+
+/* Send what now has room. `node` 0: to all nodes. */
+static void send_unsent(struct loop *l, uint32_t node)
+{
+    struct unacked *u, *next;
+
+    for (u = TAILQ_FIRST(&native_of(l)->unsent); u; u = next) {
+        next = TAILQ_NEXT(u, in_unsent);
+        if (node && node != node_of(u->taken.conn))
+            continue;
+        if (has_room(l, u))
+            send_part(l, u, buf_slice(&u->bytes));
+        else if (node)
+            return;
+    }
 }
 
 void relay_target_part(struct loop *l, const struct taken *t, uint64_t id,
                        struct slice part)
 {
-    struct relay_mail m = {.kind = RELAY_PART, .ticket = id, .payload = part};
+    struct native *d = native_of(l);
     struct unacked *u = xmalloc(sizeof *u);
 
-    *u = (struct unacked){*t, id};
-    if (calls_add(&native_of(l)->unacked, instant_add(node_now(), MS(ACK_MS)),
-                  u, &m.number) != STATUS_OK ||
-        !send_to(l, t->conn, m))
-        on_part_lost(l, m.number, u);
+    *u = (struct unacked){.taken = *t, .ticket = id};
+    if (calls_add(&d->unacked, instant_add(node_now(), MS(ACK_MS)), u,
+                  &u->number) != STATUS_OK) {
+        lose_part(l, u);
+    } else if (has_room(l, u)) {
+        send_part(l, u, part);
+    } else {
+        buf_append(&u->bytes, part.data, part.size);
+        TAILQ_INSERT_TAIL(&d->unsent, u, in_unsent);
+    }
+}
+
+static void on_expired(void *loop, uint64_t number UNUSED, void *user)
+{
+    lose_part(loop, user);
 }
 
 void relay_target_tick(struct loop *l)
 {
-    calls_expire(&native_of(l)->unacked, node_now(), on_part_lost, l);
+    calls_expire(&native_of(l)->unacked, node_now(), on_expired, l);
+    send_unsent(l, 0);
 }
 
 /* ---- requests ---- */
@@ -137,7 +198,8 @@ void relay_target_receive(struct loop *l, const struct relay_mail *m)
     }
     if (m->kind == RELAY_CANCEL)
         watch_cancel(l, from, false);
+    send_unsent(l, m->node); /* before this watch's next part */
     u = calls_find(&native_of(l)->unacked, m->number);
     if (u && u->ticket == m->ticket && u->taken.conn == from.conn)
-        release_part(l, m->number, u);
+        release_part(l, u);
 }

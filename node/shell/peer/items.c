@@ -180,6 +180,13 @@ bool links_mail(struct node *n, uint32_t node, unsigned door,
     return false;
 }
 
+size_t links_mail_backlog(const struct node *n, uint32_t node)
+{
+    return links_can_mail(n, node)
+               ? conn_pending(link_of(n->links, node)->lanes[CHANNEL_BULK].conn)
+               : 0;
+}
+
 void links_turn(struct node *n)
 {
     struct links *l = n->links;

@@ -31,6 +31,8 @@ bool links_can_mail(const struct node *n, uint32_t node);
  * node already. */
 bool links_mail(struct node *n, uint32_t node, unsigned door,
                 struct slice bytes, size_t pending_max);
+/* The bytes that mail to that node would wait behind; 0 if not connected. */
+size_t links_mail_backlog(const struct node *n, uint32_t node);
 /* Once a turn: shards hear that a node takes its frames again. */
 void links_turn(struct node *n);
 /* EFFECT_BREAK, from any loop. */
