@@ -40,7 +40,7 @@
 enum {
     STOP_MS = 15000,
     ANSWERS_MS = 3000,
-    REMOVED_ANSWERS_MS = 6000, /* its admin socket stays open for up to 5 s */
+    REMOVED_ANSWERS_MS = 6000, /* it keeps listening for up to 5 s */
     REPLIES_MS = 2000,
     WORKERS_MS = 2000,
 };

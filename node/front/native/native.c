@@ -195,12 +195,12 @@ static enum status may_ask_node(struct client *c, uint16_t type,
     return st;
 }
 
-/* `node remove self --wait` polls the admin socket and can ask no other node.
- * So a removed node keeps the socket open for one more poll. */
+/* `node remove self --wait` can ask no other node if it polls through the admin
+ * socket or a forwarded port. So a removed node listens for one more poll. */
 static bool lingers(const struct native *d)
 {
-    return d->socket && d->l->node->dir.init == INIT_STATE_REMOVED &&
-           !instant_reached(node_now(), d->polled_until);
+    return !instant_reached(node_now(), d->polled_until) &&
+           d->l->node->dir.init == INIT_STATE_REMOVED;
 }
 
 static void note_poll(struct native *d)
@@ -298,8 +298,11 @@ static void on_relay(struct client *c, const struct frame_header *h,
         st = may_ask_node(c, m.type, &why);
     }
     c->asked++;
-    if (st == STATUS_OK && m.type == MESSAGE_STATUS)
+    if (st == STATUS_OK && m.type == MESSAGE_STATUS) {
         st = authorize_allows(&c->pass, RIGHT_OPERATE, "STATUS", &why);
+        if (st == STATUS_OK)
+            note_poll(c->native);
+    }
     if (st == STATUS_OK)
         st = relay_ask(c, h->id, deadline_of(h, node_now()), &m, &why);
     if (st != STATUS_OK)
@@ -645,10 +648,10 @@ static bool owes(const struct loop *l)
 
 static void stop(struct loop *l)
 {
-    listener_free(native_of(l)->listener);
-    native_of(l)->listener = NULL;
     if (lingers(native_of(l)))
         return; /* stop_loop() calls this again */
+    listener_free(native_of(l)->listener);
+    native_of(l)->listener = NULL;
     pipe_listener_free(native_of(l)->socket);
     native_of(l)->socket = NULL;
 }
