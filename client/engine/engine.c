@@ -115,7 +115,7 @@ static bool shuns(struct coat_client *c, const struct link *l)
     return foreign;
 }
 
-/* The best node that is not suspect; the best one if all are. */
+/* The route to the group's best node: see fallback.c. */
 static struct peer *choose_peer(struct coat_client *c, const struct request *r)
 {
     uint16_t nodes[REPLICA_COUNT_MAX];

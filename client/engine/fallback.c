@@ -18,7 +18,7 @@ enum {
     RESUME_TICKS = 100,
 };
 
-/* Is it another cluster's? Only a map can say that this has changed. */
+/* If it is another cluster's, ask for a map: only that can change it. */
 static bool is_usable(struct coat_client *c, const struct peer *p)
 {
     if (p->foreign)

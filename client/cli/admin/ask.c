@@ -72,8 +72,18 @@ static void done(struct ask *a)
 
 static void log_in(struct ask_leg *leg);
 
-/* If both fail, the node's own address tells more, unless rights are lacking.
- */
+/* It should have named the cluster, but has not: it is blank, has lost its map,
+ * or belongs to another cluster that runs an earlier release. */
+static bool is_unknown(const struct ask_leg *leg)
+{
+    return leg->ask->cluster && leg->ask->level >= RELAY_LEVEL &&
+           leg->identified && !leg->node;
+}
+
+static const char unknown_node[] =
+    "a node without this cluster's map answers at its address";
+
+/* If both legs fail, report the direct one, unless rights are lacking. */
 static void fail(struct ask_leg *leg, enum status status, struct slice detail)
 {
     struct ask *a = leg->ask;
@@ -82,6 +92,11 @@ static void fail(struct ask_leg *leg, enum status status, struct slice detail)
     if (leg->over)
         return;
     close_leg(leg);
+    if (denied && is_unknown(leg)) { /* it does not speak for the cluster */
+        denied = false;
+        status = STATUS_CONNECTION;
+        detail = slice_str(unknown_node);
+    }
     if (leg == &a->direct || !a->status || denied || (a->sent && !a->node))
         set_status(a, status, detail);
     if (denied || (a->direct.over && a->fallback.over))
@@ -124,7 +139,9 @@ static void put_question(struct ask_leg *leg, bool first)
 
 static void log_in(struct ask_leg *leg)
 {
-    if (!login.user[0] || leg->ask->anonymous)
+    bool trusted = leg->ask->tls || !is_unknown(leg);
+
+    if (!login.user[0] || leg->ask->anonymous || !trusted)
         put_question(leg, leg->ask->goes_on);
     else if (dialer_conn(leg->dialer))
         login_send(&login, dialer_conn(leg->dialer));
@@ -145,23 +162,26 @@ static void on_identity(struct ask_leg *leg, const struct frame_header *header,
 {
     struct ask *a = leg->ask;
     uint8_t cluster[ID_BYTES];
-    bool direct = leg == &a->direct, blank;
+    bool direct = leg == &a->direct, other;
+    char why[64];
 
     leg->identified = true;
     leg->node = login_identity(header, payload, cluster);
     if (!a->cluster)
         return;
-    blank = !leg->node && a->level >= RELAY_LEVEL;
+    other = a->node && a->node != leg->node;
     if (leg->node && memcmp(cluster, a->cluster, ID_BYTES) != 0) {
         fail(leg, STATUS_CONNECTION,
              slice_str("a node of another cluster answers at its address"));
-    } else if (blank && (!direct || !a->node)) {
-        fail(leg, STATUS_NOT_INITIALISED, slice_str(""));
-    } else if (!direct && a->node && a->node != leg->node &&
-               a->level < RELAY_LEVEL) {
+    } else if (is_unknown(leg) && (!direct || a->type != MESSAGE_STATUS)) {
+        fail(leg, STATUS_NOT_INITIALISED,
+             slice_str(a->node ? unknown_node : ""));
+    } else if (other && direct && leg->node) {
+        snprintf(why, sizeof why, "node %u answers at its address", leg->node);
+        fail(leg, STATUS_CONNECTION, slice_str(why));
+    } else if (other && !direct && a->level < RELAY_LEVEL) {
         fail(leg, STATUS_CONNECTION, slice_str(""));
-    } else if (direct && a->node && !a->fallback.over &&
-               (blank || (leg->node && leg->node != a->node))) {
+    } else if (is_unknown(leg) && !a->fallback.over) {
         leg->held = true;
     } else {
         /* A request to any node may be a write: it takes only one way. */

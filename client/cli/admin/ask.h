@@ -22,14 +22,14 @@ struct ask_leg {
     struct dialer *dialer; /* NULL: not begun */
     uint32_t node;         /* that has identified itself */
     bool identified, over;
-    bool held; /* the wrong node: it is asked only if the relay fails */
+    bool held; /* an unknown node: its status is asked if the relay fails */
 };
 
 struct ask {
     /* the question */
     struct address address;
     struct tls_context *tls; /* NULL: plain. The same in all of one call */
-    uint16_t type;        /* MESSAGE_MAP, _STATUS, _INIT */
+    uint16_t type;        /* of the message */
     struct slice payload; /* borrowed */
     bool anonymous;       /* without a login */
     /* If there is `goes_on`: this OperateRequest goes before it, on the same

@@ -6,6 +6,8 @@
 #include <cmocka.h>
 
 #include "client/cli/admin/ask.h"
+#include "client/engine/login.h"
+#include "proto/codec/relay.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: a status would be shown for the wrong node, or for none. */
@@ -88,12 +90,38 @@ static void silence_and_absence_are_told_apart(void **state)
     nodes_stop(t);
 }
 
+/* Broken: another cluster of an earlier release would get the password, and
+ * its denial would end the whole command. */
+static void a_node_that_names_no_cluster_gets_no_password(void **state)
+{
+    struct nodes *t = nodes_prepare(1);
+    struct ask a = {.address = *listener_address(t->f.nodes->listener),
+                    .type = MESSAGE_STATUS, .cluster = t->f.map->cluster,
+                    .level = RELAY_LEVEL, .node = 1};
+
+    (void)state;
+    t->f.nodes->not_initialised = true;
+    t->f.nodes->login = STATUS_UNAUTHENTICATED;
+    fake_thread_start(&t->f);
+    ask_login(&(struct login){.user = "anna"});
+    ask_all(&a, 1, MS(60000));
+    assert_int_equal(a.status, STATUS_OK);
+    ask_release(&a, 1);
+    a.type = MESSAGE_INIT;
+    ask_all(&a, 1, MS(60000));
+    assert_int_equal(a.status, STATUS_NOT_INITIALISED);
+    assert_false(a.sent);
+    ask_login(&(struct login){0});
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_answer_belongs_to_its_question),
         cmocka_unit_test(waiting_is_told),
         cmocka_unit_test(silence_and_absence_are_told_apart),
+        cmocka_unit_test(a_node_that_names_no_cluster_gets_no_password),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
