@@ -38,9 +38,10 @@ class Balancer(Proxy):
 
 
 @contextlib.contextmanager
-def hidden(**how):
+def hidden(groups=3, **how):
     """A cluster, and the proxies that it advertises. They refuse clients."""
-    with Forwarded(groups=3, start=False, **how) as c, Proxies(c, 0) as proxies:
+    with Forwarded(groups=groups, start=False, **how) as c, \
+            Proxies(c, 0) as proxies:
         hide(proxies.all)
         c.start()
         yield c, proxies.all
@@ -95,7 +96,6 @@ def one_endpoint_is_enough_for_every_command():
             ask(new, "restore", backup)
             expect(ask(new, "count") == ask(c, "count"), "all keys are back")
         c.nodes[1].kill()
-        proxies[0].refuses = True
         expect([n["reachable"] for n in c.status()["nodes"]] ==
                [False, True, True], "a dead node is reported")
 
@@ -165,3 +165,110 @@ def relayed_requests_need_the_same_rights():
                                     (wire.STATUS, ACTIVITY, INIT, RELAY))):
                 stranger.send(wire.frame(wire.REQUEST, RELAY, payload))
                 expect(stranger.receive()[1] == wire.ERROR, f"{payload}")
+
+
+@test(full=True)
+def a_relayed_watch_ends_with_its_rights():
+    """Breaks if TLS or a login needs an advertised address, or if the leader
+    keeps serving a user who has lost the right to read."""
+    with hidden(replicas=1, secure=True) as (c, _):
+        tls = c.prefix
+
+        def become(user):
+            log_in(c, user)
+            c.prefix += tls
+
+        c.entry = c.nodes[1].endpoint
+        add(c, "root", "admin")
+        become("root")
+        for user, verb, *role in (("anna", "revoke", "reader"),
+                                  ("bert", "disable")):
+            add(c, user, "reader")
+            become(user)
+            watch = Watch(c, name=user)
+            become("root")
+            _begin(c, watch)
+            catch_up(c, watch)
+            expect(not done(c, "user", verb, user, *role).err, "all confirm")
+            ask(c, "mset", *(f"secret{i // 2}" for i in range(24)))
+            expect(watch.process.wait(60) == 4, watch.said())
+            with watch.events:
+                expect(b"secret" not in watch.events.read(), "it saw no more")
+            ask(c, "del", *(f"secret{i}" for i in range(12)))
+        expect(all(n["reachable"] for n in c.status()["nodes"]), "status")
+
+
+@test(full=True, plain="it has users of its own")
+def no_node_answers_for_another():
+    """Breaks if the member at a dead node's address confirms a change of
+    rights in its place."""
+    with hidden() as (c, proxies):
+        c.entry = c.nodes[1].endpoint
+        add(c, "root", "admin")
+        log_in(c, "root")
+        c.nodes[3].kill()
+        proxies[2].target, proxies[2].refuses = c.nodes[2].port, False
+        done(c, "role", "add", "some", "--read", "default",
+             words="this change yet (node 2 answers at its address)")
+
+
+@test(full=True)
+def an_idle_watch_follows_leaders_that_the_endpoint_does_not_host():
+    """Breaks if the relay keeps asking a former leader."""
+    with hidden(nodes=5) as (c, _):
+        leader = c.wait_leader(1)
+        hosts = {node for group, node in c.replicas_seen() if group == 1}
+        c.entry = c.nodes[min(set(c.nodes) - hosts)].endpoint
+        watch = Watch(c)
+        c.entry = c.nodes[min(hosts - {leader})].endpoint
+        _begin(c, watch)
+        c.nodes[leader].kill()
+        catch_up(c, watch)
+        watch.interrupt()
+
+
+@test(full=True)
+def nodes_are_removed_through_one_port():
+    """Breaks if `--wait` misses the end, also of the endpoint's own node."""
+    with hidden(nodes=5, options=("--threads", "2")) as (c, _):
+        c.entry = c.nodes[4].endpoint
+        c.set("k", b"v")
+        for number in (5, 4):
+            ask(c, "node", "remove", str(number), "--wait", seconds=100)
+        c.entry = c.nodes[1].endpoint
+        wait_until(lambda: len(c.status()["nodes"]) == 3, 60, "three are left")
+        expect(c.get("k") == b"v", "the key is still there")
+
+
+@test(full=True)
+def recover_reaches_all_survivors_through_one_port():
+    """Breaks if a survivor is not inspected or does not get the new map, or if
+    a hidden node can be declared lost."""
+    with hidden(nodes=5, replicas=5) as (c, proxies):
+        c.entry = c.nodes[4].endpoint
+        ask(c, "mset", *(f"{word}{i}" for i in range(12) for word in "kv"))
+        c.wait_healthy()
+        recover = ("recover", "--lost", "1,2,3", "--force")
+        done(c, *recover, code=4, words="is not lost: it answers")
+        for number in (1, 2, 3):
+            c.nodes[number].kill()
+        proxies[0].target, proxies[0].refuses = c.nodes[5].port, False
+        wait_until(lambda: not c.cli(*recover).code, 120, "it has recovered")
+        expect("map_recovered" in c.nodes[5].said(), "the map was relayed")
+        c.set("new", b"1")
+        expect(int(ask(c, "count")) == 13, "all keys are there")
+
+
+@test(full=True)
+def many_watches_share_the_peer_connection():
+    """Breaks if watches end when one change fills the connection to the
+    endpoint's node."""
+    with hidden(groups=1, replicas=1) as (c, _):
+        c.entry = c.nodes[c.wait_leader(1) % 3 + 1].endpoint
+        watches = [Watch(c, name=f"watch{i}") for i in range(8)]
+        for watch in watches:
+            _begin(c, watch)
+        c.set("k", b"v" * (5 << 20))  # too large for the history
+        for watch in watches:
+            wait_until(lambda: watch.take() and "k" in watch.state, 60, "sent")
+            watch.interrupt()

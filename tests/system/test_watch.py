@@ -20,8 +20,8 @@ class Watch:
         self.log = os.path.join(cluster.folder, name + ".log")
         with open(self.path, "wb") as out, open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                [program("coatcheck"), "-e", cluster.endpoints, "-o", "json",
-                 "watch", *arguments],
+                [*cluster.prefix, program("coatcheck"), "-e", cluster.endpoints,
+                 "-o", "json", "watch", *arguments],
                 stdin=subprocess.DEVNULL, stdout=out, stderr=log,
                 preexec_fn=die_with_parent)
         self.events = open(self.path, "rb")
