@@ -19,12 +19,28 @@ bool zone_name_fits(struct slice name)
     return name.size <= ZONE_NAME_MAX;
 }
 
+/* Could `n` have stopped before it saved its first map? */
+static bool may_be_joining(const struct cluster_map *map,
+                           const struct map_node *n)
+{
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_replica *r = map_replica_on(&map->groups[i], n->id);
+        if (r && r->state != REPLICA_CREATING)
+            return false;
+    }
+    return !n->lost;
+}
+
 const struct map_node *join_known(const struct cluster_map *map,
                                   const struct join_request *q)
 {
     const struct map_node *n =
         map_node_of_directory(map, q->row.directory);
 
+    /* It may return at other addresses. Waiting for silence keeps out the copy
+     * of a running node; the handshake rejects that of one that has run. */
+    if (n && n->silent_since && may_be_joining(map, n))
+        return n;
     return n && !strcmp(n->client_address, q->row.client_address) &&
                    !strcmp(n->peer_address, q->row.peer_address)
                ? n
@@ -113,15 +129,21 @@ enum status join_check(const struct cluster_map *map,
     if (known && !join_known(map, q)) {
         snprintf(why, JOIN_WHY_SIZE,
                  "its data directory is a copy of that of node %u (%.100s), "
-                 "made before that node joined: start it with an empty one",
-                 known->id, known->client_address);
+                 "made before that node joined: start it with an empty one%s",
+                 known->id, known->client_address,
+                 may_be_joining(map, known)
+                     ? ". If it is that node and has moved while joining, it "
+                       "can join once that node is marked as silent"
+                     : "");
         return STATUS_EXISTS;
     }
+    if (known) /* it publishes new addresses as any member does */
+        return STATUS_OK;
     if (former && (q->replace ? map->level < LEVEL_OF_BOOTSTRAP : q->by_name))
         return needs_operator(former, q, why);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *n = &map->nodes[i];
-        if (n == known || n->id == q->place_of || (q->replace && n == former))
+        if (n->id == q->place_of || (q->replace && n == former))
             continue;
         if (!strcmp(n->client_address, q->row.client_address))
             return taken(n, n->client_address, why);

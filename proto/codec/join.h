@@ -83,7 +83,7 @@ MUST_CHECK enum status join_check(const struct cluster_map *map,
                                   const struct join_request *q, bool outgrown,
                                   char *why);
 
-/* Is it in the map as it says to be? Then nothing need be changed; NULL: no. */
+/* Its row, if it has been admitted already and only lacks the map; or NULL. */
 const struct map_node *join_known(const struct cluster_map *map,
                                   const struct join_request *q);
 

@@ -136,6 +136,28 @@ static void a_known_directory_is_the_node_that_it_was(void **state)
     map_free(map);
 }
 
+static void a_silent_node_without_data_may_return_elsewhere(void **state)
+{
+    struct map_node nodes[] = {sample_node(1), sample_node(2)};
+    struct map_group group = {
+        .n_replicas = 1, .replicas = {{.node = 2, .state = REPLICA_CREATING}}};
+    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6,
+                              .groups = &group, .n_groups = 1};
+    struct join_request q = sample(2);
+
+    (void)state;
+    memcpy(q.row.peer_address, nodes[0].peer_address, ADDRESS_MAX);
+    must_say(&map, &q, false, STATUS_EXISTS, "marked as silent");
+    nodes[1].silent_since = 1;
+    must_say(&map, &q, false, STATUS_OK, "");
+    assert_ptr_equal(join_known(&map, &q), &nodes[1]);
+    nodes[1].lost = true;
+    assert_null(join_known(&map, &q));
+    nodes[1].lost = false;
+    group.replicas[0].state = REPLICA_ACTIVE;
+    must_say(&map, &q, false, STATUS_EXISTS, "is a copy");
+}
+
 static void a_former_self_is_found_by_name_or_address(void **state)
 {
     struct map_node nodes[] = {sample_node(1), sample_node(2)};
@@ -166,6 +188,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_former_self_is_found_by_name_or_address),
+        cmocka_unit_test(a_silent_node_without_data_may_return_elsewhere),
         cmocka_unit_test(messages_come_back_as_they_were),
         cmocka_unit_test(what_no_map_may_have_is_refused),
         cmocka_unit_test(a_refusal_names_the_cause_and_what_helps),
