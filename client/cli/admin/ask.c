@@ -319,7 +319,10 @@ static void begin(struct asking *s, struct ask *a)
     a->reply = (struct buf){0};
     a->direct = (struct ask_leg){.ask = a, .over = local};
     a->fallback = (struct ask_leg){.ask = a, .over = !a->via.host[0]};
-    if (!local)
+    if (!a->address.host[0])
+        fail(&a->direct, STATUS_CONNECTION,
+             slice_str("another node has taken its address"));
+    else if (!local)
         dial(&a->direct, &a->address);
 }
 

@@ -27,7 +27,7 @@ struct ask_leg {
 
 struct ask {
     /* the question */
-    struct address address;
+    struct address address;  /* no host: only through `via` */
     struct tls_context *tls; /* NULL: plain. The same in all of one call */
     uint16_t type;        /* of the message */
     struct slice payload; /* borrowed */

@@ -99,6 +99,11 @@ static void add_node(struct survey *s, const char *text,
     n->in_map = in_map;
     if (!in_map && address_is_path(&s->socket))
         n->address = s->socket;
+    if (in_map && !strncmp(text, "moved/", strlen("moved/"))) {
+        n->address = (struct address){0};
+        s->n_nodes++;
+        return;
+    }
     if (address_is_path(&n->address) ||
         !address_parse(slice_str(text), 7410, &n->address, error))
         s->n_nodes++;
@@ -267,6 +272,17 @@ int survey_endpoints(struct cli *cli, struct survey *s)
 }
 
 /* ---- the nodes ---- */
+
+void survey_addresses(const struct survey *s, unsigned max, struct buf *out)
+{
+    for (unsigned i = 0, n = 0; i < s->n_nodes && n < max; i++) {
+        if (!s->nodes[i].address.host[0])
+            continue;
+        if (n++)
+            buf_u8(out, ',');
+        buf_append(out, s->nodes[i].text, strlen(s->nodes[i].text));
+    }
+}
 
 struct ask survey_ask(const struct survey *s, const struct survey_node *n,
                       uint16_t type)

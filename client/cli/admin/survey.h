@@ -11,7 +11,7 @@
 #include "proto/map/map.h"
 
 struct survey_node {
-    struct address address;
+    struct address address;        /* no host: see map_node_vacate() */
     char text[ADDRESS_MAX + 1];
     const struct map_node *in_map; /* NULL without a map */
     bool mute;                     /* survey_map() has waited for it in vain */
@@ -60,6 +60,8 @@ MUST_CHECK int survey_endpoints(struct cli *cli, struct survey *s);
 /* After one of them: ask every node. If that is denied it is said, once, and
  * cli->denied is set. */
 void survey_nodes(struct cli *cli, struct survey *s);
+/* Append the addresses of up to `max` nodes, separated by commas. */
+void survey_addresses(const struct survey *s, unsigned max, struct buf *out);
 /* A question to this node, with an endpoint to fall back to. Borrows `s`. */
 struct ask survey_ask(const struct survey *s, const struct survey_node *n,
                       uint16_t type);

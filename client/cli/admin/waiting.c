@@ -187,18 +187,10 @@ static void tell(struct state *st, const struct waiting *w,
 
 /* ---- looking ---- */
 
-static void learn(struct state *st, const struct cluster_map *map)
+static void learn(struct state *st, const struct survey *s)
 {
-    unsigned n = 0;
-
     buf_clear(&st->others);
-    for (unsigned i = 0; i < map->n_nodes && n < CLI_NODES_MAX; i++) {
-        const char *at = map->nodes[i].client_address;
-        if (strchr(at, '/')) /* of one that has gone: map_change.c */
-            continue;
-        buf_append(&st->others, ",", n++ ? 1 : 0);
-        buf_append(&st->others, at, strlen(at));
-    }
+    survey_addresses(s, CLI_NODES_MAX, &st->others);
     buf_append(&st->others, "", 1);
 }
 
@@ -218,7 +210,7 @@ static int find_map(struct cli *quiet, uint64_t epoch, struct state *st,
         code = survey_map(&others, s);
     }
     if (!code && s->map)
-        learn(st, s->map);
+        learn(st, s);
     return code;
 }
 

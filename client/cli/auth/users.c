@@ -84,14 +84,13 @@ static unsigned look(struct cli *cli, const struct users_change *c,
 
     ask_all(asks, n, MS(try_ms(cli)));
     for (unsigned i = 0; i < n; i++) {
-        char at[ADDRESS_MAX + 1];
+        const char *at = asks[i].user;
         struct auth_reply m = {0};
         bool answers = !asks[i].status &&
                        !auth_reply_decode(buf_slice(&asks[i].reply), &m);
         ask_release(&asks[i], 1);
         if (answers && m.epoch >= c->epoch)
             continue;
-        address_format(&asks[i].address, at);
         if (answers && !last)
             asks[behind++] = asks[i];
         else
@@ -112,6 +111,7 @@ static void wait_for_nodes(struct cli *cli, const struct survey *s,
     for (unsigned i = 0; i < n; i++) {
         asks[i] = survey_ask(s, &s->nodes[i], MESSAGE_AUTH);
         asks[i].anonymous = true;
+        asks[i].user = s->nodes[i].text;
     }
     while ((n = look(cli, c, asks, n, meta_request_now() >= end)))
         meta_request_pause(LOOK_MS);

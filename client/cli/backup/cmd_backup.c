@@ -122,12 +122,7 @@ static bool note_nodes(struct buf *nodes, const struct survey *s)
     struct buf text = {0};
     bool other;
 
-    for (unsigned i = 0; i < MIN_OF(s->n_nodes, (unsigned)CLI_NODES_MAX); i++) {
-        const char *one = s->nodes[i].text;
-        if (i)
-            buf_u8(&text, ',');
-        buf_append(&text, one, strlen(one));
-    }
+    survey_addresses(s, CLI_NODES_MAX, &text);
     buf_u8(&text, 0);
     other = !slice_equal(buf_slice(&text), buf_slice(nodes));
     buf_release(nodes);

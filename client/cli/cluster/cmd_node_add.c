@@ -110,16 +110,6 @@ static int look_at(struct cli *cli, const struct cluster_map *map,
     return code;
 }
 
-/* Whom it may ask: those that are there come first, but all may answer. */
-static void list_members(const struct survey *s, struct buf *out)
-{
-    for (unsigned i = 0; i < MIN_OF(s->n_nodes, (unsigned)ADDRESSES_MAX); i++) {
-        struct slice at = slice_str(s->nodes[i].in_map->client_address);
-        buf_append(out, ",", out->size ? 1 : 0);
-        buf_append(out, at.data, at.size);
-    }
-}
-
 static int refused(struct cli *cli, const struct guest *g, enum status st,
                    struct slice detail)
 {
@@ -153,7 +143,7 @@ static int invite(struct cli *cli, const struct survey *s,
         return code;
     memcpy(i.cluster, s->map->cluster, ID_BYTES);
     snprintf(i.zone, sizeof i.zone, "%s", args->zone ? args->zone : "");
-    list_members(s, &members);
+    survey_addresses(s, ADDRESSES_MAX, &members);
     i.members = buf_slice(&members);
     invite_encode(&i, &payload);
     a.payload = buf_slice(&payload);

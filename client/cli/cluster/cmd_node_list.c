@@ -11,7 +11,7 @@ static const char *state_name(enum node_state s)
     return names[s];
 }
 
-/* (One whose address another one has by now is not among s->nodes.) */
+/* A node that was replaced at its address is not among s->nodes. */
 static bool answers(const struct survey *s, const struct map_node *n)
 {
     for (unsigned i = 0; i < s->n_nodes; i++)

@@ -267,7 +267,8 @@ static void follow_map(const struct cli *cli, struct top *t)
     for (unsigned i = 0; i < t->now.n_nodes; i++) {
         struct cli asking = *cli;
         struct survey s;
-        if (t->now.nodes[i].activity.map_epoch <= t->survey.map->epoch)
+        if (t->now.nodes[i].activity.map_epoch <= t->survey.map->epoch ||
+            strchr(t->now.nodes[i].address, '/')) /* map_node_vacate() */
             continue;
         asking.endpoints = t->now.nodes[i].address;
         if (!survey_map(&asking, &s) && s.map) {
