@@ -5,7 +5,7 @@ import shutil
 import subprocess
 
 import login
-from cluster import Cluster, expect, free_base_port, wait_until
+from cluster import Cluster, Node, expect, free_base_port, wait_until
 from harness import test
 from namespaces import NetCluster
 from test_alarms import wait_off, wait_on
@@ -104,13 +104,24 @@ def a_node_takes_the_address_of_a_member_that_is_down():
     with Cluster(groups=1) as c:
         first, second, third = c.nodes.values()
         c.set("a", b"1")
-        halt(first, third)
+        halt(first, second, third)
         first.move(third.port)
         relocate(third)
         start(first)
+        text = c.cli("status", endpoint=1).text
+        expect("node 3: node 1 answers at its address" in text, text)
+        start(second)
         wait_mapped(c)
         expect(mapped(c, second)[3] == ("moved/3", "moved/3"), "it has none")
         expect(not c.status()["healthy"], "status misses node 3")
+        text = c.cli("status").text
+        expect("node 3: another node has taken its address" in text, text)
+        done = c.cli("backup", os.path.join(c.folder, "backup"))
+        expect(done.code == 0, done.err)
+        start(third, options=["--advertise-client", second.endpoint])
+        wait_until(lambda: "on node 3: advertise-client: " in
+                   c.cli("status", endpoint=1).text, 30, "status says why")
+        halt(third)
         start(third)
         wait_mapped(c)
 
@@ -183,6 +194,46 @@ def an_older_copy_is_refused_at_a_new_address():
         halt(third)
         wait_mapped(c)
         expect(mapped(c, first)[3] == before, "its address stays out")
+
+
+@test(full=True)
+def a_copy_of_a_running_member_is_refused_at_a_new_address():
+    with Cluster(groups=1) as c:
+        first, _, original = c.nodes.values()
+        c.set("a", b"1")
+        wait_until(lambda: all(f"peer_up node={n}" in original.said()
+                               for n in (1, 2)), 30, "both have met it")
+        copy = c.nodes[4] = Node(c.folder, 4, free_base_port(4))
+        copy.name = original.name
+        original.pause()
+        shutil.copytree(original.data, copy.data, dirs_exist_ok=True)
+        original.resume()
+        start(copy, options=["--join", c.endpoints])
+        wait_until(lambda: "data_refused" in copy.said(), 30, "it is refused")
+        for word in "peer_up", "address_confirmed":
+            expect(word not in copy.said(), copy.said()[-2000:])
+        halt(first)  # a majority now needs the original
+        c.set("b", b"2", endpoint=3)
+        halt(copy)
+        wait_mapped(c)
+
+
+@test(full=True)
+def a_node_that_crashed_while_joining_returns_at_a_new_address():
+    with Cluster(groups=1) as c:
+        c.set("a", b"1")
+        join = ["--join", c.endpoints]
+        for n, point in (4, "MAP_BEFORE"), (5, "MAP_AFTER"):
+            node = c.nodes[n] = Node(c.folder, n, free_base_port(n))
+            node.extra, node.daemon = join, "coatcheckd_failpoints"
+            node.environment = {"COAT_FAILPOINT": f"{point}=crash"}
+            node.start()
+            wait_until(lambda: not node.running(), 30, point)
+            wait_until(lambda: n in mapped(c, c.nodes[1]), 30, "it has an id")
+            node.environment, node.daemon = {}, "coatcheckd"
+        rotate(c.nodes[4], c.nodes[5])
+        start(c.nodes[4], c.nodes[5], options=join)
+        wait_mapped(c)
 
 
 @test(full=True)
@@ -281,3 +332,24 @@ def names_stay_while_their_ip_addresses_change():
         wait_mapped(c)
         c.renumber({1: 31, 2: 32, 3: 33})  # only `db` leads to them
         wait_mapped(c)
+
+
+@test(full=True)
+def names_in_join_may_resolve_late_or_never():
+    with NamedCluster(groups=1, secure=False) as c:
+        c.set("a", b"1")
+        open(c.hosts, "w").close()
+        for node in c.nodes.values():
+            node.extra = ["--join", "never.invalid,db2"]
+        c.renumber({1: 21, 2: 22, 3: 23})
+        wait_mapped(c)
+
+
+@test(full=True)
+def a_blank_node_joins_through_a_name_that_lists_it_first():
+    with NamedCluster(groups=1, secure=False) as c:
+        node = c.nodes[1]
+        halt(node)
+        shutil.rmtree(node.data)
+        start(node, options=["--join", "never.invalid,db"])
+        wait_until(lambda: "node_joined" in node.said(), 10, "it joins")
