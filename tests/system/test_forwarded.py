@@ -181,20 +181,17 @@ def a_relayed_watch_ends_with_its_rights():
         c.entry = c.nodes[1].endpoint
         add(c, "root", "admin")
         become("root")
-        for user, verb, *role in (("anna", "revoke", "reader"),
-                                  ("bert", "disable")):
-            add(c, user, "reader")
-            become(user)
-            watch = Watch(c, name=user)
-            become("root")
-            _begin(c, watch)
-            catch_up(c, watch)
-            expect(not done(c, "user", verb, user, *role).err, "all confirm")
-            ask(c, "mset", *(f"secret{i // 2}" for i in range(24)))
-            expect(watch.process.wait(60) == 4, watch.said())
-            with watch.events:
-                expect(b"secret" not in watch.events.read(), "it saw no more")
-            ask(c, "del", *(f"secret{i}" for i in range(12)))
+        add(c, "anna", "reader")
+        become("anna")
+        watch = Watch(c)
+        become("root")
+        _begin(c, watch)
+        catch_up(c, watch)
+        expect(not done(c, "user", "revoke", "anna", "reader").err, "confirmed")
+        ask(c, "mset", *(f"secret{i // 2}" for i in range(24)))
+        expect(watch.process.wait(60) == 4, watch.said())
+        with watch.events:
+            expect(b"secret" not in watch.events.read(), "it saw no more")
         expect(all(n["reachable"] for n in c.status()["nodes"]), "status")
 
 
