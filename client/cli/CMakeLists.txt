@@ -31,7 +31,7 @@ add_library(coat_cli STATIC
   dump/load_checkpoint.c dump/load_expiry.c dump/load_partial.c
   dump/rdb_check.c dump/rdb_input.c dump/rdb_load.c
   file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c
-  file/rows.c file/text_in.c
+  file/rows.c file/temp_file.c file/text_in.c
   kv/bench.c kv/cmd_bench.c kv/cmd_change.c kv/cmd_keys.c kv/cmd_keyspace.c
   kv/cmd_lock.c kv/cmd_lock_keeper.c kv/cmd_many.c kv/cmd_run.c kv/cmd_scan.c
   kv/cmd_txn.c kv/cmd_watch.c kv/histogram.c kv/key_hint.c kv/keys.c

@@ -347,6 +347,10 @@ static int collection_write(struct dump *d, const char *keyspace,
         return keys_fail_with(&d->runs, "dump", c.key, rv,
                               "cannot dump a key whose type keeps changing: "
                               "use `coatcheck backup`");
+    if (rv == COAT_IO_ERROR && !strcmp(type, "list"))
+        return cli_error(d->cli, EXIT_REFUSED,
+                         "dump: cannot copy a long list to a temporary file: "
+                         "check that TMPDIR is writable and has space");
     return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
 }
 

@@ -8,6 +8,7 @@
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/jsonl.h"
+#include "client/cli/file/temp_file.h"
 #include "client/cli/report.h"
 
 enum { LIST_TRIES = 5, TYPE_TRIES = 20 };
@@ -302,7 +303,7 @@ static enum coat_status read_still(struct reading r, FILE *out)
 {
     const struct collection_dump *d = r.d;
     uint64_t before = 0, after = 0;
-    FILE *aside = tmpfile();
+    FILE *aside = temp_file_stream();
     enum coat_status rv =
         aside ? d->version(d->arg, d->key, &before) : COAT_IO_ERROR;
 

@@ -2,7 +2,6 @@
 #include "client/cli/dump/rdb_input.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -10,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cli/file/temp_file.h"
 #include "client/cli/words.h"
 #include "proto/op/operation.h"
 #include "proto/rdb/rdb_writer.h"
@@ -66,18 +66,12 @@ static void start_pass(struct rdb_input *in)
 
 static int open_copy(struct rdb_input *in)
 {
-    const char *folder = getenv("TMPDIR");
-    char path[PATH_MAX];
-
-    snprintf(path, sizeof path, "%s/coatcheck-load-XXXXXX",
-             folder && *folder ? folder : "/var/tmp");
-    in->copy = mkostemp(path, O_CLOEXEC);
+    in->copy = temp_file_open();
     if (in->copy < 0)
         return cli_error(in->cli, EXIT_USAGE,
-                         "load: cannot create %s for a copy of the input: %s; "
-                         "set TMPDIR, or load a regular file", path,
-                         strerror(errno));
-    (void)unlink(path);
+                         "load: cannot create a copy of the input in %s: %s; "
+                         "set TMPDIR, or load a regular file",
+                         temp_file_folder(), strerror(errno));
     in->copying = true;
     return EXIT_DONE;
 }

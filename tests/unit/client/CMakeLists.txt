@@ -42,7 +42,7 @@ coat_unit_tests(
   cli/dump/keyspace_rows
   cli/dump/library_rows
   cli/file/atomic_file cli/file/columns cli/file/csv cli/file/fields
-  cli/file/json_parts cli/file/rows cli/file/text_in
+  cli/file/json_parts cli/file/rows cli/file/temp_file cli/file/text_in
   cli/kv/bench cli/kv/cmd_bench cli/kv/cmd_change cli/kv/cmd_keys
   cli/kv/cmd_keyspace cli/kv/cmd_lock cli/kv/cmd_many cli/kv/cmd_scan
   cli/kv/cmd_txn cli/kv/cmd_watch cli/kv/histogram cli/kv/key_hint cli/kv/keys

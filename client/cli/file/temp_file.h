@@ -1,0 +1,17 @@
+/* temp_file.h - temporary files that vanish when they are closed.
+ *
+ * Unlike tmpfile(), these follow $TMPDIR: in a container, /tmp is often
+ * read-only. */
+#ifndef CLIENT_CLI_FILE_TEMP_FILE_H
+#define CLIENT_CLI_FILE_TEMP_FILE_H
+
+#include <stdio.h>
+
+/* $TMPDIR, or else /var/tmp: the files may be too large for memory. */
+const char *temp_file_folder(void);
+
+/* A new file for reading and writing. -1 or NULL: errno says why. */
+int temp_file_open(void);
+FILE *temp_file_stream(void);
+
+#endif
