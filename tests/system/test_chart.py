@@ -27,7 +27,8 @@ ACCEPTED = (
     "priorityClassName=high,service.type=LoadBalancer,service.annotations.a=b,"
     f"fullnameOverride={'n' * 45}",
     "tls.existingSecret=tls,auth.existingSecret=admin,backup.enabled=true,"
-    "backup.existingClaim=mine,restore.claim=old,restore.directory=a/b")
+    "backup.existingClaim=mine,restore.claim=old,restore.directory=a/b,"
+    f"fullnameOverride={'n' * 45}")
 REJECTED = {
     "image.repository=": "image.repository is required",
     "replicas=0": "replicas",
@@ -76,6 +77,11 @@ def the_chart_is_accepted_and_bad_values_are_named():
             said = k.run("helm", "template", CHART, IMAGE, "--set", values,
                          fails=True)
             expect(words in said, f"{values}: {said}")
+        for value in ("podLabels.a", "podAnnotations.a", "nodeAffinity.a"):
+            said = k.run("helm", "template", CHART, IMAGE, "--set",
+                         f"{ACCEPTED[-1]},{value}=everywhere")
+            expect(said.count("everywhere") == said.count(" containers:"),
+                   f"some pods lack {value}")
 
 
 class Release:
@@ -216,9 +222,10 @@ def back_up_and_restore(r):
     r.k.run("helm", "uninstall", "coatcheck")
     r.kubectl("delete pvc -l app.kubernetes.io/instance=coatcheck,"
               "app.kubernetes.io/component=node")
-    r.helm("restore.claim=coatcheck-backup,"
-           f"restore.directory=coatcheck/{max(backups)}")
-    r.wait_job("coatcheck-restore")
+    for directory in ("mistyped", max(backups)):
+        notes = r.helm("restore.claim=coatcheck-backup,"
+                       f"restore.directory=coatcheck/{directory}")
+    r.wait_job(re.search(r"logs -f job/(\S+)", notes)[1])
     r.helm("replicas=3")
     r.settle(3)
 

@@ -113,6 +113,8 @@ podSecurityContext:
 ipv6: false
 clusterDomain: cluster.local
 fullnameOverride: ""
+
+# These apply to the pods of nodes and of jobs.
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

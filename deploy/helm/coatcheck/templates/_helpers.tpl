@@ -114,6 +114,25 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
+{{/* A job's pod template. Ends with the volumes, so that the caller can add more. */}}
+{{- define "coatcheck.jobPod" -}}
+metadata:
+  labels: {{ merge (include "coatcheck.releaseSelector" . | fromYaml) (dict "app.kubernetes.io/component" "job") .Values.podLabels | toJson }}
+  {{- with .Values.podAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  restartPolicy: Never
+  affinity:
+    nodeAffinity: {{ toJson .Values.nodeAffinity }}
+  {{- include "coatcheck.pod" . | nindent 2 }}
+{{- end }}
+
+{{/* A job cannot be changed, so corrected values need a job with another name. */}}
+{{- define "coatcheck.restoreJob" -}}
+{{ include "coatcheck.name" . }}-restore-{{ list .Chart.Version .Chart.AppVersion .Values | toJson | sha256sum | trunc 6 }}
+{{- end }}
+
 {{/* How a job reaches the cluster. The nodes' certificate has all rights. */}}
 {{- define "coatcheck.jobEnv" -}}
 - {name: COATCHECK_ENDPOINTS, value: {{ include "coatcheck.founders" . | quote }}}

@@ -13,11 +13,7 @@ spec:
       backoffLimit: 3
       activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
-        metadata:
-          labels: {{- include "coatcheck.releaseSelector" . | nindent 12 }}
-        spec:
-          restartPolicy: Never
-          {{- include "coatcheck.pod" . | nindent 10 }}
+        {{- include "coatcheck.jobPod" . | nindent 8 }}
             - name: backups
               persistentVolumeClaim:
                 claimName: {{ .Values.backup.existingClaim | default $name | quote }}

@@ -3,15 +3,11 @@
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "coatcheck.name" . }}-restore
+  name: {{ include "coatcheck.restoreJob" . }}
   {{- include "coatcheck.metadata" . | nindent 2 }}
 spec:
   template:
-    metadata:
-      labels: {{- include "coatcheck.releaseSelector" . | nindent 8 }}
-    spec:
-      restartPolicy: Never
-      {{- include "coatcheck.pod" . | nindent 6 }}
+    {{- include "coatcheck.jobPod" . | nindent 4 }}
         - name: backups
           persistentVolumeClaim:
             claimName: {{ quote .Values.restore.claim }}

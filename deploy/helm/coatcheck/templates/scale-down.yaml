@@ -12,11 +12,7 @@ metadata:
 spec:
   backoffLimit: 1
   template:
-    metadata:
-      labels: {{- include "coatcheck.releaseSelector" . | nindent 8 }}
-    spec:
-      restartPolicy: Never
-      {{- include "coatcheck.pod" . | nindent 6 }}
+    {{- include "coatcheck.jobPod" . | nindent 4 }}
       containers:
         - name: scale-down
           command:
