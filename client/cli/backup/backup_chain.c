@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 /* Always false. */
@@ -58,7 +59,11 @@ static bool open_one(struct backup_chain *c, const char *path)
 {
     struct backup_dir *d = &c->dirs[c->n++];
 
-    return backup_dir_open(d, path) || fail(c, "%s", d->why);
+    if (!backup_dir_open(d, path))
+        return fail(c, "%s", d->why);
+    /* Keeps `backup --keep` from deleting it. Reading needs no lock. */
+    (void)flock(d->fd, LOCK_SH | LOCK_NB);
+    return true;
 }
 
 bool backup_chain_open(struct backup_chain *c, const char *path)

@@ -123,7 +123,8 @@ bool backup_dir_make(struct backup_dir *d, const char *path)
     }
     if (!open_folder(d, path))
         return false;
-    if (flock(d->fd, LOCK_EX | LOCK_NB))
+    /* Readers lock a complete backup, which make_empty() rejects. */
+    if (flock(d->fd, LOCK_EX | LOCK_NB) && backup_dir_is_unfinished(d))
         return fail(d, "another backup is being written to %s", path);
     if (!make_empty(d, false))
         return false;

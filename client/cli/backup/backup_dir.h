@@ -25,7 +25,7 @@ MUST_CHECK bool backup_dir_make(struct backup_dir *d, const char *path);
 MUST_CHECK bool backup_dir_finish(struct backup_dir *d);
 /* Open one that is there, and read its manifest into d->m. */
 MUST_CHECK bool backup_dir_open(struct backup_dir *d, const char *path);
-/* After backup_dir_open() has failed: is that for lack of a manifest? */
+/* Does its folder lack a manifest? Also after backup_dir_open() has failed. */
 bool backup_dir_is_unfinished(const struct backup_dir *d);
 /* Delete an opened backup, unless its folder has other files too. */
 MUST_CHECK bool backup_dir_delete(struct backup_dir *d);

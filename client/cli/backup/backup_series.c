@@ -56,7 +56,10 @@ static int sweep(struct cli *cli, const struct backup_series *s,
                        ++seen > others;
         else
             obsolete = backup_dir_is_unfinished(&d);
-        if (obsolete && !backup_dir_delete(&d))
+        if (obsolete && flock(d.fd, LOCK_EX | LOCK_NB))
+            fprintf(cli->err, "coatcheck: backup: %s is in use, and was not "
+                    "deleted\n", path);
+        else if (obsolete && !backup_dir_delete(&d))
             code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
         backup_dir_close(&d);
     }
@@ -96,6 +99,19 @@ int backup_series_prune(struct cli *cli, const struct backup_series *s,
 
     backup_dir_close(&d);
     return code;
+}
+
+void backup_series_discard(struct cli *cli, const struct backup_series *s)
+{
+    struct backup_dir d;
+
+    /* The manifest may be what is damaged. */
+    if ((backup_dir_open(&d, s->next) || d.fd >= 0) && backup_dir_delete(&d))
+        fprintf(cli->err, "coatcheck: backup: %s failed verification, and was "
+                "deleted\n", s->next);
+    else
+        (void)cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
+    backup_dir_close(&d);
 }
 
 void backup_series_close(struct backup_series *s)

@@ -21,6 +21,8 @@ int backup_series_open(struct cli *cli, struct backup_series *s,
  * other clusters stay, so an empty successor never displaces them. */
 int backup_series_prune(struct cli *cli, const struct backup_series *s,
                         uint64_t keep);
+/* s->next failed verification: delete it, or it would displace a good one. */
+void backup_series_discard(struct cli *cli, const struct backup_series *s);
 void backup_series_close(struct backup_series *s);
 
 #endif

@@ -484,10 +484,13 @@ static int make_and_prune(struct cli *cli, struct backup_args a)
     a.path = s.next;
     if (!code)
         code = make(cli, &a);
-    if (!code)
+    if (!code) {
         code = verify(cli, a.path, true);
-    if (!code)
-        code = backup_series_prune(cli, &s, a.keep);
+        if (code)
+            backup_series_discard(cli, &s);
+        else
+            code = backup_series_prune(cli, &s, a.keep);
+    }
     backup_series_close(&s);
     return code;
 }

@@ -1,6 +1,7 @@
 /* test_backup_series.c - which backups retention deletes. */
 #include <unistd.h>
 
+#include "client/cli/backup/backup_chain.h"
 #include "client/cli/backup/backup_series.h"
 #include "tests/unit/client/cli/backup_made.h"
 
@@ -55,12 +56,48 @@ static void only_old_backups_of_this_cluster_are_deleted(void **state)
     must_remain(*state, "1258");
 }
 
+/* Broken: a scheduled backup deletes the files of a running restore. */
+static void a_backup_stays_while_it_is_read(void **state)
+{
+    struct backup_chain c;
+
+    assert_int_equal(take(*state, 1, 1), 0);
+    assert_true(backup_chain_open(&c, path_of(*state, "19700101T000000.001Z")));
+    for (unsigned ms = 2; ms <= 4; ms++)
+        assert_int_equal(take(*state, ms, 1), 0);
+    must_remain(*state, "134");
+    backup_chain_close(&c);
+    assert_int_equal(take(*state, 5, 1), 0);
+    must_remain(*state, "45");
+}
+
+/* Broken: damaged backups count as kept, and good ones are deleted for them. */
+static void a_damaged_backup_is_discarded(void **state)
+{
+    struct cli cli = {.out = stdout, .err = stderr};
+    struct backup_series s;
+
+    assert_int_equal(take(*state, 1, 1), 0);
+    for (unsigned ms = 2; ms <= 3; ms++) {
+        assert_int_equal(take(*state, ms, 1), 0);
+        assert_int_equal(backup_series_open(&cli, &s, *state, ms), 0);
+        file_flip(path_of(s.next, ms == 2 ? "group-1" : "manifest"), 20);
+        backup_series_discard(&cli, &s);
+        backup_series_close(&s);
+        must_remain(*state, "1");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             only_old_backups_of_this_cluster_are_deleted, scratch_setup,
             scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_backup_stays_while_it_is_read,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_backup_is_discarded,
+                                        scratch_setup, scratch_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
