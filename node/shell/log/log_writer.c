@@ -30,7 +30,7 @@ static struct {
     size_t written; /* of it */
     struct log_drops drops, told;
     instant dropped_at;
-} w = {.lock = PTHREAD_MUTEX_INITIALIZER, .fd = STDERR_FILENO};
+} w = {.lock = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP, .fd = STDERR_FILENO};
 
 void log_writer_open(int fd)
 {
@@ -161,7 +161,12 @@ void log_writer_line(enum log_level level, const char *line)
 {
     unsigned left_out;
 
-    pthread_mutex_lock(&w.lock);
+    if (pthread_mutex_lock(&w.lock) == EDEADLK) {
+        /* From out_of_memory() inside this module; the process aborts next. */
+        (void)write_now((const uint8_t *)line, strlen(line));
+        (void)write_now((const uint8_t *)"\n", 1);
+        return;
+    }
     if (log_limit_pass(&w.lines, line, node_now(), &left_out))
         put(format(level, line, left_out, NULL), !strncmp(line, "audit_", 6));
     pthread_mutex_unlock(&w.lock);

@@ -6,7 +6,11 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <jansson.h>
+#include <signal.h>
+#include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "node/shell/log/log_writer.h"
@@ -70,11 +74,41 @@ static void a_full_socket_blocks_nobody(void **state UNUSED)
     stall_and_resume(ends);
 }
 
+static void *no_memory(size_t size UNUSED)
+{
+    return NULL;
+}
+
+/* Broken: the report waits for the log's own lock, and the node hangs. */
+static void running_out_of_memory_in_the_log_aborts(void **state UNUSED)
+{
+    struct buf text = {0};
+    int ends[2], status;
+
+    assert_int_equal(pipe(ends), 0);
+    if (!fork()) {
+        alarm(60);
+        signal(SIGABRT, _exit);
+        log_writer_open(ends[1]);
+        log_writer_use_json(true);
+        log_set(log_writer_line, LOG_LEVEL_INFO);
+        json_set_alloc_funcs(no_memory, free);
+        log_info("e", "n=1");
+        _exit(0);
+    }
+    assert_true(wait(&status) > 0 && WIFEXITED(status));
+    assert_int_equal(WEXITSTATUS(status), SIGABRT);
+    read_all(ends[0], &text);
+    assert_non_null(strstr((char *)text.data, "out_of_memory"));
+    buf_release(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_pipe_blocks_nobody),
         cmocka_unit_test(a_full_socket_blocks_nobody),
+        cmocka_unit_test(running_out_of_memory_in_the_log_aborts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
