@@ -101,7 +101,8 @@ static const struct argp_option options[] = {
      "size of the block cache, in MiB; does not resize the other caches "
      "(default: a share of --memory-mib)", 0},
     {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
-     "maximum number of client connections (default: 10000)", 0},
+     "maximum number of client connections (default: 10000, or fewer under a "
+     "low memory limit)", 0},
     {"election-ms", OPT_ELECTION_MS, "N", 0,
      "election timeout, in milliseconds (default: 500)", 0},
     {"disk-reserve-mib", OPT_DISK_RESERVE_MIB, "N", 0,

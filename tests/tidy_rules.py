@@ -179,9 +179,6 @@ PLACES = [a + b for a, b in (
 
 # Libraries' sources without a unit test of their own, with the reason.
 UNTESTED = {
-    "node/shell/resources/memory_limit.c":
-        "needs a cgroup: tests/system/test_memory_limit.py",
-} | {
     f"node/shell/{name}.c": "only I/O: see tests/system/test_bootstrap.py"
     for name in ("bootstrap/admin_request", "bootstrap/bootstrap",
                  "security/initial_admin")

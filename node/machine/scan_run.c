@@ -123,6 +123,11 @@ static bool room_for(const struct scan_run *r, size_t bytes)
            scan_writer_bytes(&r->writer) + bytes <= r->scan.bytes_max;
 }
 
+bool scan_run_needs_value(const struct scan_run *r, size_t size)
+{
+    return r->writer.values && room_for(r, size - LAYOUT_VALUE_HEADER_BYTES);
+}
+
 bool scan_run_take(struct scan_run *r, struct slice store_key,
                    struct slice value)
 {
@@ -161,7 +166,7 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
     record.version = v.version;
     record.expire_at = v.expire_at_ms;
     if (!room_for(r, SCAN_RECORD_BYTES + key.size +
-                         (r->writer.values ? record.value.size : 0)))
+                         (r->writer.values ? record.value_size : 0)))
         return stop(r, key, false);
     r->counted++;
     scan_writer_add(&r->writer, &record);

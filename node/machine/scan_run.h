@@ -50,10 +50,11 @@ MUST_CHECK enum status scan_run_state(struct scan_run *r,
                                       struct slice slots);
 /* A key of the walk; false: enough. */
 bool scan_run_take(struct scan_run *r, struct slice key, struct slice value);
-/* The same with the beginning of a value of `size` bytes: where the page has no
- * values (scan_run_header()) its header is enough. */
+/* The same with the beginning of a value of `size` bytes. Its header is enough
+ * unless scan_run_needs_value(): the page has values, and room for this one. */
 bool scan_run_take_some(struct scan_run *r, struct slice key,
                         struct slice begin, size_t size);
+bool scan_run_needs_value(const struct scan_run *r, size_t size);
 static inline bool scan_run_header(const struct scan_run *r)
 {
     return !r->writer.values;

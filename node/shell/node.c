@@ -88,9 +88,17 @@ void node_save_map(struct node *n, const struct cluster_map *map)
     replicas_follow(n);
 }
 
+static unsigned clients_wanted(const struct node *n)
+{
+    uint64_t fitting = memory_limit_plan()->clients;
+
+    return n->o.conns_max ? n->o.conns_max
+                          : (unsigned)MIN_OF(fitting, (uint64_t)CLIENTS_MAX);
+}
+
 void node_divide_files(struct node *n, unsigned stores)
 {
-    unsigned clients = n->o.conns_max ? n->o.conns_max : CLIENTS_MAX;
+    unsigned clients = clients_wanted(n);
 
     n->files =
         n->o.http_listen.host[0]
@@ -105,9 +113,7 @@ bool node_has_fewer_clients(const struct node *n, char *text, size_t size)
 
     if (!n->o.redis_listen.host[0])
         f.redis = UINT_MAX; /* nobody misses them */
-    return openfiles_cut(&f, n->files_limit,
-                         n->o.conns_max ? n->o.conns_max : CLIENTS_MAX, text,
-                         size);
+    return openfiles_cut(&f, n->files_limit, clients_wanted(n), text, size);
 }
 
 void node_tell_limits(const struct node *n)

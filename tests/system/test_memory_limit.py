@@ -49,6 +49,24 @@ def a_node_plans_its_memory_by_the_cgroup_limit():
         node.start().wait_ready()
         expect("memory_limit_low" in node.said(), node.said())
         expect(c.get("k") == b"v", "the key is lost")
+        with connect(c, 0) as r:
+            clients = int(r.ask("CONFIG", "GET", "maxclients")[1])
+            expect(clients <= 1024, f"{clients} clients are allowed")
+
+
+@test
+def scans_return_whole_values_under_a_memory_limit():
+    """Would break: a page has only the header of a value from disk."""
+    values = [os.urandom(size // 2).hex().encode()
+              for size in (10, 600_000, 600_000, 2 * MIB, 70_000, 10)]
+    with Cluster(nodes=1, groups=1, start=False) as c:
+        c.nodes[1].prefix = cgroups.mock_limit(2048)
+        c.start()
+        for k, value in enumerate(values):
+            c.set(str(k), value)
+        c.nodes[1].stop()
+        c.nodes[1].start().wait_ready()
+        expect(c.cli("scan").out.split()[1::2] == values, "other values")
 
 
 @contextlib.contextmanager
@@ -117,8 +135,8 @@ def eventually(c, i, command, reply):
         wait_until(lambda: r.ask(*command) == reply, 30, str(command[:2]))
 
 
-def fill_caches(c):
-    hammer = Hammer(c, 30_000, concurrency=512, value_size=3000)
+def fill_caches(c, keys=30_000):
+    hammer = Hammer(c, keys, concurrency=512, value_size=3000)
     hammer.wait()
     hammer.verify()
 
@@ -200,3 +218,37 @@ def nodes_of_256_mib_stop_greedy_scripts():
             expect(all(isinstance(x, Error) for x in replies) and
                    any("limit of memory" in x for x in replies), str(replies))
         eventually(c, 0, ("EVAL", "return 1", 0), 1)
+
+
+def combined_load(c, value):
+    greedy = "local t = {} for i = 1, 1e9 do t[i] = ARGV[1] .. i end"
+    loads = ((6, lambda i: [("SET", f"new{i}", value)]),
+             (6, lambda i: [("GET", f"large{i // 2}")]),
+             (6, lambda i: [("EVAL", greedy, 1, i, "x" * 200_000)]),
+             (6, lambda i: [("SCAN", 0, "COUNT", 1000)] * 5),
+             (60, lambda i: [("SET", f"{i}:{k}", b"v" * 1000)
+                             for k in range(200)]))
+    with concurrent.futures.ThreadPoolExecutor(16) as pool, \
+            contextlib.ExitStack() as stack:
+        for i in range(600):  # these never read
+            stack.enter_context(connect(c, i)).socket.sendall(
+                encode(("GET", "medium")) * (1 if i % 31 else 100))
+        scans = [pool.submit(c.cli, "-o", "raw", "scan", "large", "--limit=2")
+                 for _ in range(4)]
+        list(pool.map(lambda load: at_once(c, *load), loads))
+    expect(0 in [scan.result().code for scan in scans], "no scan succeeded")
+
+
+@test(full=True)
+def nodes_of_256_mib_survive_a_combined_load():
+    """Would break: each kind of load fits the limit, but not all together."""
+    value = os.urandom(16 * MIB)
+    with small_cluster() as c:
+        fill_caches(c, 12_000)
+        for k in range(3):
+            eventually(c, k, ("SET", f"large{k}", value), "OK")
+        eventually(c, 0, ("SET", "medium", value[:200_000]), "OK")
+        for mib in (1, 16):
+            with survives(c, f"combined, with writes of {mib} MiB"):
+                combined_load(c, value[:mib * MIB])
+            eventually(c, 0, ("GET", "large0"), value)

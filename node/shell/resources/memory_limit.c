@@ -2,6 +2,7 @@
 #include "node/shell/resources/memory_limit.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@ extern int mallctl(const char *name, void *old, size_t *old_size, void *value,
 
 static struct memory_plan plan;
 static atomic_bool tight;
+static pthread_mutex_t large_read = PTHREAD_MUTEX_INITIALIZER;
 
 /* Resident memory that the kernel cannot reclaim; 0 if it is unknown. */
 static uint64_t anonymous_bytes(void)
@@ -64,9 +66,15 @@ void memory_limit_tick(void)
         retain_freed_pages(!tight);
 }
 
-bool memory_limit_is_near(void)
+bool memory_limit_lock(void)
 {
-    return tight;
+    return tight && !pthread_mutex_lock(&large_read);
+}
+
+void memory_limit_unlock(bool locked)
+{
+    if (locked)
+        pthread_mutex_unlock(&large_read);
 }
 
 bool memory_limit_admits(size_t size)

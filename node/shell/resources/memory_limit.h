@@ -23,8 +23,11 @@ const struct memory_plan *memory_limit_plan(void);
 /* Call on the main loop, with every tick. */
 void memory_limit_tick(void);
 
-/* Was the process near its limit at the last tick? Any thread. */
-bool memory_limit_is_near(void);
+/* Enclose a large read on a worker. Near the limit these run one at a time, so
+ * that each measures what the previous one has allocated. Pass the result of
+ * the first call to the second. */
+bool memory_limit_lock(void);
+void memory_limit_unlock(bool locked);
 
 /* May a client's request or reply of `size` bytes proceed? If not, it fails
  * with BUSY. Small ones always may. Any thread. */

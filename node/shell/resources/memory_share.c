@@ -7,6 +7,9 @@
 
 #define MIB (UINT64_C(1) << 20)
 
+/* An allowance for a connection's state, TLS records and socket buffers. */
+enum { CLIENT_BYTES = 64 << 10 };
+
 uint64_t memory_usual(uint64_t machine)
 {
     return MIN_OF(MAX_OF(machine / 8, 448 * MIB), 16384 * MIB);
@@ -53,6 +56,7 @@ struct memory_plan memory_plan_of(const struct memory_inputs *in)
     p.transaction = memory_for_transaction(in->store, p.limit);
     p.needed = base + 2 * p.store.tables + p.store.blocks + p.store.rows;
     p.spare = p.limited ? p.limit - MIN_OF(p.limit, p.needed) : UINT64_MAX;
+    p.clients = p.limited ? MAX_OF(room, store_min) / CLIENT_BYTES : UINT64_MAX;
     return p;
 }
 

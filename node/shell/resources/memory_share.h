@@ -49,6 +49,7 @@ struct memory_plan {
     uint64_t needed; /* the lowest limit that this plan fits into */
     uint64_t spare;  /* for budgets_fit() in node/core/budget.h */
     uint64_t transaction;
+    uint64_t clients; /* bounds the default of connections-max */
     struct memory_share store;
 };
 

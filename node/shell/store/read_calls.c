@@ -1,7 +1,6 @@
 /* read_calls.c - see read_calls.h. */
 #include "node/shell/store/read_calls.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <xxhash.h>
@@ -100,15 +99,11 @@ struct look_job {
 
 static enum status look_work(void *job)
 {
-    /* Each may fill BUDGET_READ_CALL, so near the limit they take turns. */
-    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
-    bool serial = memory_limit_is_near();
+    bool locked = memory_limit_lock(); /* it may fill BUDGET_READ_CALL */
     struct look_job *j = job;
     struct store_reader r = store_reader_of(j->job.view);
     enum status st;
 
-    if (serial)
-        pthread_mutex_lock(&turn);
     st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
                        store_reader_read, &r);
     store_reader_release(&r);
@@ -120,8 +115,7 @@ static enum status look_work(void *job)
         buf_release(&j->looker.answer);
         st = STATUS_BUSY;
     }
-    if (serial)
-        pthread_mutex_unlock(&turn);
+    memory_limit_unlock(locked);
     return outcome(&r, st);
 }
 

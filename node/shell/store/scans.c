@@ -8,9 +8,11 @@
 
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/machine/scan_run.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/loop.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/store.h"
@@ -49,14 +51,41 @@ static enum status state_of(struct scan_run *run, struct scan_job *j)
     return st;
 }
 
+/* Offer the iterator's record to the page. A value is read in full only if the
+ * page and the node's memory have room for it. False: the page ends. */
+static bool take(struct scan_run *run, struct store_view *view,
+                 const struct store_iter *it)
+{
+    struct slice key = store_iter_key(it), value = store_iter_value(it);
+    size_t size = store_iter_size(it);
+    struct store_value whole = {0};
+    bool locked, more;
+
+    if ((value.size == size && size <= SCAN_PAGE_BYTES_MAX) ||
+        !scan_run_needs_value(run, size))
+        return scan_run_take_some(run, key, value, size);
+    locked = memory_limit_lock();
+    if (!memory_limit_admits(size)) {
+        run->status = STATUS_BUSY;
+    } else if (value.size < size) {
+        run->status =
+            store_get(store_view_store(view), view, key, STORE_ANY, &whole);
+        value = whole.bytes;
+    }
+    more = run->status == STATUS_OK && scan_run_take(run, key, value);
+    store_value_release(&whole);
+    memory_limit_unlock(locked);
+    return more;
+}
+
 static enum status walk(struct scan_run *run, struct store_view *view)
 {
+    bool headers = scan_run_header(run) || budgets_are_reduced();
     struct store_iter_options o = {.lower = buf_slice(&run->lower),
                                    .upper = buf_slice(&run->upper),
                                    .tier = STORE_ANY,
-                                   .want = scan_run_header(run)
-                                               ? LAYOUT_VALUE_HEADER_BYTES
-                                               : 0};
+                                   .want =
+                                       headers ? LAYOUT_VALUE_HEADER_BYTES : 0};
     struct store_iter *it = store_iter_new(view, &o);
     bool reverse = run->scan.flags & SCAN_REVERSE;
     instant end = instant_add(node_now(), MS(PAGE_MS_MAX));
@@ -69,8 +98,7 @@ static enum status walk(struct scan_run *run, struct store_view *view)
         store_iter_first(it);
     while (store_iter_valid(it)) {
         struct slice key = store_iter_key(it);
-        if (!scan_run_take_some(run, key, store_iter_value(it),
-                                store_iter_size(it)))
+        if (!take(run, view, it))
             break;
         if (++n % LOOK_AT_CLOCK == 0 && instant_reached(node_now(), end)) {
             scan_run_stop(run, key);

@@ -36,6 +36,7 @@ static void get(struct read_job *j, size_t want)
 static void read_work(uv_work_t *w)
 {
     struct read_job *j = w->data;
+    bool locked;
 
     if (budgets_are_reduced() && !j->large) {
         get(j, 1);
@@ -48,10 +49,12 @@ static void read_work(uv_work_t *w)
     }
     if (j->deferred)
         return;
+    locked = j->large && memory_limit_lock();
     if (memory_limit_admits(j->large))
         get(j, j->want);
     else
         j->status = STATUS_BUSY;
+    memory_limit_unlock(locked);
 }
 
 static void finish(struct read_job *j)

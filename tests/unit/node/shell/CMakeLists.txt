@@ -27,7 +27,8 @@ coat_unit_tests(
   background log/log_json log/log_limit log/log_writer turns
   datadir/datadir datadir/files
   peer/send_limit
-  resources/cgroup resources/memory_share resources/openfiles resources/usage
+  resources/cgroup resources/memory_limit resources/memory_share
+  resources/openfiles resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
   store/pinned_views
   wal/group_commit
@@ -72,3 +73,5 @@ set_tests_properties(
   unit_node_shell_store_read_calls unit_node_shell_store_scans
   unit_node_shell_store_stores_failing
   PROPERTIES COST 10)
+target_link_options(unit_node_shell_resources_memory_limit PRIVATE
+  -Wl,--wrap=cgroup_memory_limit)
