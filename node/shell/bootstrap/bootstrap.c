@@ -150,13 +150,17 @@ static void update_plan(struct node *n, bool complete)
         b->next = instant_add(node_now(), MS(PAUSE_MS / 5));
 }
 
+static bool must_join(const struct node *n)
+{
+    return n->dir.init == INIT_STATE_BLANK && n->expected_by[0];
+}
+
 static void act(struct node *n)
 {
     struct bootstrap *b = n->bootstrap;
     struct founding_action a = founding_next(b->founders, b->n, true);
     const struct founder *self = NULL;
     const struct query *failed = NULL;
-    bool exists;
 
     for (unsigned i = b->n; i-- > 0;) {
         const struct founder *f = &b->founders[i];
@@ -167,13 +171,11 @@ static void act(struct node *n)
         if (f->state == INIT_STATE_ACTIVE)
             join_note_member(n, f->address);
     }
-    exists = n->dir.init == INIT_STATE_BLANK && n->expected_by[0];
+    if (must_join(n))
+        return;
     b->next = instant_add(node_now(), MS(PAUSE_MS));
-    update_plan(n, self && !failed && !exists);
-    if (exists)
-        report(b, "a cluster already exists (heard from %s), so this node "
-                  "has to join it (docs/how-to/bootstrap.md)", n->expected_by);
-    else if (self && a.verdict == FOUNDING_STEP)
+    update_plan(n, self && !failed);
+    if (self && a.verdict == FOUNDING_STEP)
         follow(n, &a, self);
     else if (failed && failed->rejected)
         report(b, "%s rejects the password in initial-admin-password-file: it "
@@ -198,8 +200,7 @@ static void ask_status(struct conn *c, void *arg)
     struct buf payload = {0};
 
     /* Also with a certificate, to find out whether the passwords differ. */
-    if (!q->n->security || !q->n->expected_by[0])
-        admin_request_login(q->n, c);
+    admin_request_login(q->n, c);
     status_request_encode(&(struct status_request){0}, &payload);
     admin_request_send(c, MESSAGE_STATUS, MS(ASK_MS), &payload);
 }
@@ -283,6 +284,10 @@ void bootstrap_tick(struct node *n)
             founder_clear(&b->founders[i]);
         free(b);
         n->bootstrap = NULL;
+    } else if (must_join(n)) {
+        update_plan(n, false);
+        report(b, "a cluster already exists (heard from %s), so this node "
+                  "has to join it (docs/how-to/bootstrap.md)", n->expected_by);
     } else if (instant_reached(node_now(), b->next)) {
         survey(n, b);
     }
@@ -310,6 +315,7 @@ bool bootstrap_located(struct loop *l, const struct arrival *way,
     /* The same trust as on the peer port. */
     bool trusted = way->certified == CERTIFIED_NODE || !o->security.cert[0] ||
                    o->security.plain_too;
+    const char *port = strrchr(from, ':'); /* ephemeral, so it is left out */
     struct discovery_message m;
     struct caller *c;
 
@@ -318,7 +324,8 @@ bool bootstrap_located(struct loop *l, const struct arrival *way,
         return false;
     c = xcalloc(1, sizeof *c);
     c->post.run = note_caller;
-    snprintf(c->address, sizeof c->address, "%s", from);
+    snprintf(c->address, sizeof c->address, "%.*s",
+             (int)(port ? (size_t)(port - from) : strlen(from)), from);
     post_to(l, &l->node->loops[0], &c->post);
     return true;
 }
