@@ -131,6 +131,9 @@ class Release:
             return status.get("healthy") and len(status["nodes"]) == count
         self.kubelet.wait(rolled_out, f"{count} pods are ready")
         self.kubelet.wait(healthy, f"{count} members are healthy")
+        self.kubelet.wait(
+            lambda: len(self.ask("map").get("nodes", ())) == count,
+            "former members have left the map")
         if self.load:
             self.load.wait_acknowledged(self.load.acknowledged() + 100)
         return sorted(self.ask("map")["nodes"], key=lambda node: node["name"])
