@@ -227,6 +227,7 @@ def empty_founders_do_not_form_a_second_cluster():
     with Declared(4, options=AUTO) as c:
         c.run(1, 2, 3, 4)
         c.wait_members(1, 2, 3, 4)
+        c.wait_log(4, "node_joined")  # the map lists it before it knows
         c.wipe(1, 2, 3)
         c.run(1, 2, 3)
         for n in 1, 2, 3:
