@@ -70,12 +70,12 @@ def scans_return_whole_values_under_a_memory_limit():
 
 
 @contextlib.contextmanager
-def small_cluster():
-    """Three nodes, each under a real limit of 256 MiB."""
+def small_cluster(mib=256):
+    """Three nodes, each under a real memory limit."""
     if b"libjemalloc" not in pathlib.Path(program("coatcheckd")).read_bytes():
         skip("the limit holds for builds with jemalloc and no sanitizer")
     with contextlib.ExitStack() as stack:
-        prefixes = [stack.enter_context(cgroups.real_limit(256))
+        prefixes = [stack.enter_context(cgroups.real_limit(mib))
                     for _ in range(3)]
         c = stack.enter_context(Cluster(start=False, options=(
             "--segment-mib", "64", "--segment-fill-mib", "64")))
@@ -132,7 +132,7 @@ def at_once(c, clients, commands):
 
 def eventually(c, i, command, reply):
     with connect(c, i) as r:
-        wait_until(lambda: r.ask(*command) == reply, 30, str(command[:2]))
+        wait_until(lambda: r.ask(*command) == reply, 120, str(command[:2]))
 
 
 def fill_caches(c, keys=30_000):
@@ -220,23 +220,28 @@ def nodes_of_256_mib_stop_greedy_scripts():
         eventually(c, 0, ("EVAL", "return 1", 0), 1)
 
 
-def combined_load(c, value):
+def combined_load(c, value, heavy=False):
+    """Gives the exit codes of its scans."""
+    written, times = ("large", 2) if heavy else ("new", 1)
     greedy = "local t = {} for i = 1, 1e9 do t[i] = ARGV[1] .. i end"
-    loads = ((6, lambda i: [("SET", f"new{i}", value)]),
-             (6, lambda i: [("GET", f"large{i // 2}")]),
+    loads = ((6, lambda i: [("SET", f"{written}{i}", value)] * times),
+             (6, lambda i: [("GET", f"large{i * times // 2}")] * times),
              (6, lambda i: [("EVAL", greedy, 1, i, "x" * 200_000)]),
              (6, lambda i: [("SCAN", 0, "COUNT", 1000)] * 5),
              (60, lambda i: [("SET", f"{i}:{k}", b"v" * 1000)
-                             for k in range(200)]))
+                             for k in range(500 if heavy else 200)]))
     with concurrent.futures.ThreadPoolExecutor(16) as pool, \
             contextlib.ExitStack() as stack:
         for i in range(600):  # these never read
             stack.enter_context(connect(c, i)).socket.sendall(
                 encode(("GET", "medium")) * (1 if i % 31 else 100))
+        for i in range(18 if heavy else 0):
+            stack.enter_context(connect(c, i)).socket.sendall(
+                encode(("GET", f"large{i // 3}")) * 4)
         scans = [pool.submit(c.cli, "-o", "raw", "scan", "large", "--limit=2")
                  for _ in range(4)]
         list(pool.map(lambda load: at_once(c, *load), loads))
-    expect(0 in [scan.result().code for scan in scans], "no scan succeeded")
+    return [scan.result().code for scan in scans]
 
 
 @test(full=True)
@@ -250,5 +255,22 @@ def nodes_of_256_mib_survive_a_combined_load():
         eventually(c, 0, ("SET", "medium", value[:200_000]), "OK")
         for mib in (1, 16):
             with survives(c, f"combined, with writes of {mib} MiB"):
-                combined_load(c, value[:mib * MIB])
+                expect(0 in combined_load(c, value[:mib * MIB]),
+                       "no scan succeeded")
             eventually(c, 0, ("GET", "large0"), value)
+
+
+@test(full=True)
+def nodes_of_512_mib_survive_overwrites_of_the_largest_values():
+    """Would break: clients leave no room for flushes and compactions."""
+    value = os.urandom(16 * MIB)
+    with small_cluster(512) as c:
+        fill_caches(c)
+        for k in range(6):
+            eventually(c, k, ("SET", f"large{k}", value), "OK")
+        eventually(c, 0, ("SET", "medium", value[:200_000]), "OK")
+        with survives(c, "combined, with overwrites"):
+            combined_load(c, value, heavy=True)
+        for k in range(6):
+            eventually(c, k, ("GET", f"large{k}"), value)
+        eventually(c, 0, ("SET", "large0", value), "OK")

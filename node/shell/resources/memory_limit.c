@@ -80,7 +80,8 @@ void memory_limit_unlock(bool locked)
 bool memory_limit_admits(size_t size)
 {
     if (size <= LARGE_BYTES || !tight ||
-        memory_has_room(plan.limit, anonymous_bytes(), size))
+        memory_has_room(plan.limit - memory_for_background(plan.spare),
+                        anonymous_bytes(), size))
         return true;
     log_warn("memory_short", "limit_mib=%" PRIu64 " rejected_bytes=%zu",
              plan.limit >> 20, size);

@@ -83,6 +83,11 @@ bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight)
     return resident + headroom + (was_tight ? 64 * MIB : 0) > limit;
 }
 
+uint64_t memory_for_background(uint64_t spare)
+{
+    return MIN_OF(spare / 3 * 2, 192 * MIB);
+}
+
 bool memory_has_room(uint64_t limit, uint64_t resident, uint64_t size)
 {
     /* For the program's code, and for copies of the value. */

@@ -72,4 +72,9 @@ bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight);
 /* Is there room for `size` more bytes of a large value? */
 bool memory_has_room(uint64_t limit, uint64_t resident, uint64_t size);
 
+/* What large requests must leave for work that cannot be rejected: flushes,
+ * compactions and the writes of other leaders each hold several values. It is
+ * part of a plan's `spare`, so that full caches alone never reach it. */
+uint64_t memory_for_background(uint64_t spare);
+
 #endif

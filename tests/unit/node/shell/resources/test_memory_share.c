@@ -139,6 +139,19 @@ static void the_largest_values_are_rejected_first(void **state)
     assert_false(memory_has_room(256 * MIB, 300 * MIB, MIB));
 }
 
+static void background_work_gets_only_spare_memory(void **state)
+{
+    const uint64_t most = memory_for_background(UINT64_MAX);
+    const uint64_t resident = (2048 - 320) * MIB;
+
+    (void)state;
+    assert_int_equal(memory_for_background(0), 0);
+    assert_int_equal(memory_for_background(192 * MIB), 128 * MIB);
+    /* Room is checked only while memory is tight. */
+    assert_false(memory_is_tight(2048 * MIB, resident, false));
+    assert_true(memory_has_room(2048 * MIB - most, resident, 16 * MIB));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +165,7 @@ int main(void)
         cmocka_unit_test(scripts_lose_threads_before_memory),
         cmocka_unit_test(freed_memory_is_returned_only_near_the_limit),
         cmocka_unit_test(the_largest_values_are_rejected_first),
+        cmocka_unit_test(background_work_gets_only_spare_memory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
