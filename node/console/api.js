@@ -1,0 +1,71 @@
+// Requests to the node that serves the page.
+
+/**
+ * @typedef {object} Session
+ * @property {boolean} users Whether the cluster has users.
+ * @property {string | null} user
+ * @property {string[]} rights
+ */
+
+/**
+ * A page module exports `mount(root, context)`, which fills the empty `root`.
+ * @typedef {object} PageContext
+ * @property {AbortSignal} signal Aborted when the viewer leaves the page.
+ * @property {Session} session
+ * @property {URLSearchParams} params The query of `#/page?query`.
+ */
+
+/** A failed request. The status is 0 if no response arrived. */
+export class ApiError extends Error {
+  /** @param {number} status @param {string} code @param {string} message */
+  constructor(status, code, message, maybeExecuted = false) {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.maybeExecuted = maybeExecuted;
+  }
+}
+
+/**
+ * Like fetch(), but throws an ApiError unless the status is 2xx. A 401 also
+ * raises the window's `unauthenticated` event, which opens the login form.
+ * @param {string} path @param {RequestInit} [options]
+ */
+export async function request(path, options = {}) {
+  const response = await fetch(path, options).catch((error) => {
+    if (error.name === "AbortError") throw error;
+    const writes = !["GET", "HEAD"].includes(options.method ?? "GET");
+    const message = `${location.host} does not respond.`;
+    throw new ApiError(0, "UNREACHABLE", message, writes);
+  });
+  if (response.ok) return response;
+  const { status } = response;
+  if (status === 401) window.dispatchEvent(new Event("unauthenticated"));
+  const { error = `HTTP ${status}` } = await response.json().catch(() => ({}));
+  if (typeof error === "string")
+    throw new ApiError(status, error.split(" ")[0], error);
+  throw new ApiError(status, error.code, error.message, error.maybe_executed);
+}
+
+/** @param {string} path @param {AbortSignal} [signal] */
+export async function getJson(path, signal) {
+  return (await request(path, { signal })).json();
+}
+
+/** @param {string} path @param {unknown} value @param {AbortSignal} [signal] */
+export function postJson(path, value, signal) {
+  const headers = { "Content-Type": "application/json" };
+  const body = JSON.stringify(value);
+  return request(path, { method: "POST", headers, body, signal });
+}
+
+/**
+ * Stores a page's state in the address, without mounting the page again.
+ * @param {Record<string, string>} params Empty values are left out.
+ */
+export function setParams(params) {
+  const pairs = Object.entries(params).filter(([, value]) => value);
+  const query = pairs.length ? `?${new URLSearchParams(pairs)}` : "";
+  const page = location.hash.split("?")[0] || "#/";
+  history.replaceState(null, "", page + query);
+}
