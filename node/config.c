@@ -149,8 +149,14 @@ static bool take_http_names(const char *text, char *out, size_t size)
 static bool take_http(const struct settings *f, struct node_options *o)
 {
     if (!take_flag("metrics-open", f->metrics_open, &o->metrics_open) ||
+        !take_flag("http-api", f->http_api, &o->http_api) ||
+        !take_flag("http-console", f->http_console, &o->http_console) ||
         !take_http_names(f->http_names, o->http_names, sizeof o->http_names))
         return false;
+    if (o->http_console && !o->http_api)
+        return bad("http-console", "requires http-api to be set");
+    if (o->http_api && !f->http_listen)
+        return bad("http-api", "requires http-listen to be set");
     if (f->http_listen)
         return take_address("http-listen", f->http_listen, &o->http_listen);
     return (!f->http_names && !f->http_cert && !o->metrics_open) ||

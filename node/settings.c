@@ -33,7 +33,12 @@ static const struct argp_option options[] = {
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
-     "address for the probes and /metrics (default: off)", 0},
+     "address for the probes, /metrics, the HTTP API and the console (default: "
+     "off)", 0},
+    {"http-api", OPT_HTTP_API, NULL, 0,
+     "serve keys and Redis commands on the HTTP port", 0},
+    {"http-console", OPT_HTTP_CONSOLE, NULL, 0,
+     "serve the web console on the HTTP port; requires --http-api", 0},
     {"http-names", OPT_HTTP_NAMES, "NAME,...", 0,
      "host names that the HTTP port accepts, in addition to IP addresses, "
      "localhost and the advertised hosts", 0},

@@ -21,6 +21,8 @@
     X(HTTP_NAMES, http_names, "http-names", true)                              \
     X(HTTP_CERT, http_cert, "http-cert", false)                                \
     X(HTTP_KEY, http_key, "http-key", false)                                   \
+    X(HTTP_API, http_api, "http-api", false)                                   \
+    X(HTTP_CONSOLE, http_console, "http-console", false)                       \
     X(METRICS_OPEN, metrics_open, "metrics-open", false)                       \
     X(ADVERTISE_CLIENT, advertise_client, "advertise-client", false)           \
     X(ADVERTISE_PEER, advertise_peer, "advertise-peer", false)                 \

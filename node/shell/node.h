@@ -66,6 +66,7 @@ struct node_options {
     struct address http_listen;   /* no host: no HTTP door */
     char http_names[1024];        /* that requests may name as Host: in small
                                      letters, with commas */
+    bool http_api, http_console;
     bool metrics_open;            /* to everybody, not only to loopback */
     struct certificates_options security;
     char admin_socket[108];       /* a path; "": none */

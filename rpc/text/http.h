@@ -18,7 +18,7 @@ enum {
     HTTP_PATH_MAX = 255,  /* bytes, decoded */
 };
 
-enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST };
+enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_PUT, HTTP_DELETE };
 
 struct http_field {
     struct slice name, value; /* the value without blanks around it */
@@ -29,6 +29,7 @@ struct http_request {
     enum http_method method;
     /* Decoded: begins with '/', has no control byte and no part "." or "..". */
     char path[HTTP_PATH_MAX + 1];
+    struct slice raw_path;  /* not decoded; every % has its two digits */
     struct slice query;     /* behind the '?', not decoded */
     struct slice authority; /* "host:port" as it was asked for */
     struct slice host;      /* ... without port and brackets; empty only of an
@@ -63,6 +64,9 @@ bool http_field(const struct http_request *r, const char *name,
 /* The value of "name=value" in the query, not decoded. False: there is none. */
 bool http_parameter(const struct http_request *r, const char *name,
                     struct slice *value);
+/* Append `text`, percent-decoded. `in_query`: a '+' is a space. False: a % is
+ * not followed by two hexadecimal digits. */
+MUST_CHECK bool http_decode(struct slice text, bool in_query, struct buf *out);
 
 struct http_response {
     unsigned code;
@@ -70,6 +74,7 @@ struct http_response {
     const char *fields; /* more of them, each with its "\r\n"; or NULL */
     const char *date;   /* "Sun, 06 Nov 1994 08:49:37 GMT"; or NULL */
     struct slice body;
+    bool cacheable;     /* "no-cache" (revalidate) instead of "no-store" */
     bool head_only;     /* to HEAD: the body's length is told, it is not sent */
     bool last;          /* the connection ends behind it */
 };

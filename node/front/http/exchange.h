@@ -1,0 +1,83 @@
+/* exchange.h - one HTTP request and its response, as a handler sees them.
+ *
+ * A handler is a row of routes.c. It is called once the login is checked and
+ * the body is complete, and responds at once or later. An exchange is valid
+ * until its response is complete or `cancel` is called. A connection has one
+ * exchange at a time.
+ *
+ * The server does not time handlers out. It disconnects a client that stops
+ * reading. Everything runs on the connection's loop, which may be any loop.
+ * No callback is made from inside a function of this file. */
+#ifndef NODE_FRONT_HTTP_EXCHANGE_H
+#define NODE_FRONT_HTTP_EXCHANGE_H
+
+#include "proto/base/status.h"
+#include "rpc/text/http.h"
+
+struct exchange;
+struct loop;
+struct pass;
+
+#define EXCHANGE_JSON "application/json"
+
+/* `r` and its slices are borrowed for the call. */
+typedef void exchange_handler(struct exchange *x, const struct http_request *r);
+
+struct loop *exchange_loop(const struct exchange *x);
+/* The request's login. The next request may have another one. */
+struct pass *exchange_pass(struct exchange *x);
+
+struct exchange_events {
+    /* The client has gone, its login has ended, or the node is stopping during
+     * a stream. The exchange is already invalid. */
+    void (*cancel)(void *user);
+    /* There is room again after exchange_has_room() was false. May be NULL. */
+    void (*drain)(void *user);
+};
+
+/* Required if the handler returns before its response is complete. */
+void exchange_defer(struct exchange *x, const struct exchange_events *events,
+                    void *user);
+
+/* ---- complete responses: they copy, and end the exchange ---- */
+
+/* Set code, type, fields, body and cacheable. HEAD is taken care of. */
+void exchange_respond(struct exchange *x, struct http_response r);
+void exchange_json(struct exchange *x, unsigned code, struct slice json);
+/* An error in the route's format. `name` is a status name: "NOT_FOUND". */
+void exchange_error(struct exchange *x, unsigned code, const char *name,
+                    const char *message, bool maybe_executed);
+/* The same, derived from a status. A NULL `message` is the status's text. */
+void exchange_fail(struct exchange *x, enum status st, const char *message);
+
+/* ---- streamed responses ---- */
+
+/* Send the head; `r.body` is ignored. */
+void exchange_begin(struct exchange *x, struct http_response r);
+/* Always accepts the bytes. Stop producing while there is no room. */
+void exchange_write(struct exchange *x, struct slice bytes);
+bool exchange_has_room(struct exchange *x);
+void exchange_end(struct exchange *x);
+/* End the exchange and the connection, leaving the response incomplete. */
+void exchange_abort(struct exchange *x);
+
+/* ---- state that outlives an exchange ---- */
+
+/* A static constant of a handler. Callbacks that it does not need are NULL. */
+struct exchange_module {
+    void *(*make)(struct loop *l); /* the loop's state, on first use */
+    void (*tick)(void *loop_state); /* every 100 ms */
+    /* The node is stopping, and this loop's last exchange has ended. Close all
+     * handles. No tick or request follows. */
+    void (*stop)(void *loop_state);
+    /* The connection has closed (after `cancel`), or its login has changed. */
+    void (*release)(void *connection_state);
+};
+
+void *exchange_loop_state(struct exchange *x, const struct exchange_module *m);
+/* The module's slot in this connection, initially NULL. The address is valid
+ * until `release`, which is called only if the slot is not NULL. */
+void **exchange_connection_state(struct exchange *x,
+                                 const struct exchange_module *m);
+
+#endif
