@@ -60,7 +60,7 @@ add_library(coat_front STATIC
   front/native/activity.c
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
-  front/native/relay.c front/native/relay_target.c
+  front/native/relay.c front/native/relay_target.c front/native/replies.c
   front/native/status.c front/native/translate.c front/native/watch.c
   front/redis/across.c front/redis/answer.c
   front/redis/backpressure.c front/redis/call.c

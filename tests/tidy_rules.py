@@ -191,6 +191,7 @@ TESTED_BY = {
     "node/core/move/move_transport.c": "mover",
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",
+    "node/front/native/replies.c": "native",
     "node/front/redis/admin/client_filter.c": "kill",
     "node/front/redis/tracking/access.c": "tracking",
     "node/front/redis/tracking/invalidate.c": "tracking",

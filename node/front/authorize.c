@@ -110,6 +110,21 @@ void pass_become(struct pass *p, const struct access_user *u,
     set_stranger(p, !p->who);
 }
 
+void pass_inherit(struct pass *p, const struct pass *from)
+{
+    p->arrival = from->arrival;
+    memcpy(p->from, from->from, sizeof p->from);
+    memcpy(p->certified, from->certified, sizeof p->certified);
+    memcpy(p->user, from->user, sizeof p->user);
+    p->created = from->created;
+    p->by_token = from->by_token;
+    memcpy(p->token, from->token, sizeof p->token);
+    p->unchecked = from->unchecked;
+    p->who = holder_of(p);
+    set_stranger(p, !p->who);
+    p->events->news(p, PASS_CHANGED);
+}
+
 static void take_identity(struct pass *p, struct stream *s)
 {
     const struct stream_identity *who =

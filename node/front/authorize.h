@@ -105,6 +105,9 @@ void pass_end(struct pass *p);
  * his. NULL: it is what it came as. No news is told. */
 void pass_become(struct pass *p, const struct access_user *u,
                  const struct access_secret *token);
+/* Gives `p` the login and the origin of `from`. From then on it follows changes
+ * of the users by itself. Tells PASS_CHANGED. */
+void pass_inherit(struct pass *p, const struct pass *from);
 /* Its user's name; empty: it has none. */
 struct slice pass_name(const struct pass *p);
 

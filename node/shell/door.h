@@ -13,6 +13,8 @@
 #include "node/core/event.h"
 
 struct loop;
+struct pass;
+struct stream;
 
 enum { DOOR_BITS = 2, DOORS_MAX = 1 << DOOR_BITS };
 
@@ -31,6 +33,9 @@ struct door {
     void *(*make)(struct loop *l);
     /* Let clients in. False: a line in error[LISTENER_ERROR_SIZE]. */
     bool (*listen)(struct loop *l, char *error);
+    /* Takes an in-process connection, and returns its login context. May be
+     * NULL. */
+    struct pass *(*accept)(struct loop *l, struct stream *stream);
     /* node->files is another than it was when it listened. */
     void (*files_changed)(struct loop *l);
     /* loop.rights or loop.rights_unknown is another; the table that was there

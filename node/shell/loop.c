@@ -33,6 +33,7 @@
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
 #include "rpc/conn.h"
+#include "rpc/net/memory.h"
 
 enum {
     LETTERS_MAX = 1 << 20,
@@ -518,9 +519,11 @@ static void turn(void *loop)
 {
     struct loop *l = loop;
     struct node *n = l->node;
-    struct event e = {.type = EVENT_TURN, .now = node_now(),
-                      .wall_ms = node_wall_ms()};
+    struct event e = {.type = EVENT_TURN};
 
+    memory_hub_run(l->in_process); /* requests that came over HTTP */
+    e.now = node_now();
+    e.wall_ms = node_wall_ms();
     post_tell_full(l);
     loop_step(l, &e);
     if (l->index == 0) {
@@ -534,6 +537,7 @@ static void turn(void *loop)
         conn_set_flush(n->peer_conns);
     }
     conn_set_flush(l->conns);
+    memory_hub_run(l->in_process); /* their replies */
     doors_turn(l);
     conn_set_flush(l->conns);
     if (l->stores)
@@ -576,6 +580,7 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     clients.reading_ms = CLIENT_READING_MS;
     clients.partial_max = budget(BUDGET_CLIENT_INPUT);
     l->conns = conn_set_new(l->uv, clients);
+    l->in_process = memory_hub_new(l->uv);
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
         node_die("users", "cannot begin without any");
     doors_make(l);

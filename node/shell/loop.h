@@ -63,6 +63,7 @@ struct loop {
     struct installs *installs;
     struct backups *backups;      /* views that are kept for them */
     struct conn_set *conns;       /* of clients */
+    struct memory_hub *in_process; /* connections between frontends */
     struct meter meter;
 
     struct turns turns;

@@ -1,7 +1,7 @@
 /* native.c - the native door: clients' frames to requests, replies to frames.
  *
  * Requests of one connection are decoded as they come and answered in any
- * order. A connection that has CONN_REQUESTS_MAX under way is not read from
+ * order. A connection that has NATIVE_REQUESTS_MAX under way is not read from
  * until some are answered, so a client cannot make the node hold more.
  * What waits for room: backpressure.c; when all places are taken:
  * reserved_connections.c. */
@@ -19,15 +19,14 @@
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "rpc/listener.h"
+#include "rpc/net/memory.h"
 #include "rpc/net/pipe.h"
 #include "rpc/types.h"
 
 enum {
-    CONN_REQUESTS_MAX = 4096,
     CONN_WATCHES_MAX = 4096,
     DEADLINE_DEFAULT_MS = 10000,
     DEADLINE_MAX_MS = 300000,
-    VALUE_SMALL = 64,     /* has room wherever its reply has */
     LOCAL_MAX = 16,       /* connections by the admin socket */
     LINGER_MS = 5000,     /* see lingers() */
     LAST_POLL_MS = 1500,
@@ -78,7 +77,7 @@ static bool is_owed(const struct client *c)
     return c->under_way || c->asked;
 }
 
-static void end_if_answered(struct client *c)
+void native_end_if_answered(struct client *c)
 {
     if (c->ending && !is_owed(c))
         conn_finish(c->conn, STATUS_CLOSED, "the client closed the connection");
@@ -137,7 +136,7 @@ static void on_data(struct client *c, const struct frame_header *h,
         refuse(c, q, st, why);
         return;
     }
-    if (c->conn && c->under_way >= CONN_REQUESTS_MAX && !c->paused) {
+    if (c->conn && c->under_way >= NATIVE_REQUESTS_MAX && !c->paused) {
         c->paused = true;
         conn_pause(c->conn);
     }
@@ -349,13 +348,20 @@ static void on_end(struct conn *conn)
                      true);
     c->watches = 0;
     c->ending = true;
-    end_if_answered(c);
+    native_end_if_answered(c);
 }
 
 void native_dismiss(struct client *c)
 {
     c->dismissed = true;
     on_end(c->conn);
+}
+
+static bool is_of_listener(const struct conn *conn)
+{
+    const struct client *c = conn_user(conn);
+
+    return !c->local && !memory_is_stream(conn_stream(conn));
 }
 
 static void on_close(struct conn *conn, enum status why, const char *detail)
@@ -382,8 +388,8 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->next_free = d->free_head;
     d->free_head = c->place + 1;
     d->n_local -= c->local;
-    d->open -= !c->local;
-    if (d->listener && !c->local)
+    d->open -= is_of_listener(conn);
+    if (d->listener && is_of_listener(conn))
         listener_left(d->listener);
 }
 
@@ -403,7 +409,7 @@ static struct client *welcome(struct native *d, struct stream *stream,
     c->taking = (struct room_taking){.moved = d->l->ticks};
     c->local = way != PASS_BY_NETWORK;
     d->n_local += c->local;
-    d->open += !c->local;
+    d->open += is_of_listener(c->conn);
     auth_begin(c, way);
     return c;
 }
@@ -427,6 +433,11 @@ static void on_local(struct stream *stream, bool owner, void *user)
         stream->ops->close(stream);
     else
         welcome(d, stream, owner ? PASS_BY_SOCKET_AS_OWNER : PASS_BY_SOCKET);
+}
+
+static struct pass *accept_in_process(struct loop *l, struct stream *stream)
+{
+    return &welcome(native_of(l), stream, PASS_BY_NETWORK)->pass;
 }
 
 static void files_changed(struct loop *l)
@@ -458,143 +469,6 @@ static bool start_listening(struct loop *l, char *error)
     native_of(l)->socket =
         pipe_listen(l->uv, n->o.admin_socket, on_local, native_of(l), error);
     return native_of(l)->socket != NULL;
-}
-
-/* ---- replies ---- */
-
-struct client *native_client(const struct native *d, uint64_t conn)
-{
-    uint32_t place = (uint32_t)conn >> DOOR_BITS;
-    struct client *c = place < d->count ? d->v[place] : NULL;
-
-    return c && c->conn && native_number(c) == conn ? c : NULL;
-}
-
-static void cut_off(struct client *c)
-{
-    char peer[ADDRESS_MAX + 1];
-
-    if (conn_closing(c->conn))
-        return;
-    conn_peer(c->conn, peer);
-    log_warn("client_cut_off", "client=%s waiting=%zu", peer,
-             conn_pending(c->conn));
-    conn_close(c->conn, STATUS_BUSY, "replies are not being read");
-}
-
-/* NULL: there is no room. */
-static struct buf *begin_reply(struct client *c, uint64_t id, uint16_t type,
-                               enum conn_priority priority)
-{
-    struct frame_header h = {.id = id, .kind = FRAME_REPLY, .type = type};
-
-    if (conn_pending(c->conn) > NATIVE_HOLD_BYTES && priority == CONN_NORMAL &&
-        conn_set_pending(c->native->l->conns) > ROOM_ALL_MAX)
-        return NULL;
-    return conn_begin(c->conn, &h, priority);
-}
-
-static void end_reply(struct client *c)
-{
-    if (conn_end(c->conn) != STATUS_OK)
-        conn_close(c->conn, STATUS_INTERNAL, "a reply is too large");
-}
-
-void native_send(struct loop *l, uint64_t conn, uint64_t id, uint16_t type,
-                 struct slice payload)
-{
-    struct client *c = native_client(native_of(l), conn);
-    struct buf *out = c ? begin_reply(c, id, type, CONN_NORMAL) : NULL;
-
-    if (relay_is_remote(conn))
-        relay_target_reply(l, conn, id, type, payload);
-    if (!c)
-        return;
-    c->asked--;
-    if (!out) {
-        cut_off(c);
-        return;
-    }
-    buf_append(out, payload.data, payload.size);
-    end_reply(c);
-    end_if_answered(c);
-}
-
-bool native_part(struct loop *l, uint64_t conn, uint64_t id,
-                 struct slice part)
-{
-    struct client *c = native_client(native_of(l), conn);
-    struct frame_header h = {.id = id, .kind = FRAME_PART,
-                             .type = MESSAGE_WATCH_PART};
-
-    if (!c || conn_closing(c->conn) || c->ending)
-        return false;
-    if (conn_send(c->conn, &h, &part, 1, CONN_CONTROL) == STATUS_OK)
-        return true;
-    cut_off(c); /* a part that is left out would be a gap */
-    return false;
-}
-
-size_t native_waiting(const struct loop *l, uint64_t conn)
-{
-    const struct client *c = native_client(native_of(l), conn);
-
-    return c && !conn_closing(c->conn) ? conn_pending(c->conn) : 0;
-}
-
-void native_reply(struct loop *l, const struct effect *e)
-{
-    struct client *c = native_client(native_of(l), e->reply.to.conn);
-    uint32_t asked = e->reply.to.tag % (1u << NATIVE_TAG_TYPE_BITS);
-    uint16_t type = translate_reply_type(asked);
-    size_t size = e->reply.reply.value.size;
-    bool write = operation_is_write(e->reply.op);
-    struct effect instead = *e;
-    struct hint hint;
-    struct buf *out = NULL;
-
-    if (!c)
-        return;
-    if (asked == MESSAGE_JOIN) {
-        join_decided(l, e);
-        return;
-    }
-    if (e->reply.op != OP_WATCH)
-        c->under_way--;
-    else if (c->watches)
-        c->watches--;
-    else
-        return; /* it has ended, and was not told that they have */
-    native_note_reply(c, e);
-    if (e->reply.op == OP_LOOK) { /* that is no deadline: call/lookups.h */
-        instead.reply.reply.expire_at = 0;
-        e = &instead;
-    }
-    c->usual = MAX_OF(size, c->usual - c->usual / 8);
-    if (write || (!room_is_exhausted(conn_set_pending(l->conns), size) &&
-                  memory_limit_admits(size)))
-        out = begin_reply(c, e->reply.to.id, type,
-                          size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
-    if (!out && size) {
-        /* A read can be repeated; a write has happened. */
-        instead.reply.reply = (struct reply){
-            .status = write ? STATUS_UNKNOWN : STATUS_BUSY};
-        e = &instead;
-        out = begin_reply(c, e->reply.to.id, type, CONN_CONTROL);
-    }
-    if (!out) {
-        cut_off(c);
-        return;
-    }
-    hint = native_hint(l, &e->reply.reply);
-    translate_reply(asked, &e->reply.reply, &hint, out);
-    end_reply(c);
-    end_if_answered(c);
-    if (c->paused && c->under_way < CONN_REQUESTS_MAX / 2) {
-        c->paused = false;
-        if (!c->pass.attempt)
-            conn_resume(c->conn);
-    }
 }
 
 /* From the shard: other than what the door has refused by itself. */
@@ -632,7 +506,7 @@ static void tick(struct loop *l)
             conn_finish(c->conn, STATUS_BUSY, d->full);
         else if (room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),
                           conn_pending(c->conn), conn_set_pending(l->conns)))
-            cut_off(c);
+            native_cut_off(c);
     }
 }
 
@@ -683,6 +557,7 @@ const struct door native_door = {
     .look = look,
     .make = make,
     .listen = start_listening,
+    .accept = accept_in_process,
     .files_changed = files_changed,
     .rights_changed = authorize_rights_changed,
     .reply = reply,

@@ -15,6 +15,7 @@
 
 enum {
     NATIVE_HOLD_BYTES = 4 << 20, /* wait to be sent to one client: no reads */
+    NATIVE_REQUESTS_MAX = 4096,  /* under way, of one client */
     NATIVE_FULL_SIZE = 160,
     NATIVE_TAG_TYPE_BITS = 8, /* of an origin's tag; the rest: activity.c */
 };
@@ -89,7 +90,13 @@ static inline uint64_t native_number(const struct client *c)
 
 /* Begin nothing more for it, end its watches, and close when it is answered. */
 void native_dismiss(struct client *c);
+/* Closes a client that is ending, unless it waits for an answer. */
+void native_end_if_answered(struct client *c);
 
+/* ---- replies.c ---- */
+
+/* Closes a client that does not read its replies. */
+void native_cut_off(struct client *c);
 /* The client that an origin's `conn` names; NULL when it has gone. */
 struct client *native_client(const struct native *d, uint64_t conn);
 

@@ -23,6 +23,7 @@
 #include "proto/base/log.h"
 #include "proto/slot.h"
 #include "rpc/listener.h"
+#include "rpc/net/memory.h"
 
 enum {
     WORDS_MAX = 4096, /* of a command without keys: each may cost much more than
@@ -520,7 +521,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->next_free = d->free_client;
     d->free_client = c->place + 1;
     d->open--;
-    if (d->listeners[c->port])
+    if (d->listeners[c->port] && !memory_is_stream(conn_stream(conn)))
         listener_left(d->listeners[c->port]);
 }
 
@@ -532,7 +533,8 @@ static const struct conn_events callbacks = {
     .on_overfull = on_overfull,
 };
 
-void redis_accept(struct redis *d, struct stream *stream, enum redis_port port)
+struct redis_client *redis_accept(struct redis *d, struct stream *stream,
+                                  enum redis_port port)
 {
     struct redis_client *c = client_add(d);
 
@@ -547,6 +549,12 @@ void redis_accept(struct redis *d, struct stream *stream, enum redis_port port)
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
     conn_count_in(c->conn, &d->l->meter.doors[DOOR_REDIS].traffic);
     redis_pass_begin(c);
+    return c;
+}
+
+static struct pass *accept_in_process(struct loop *l, struct stream *stream)
+{
+    return &redis_accept(redis_of(l), stream, REDIS_PORT_ORDINARY)->pass;
 }
 
 static void *make(struct loop *l)
@@ -649,6 +657,7 @@ const struct door redis_door = {
     .look = redis_listen_look,
     .make = make,
     .listen = redis_listen,
+    .accept = accept_in_process,
     .files_changed = redis_listen_limit,
     .rights_changed = redis_acl_tick,
     .reply = redis_reply,

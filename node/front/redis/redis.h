@@ -476,7 +476,8 @@ void redis_tick(struct loop *l);
 /* ---- redis.c; false: the client is stalled, and nothing was done ---- */
 
 /* Make a client of a connection. */
-void redis_accept(struct redis *d, struct stream *stream, enum redis_port port);
+struct redis_client *redis_accept(struct redis *d, struct stream *stream,
+                                  enum redis_port port);
 bool redis_run(struct redis_client *c, const struct redis_args *a);
 /* Begin one that asks the shard. */
 struct redis_plan {

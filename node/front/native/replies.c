@@ -1,0 +1,144 @@
+/* replies.c - sends replies and the parts of watches to native clients. */
+#include "node/front/native/native.h"
+#include "node/front/native/relay.h"
+#include "node/front/native/translate.h"
+#include "node/shell/resources/memory_limit.h"
+#include "proto/base/log.h"
+#include "rpc/types.h"
+
+enum { VALUE_SMALL = 64 }; /* has room wherever its reply has */
+
+struct client *native_client(const struct native *d, uint64_t conn)
+{
+    uint32_t place = (uint32_t)conn >> DOOR_BITS;
+    struct client *c = place < d->count ? d->v[place] : NULL;
+
+    return c && c->conn && native_number(c) == conn ? c : NULL;
+}
+
+void native_cut_off(struct client *c)
+{
+    char peer[ADDRESS_MAX + 1];
+
+    if (conn_closing(c->conn))
+        return;
+    conn_peer(c->conn, peer);
+    log_warn("client_cut_off", "client=%s waiting=%zu", peer,
+             conn_pending(c->conn));
+    conn_close(c->conn, STATUS_BUSY, "replies are not being read");
+}
+
+/* NULL: there is no room. */
+static struct buf *begin_reply(struct client *c, uint64_t id, uint16_t type,
+                               enum conn_priority priority)
+{
+    struct frame_header h = {.id = id, .kind = FRAME_REPLY, .type = type};
+
+    if (conn_pending(c->conn) > NATIVE_HOLD_BYTES && priority == CONN_NORMAL &&
+        conn_set_pending(c->native->l->conns) > ROOM_ALL_MAX)
+        return NULL;
+    return conn_begin(c->conn, &h, priority);
+}
+
+static void end_reply(struct client *c)
+{
+    if (conn_end(c->conn) != STATUS_OK)
+        conn_close(c->conn, STATUS_INTERNAL, "a reply is too large");
+}
+
+void native_send(struct loop *l, uint64_t conn, uint64_t id, uint16_t type,
+                 struct slice payload)
+{
+    struct client *c = native_client(native_of(l), conn);
+    struct buf *out = c ? begin_reply(c, id, type, CONN_NORMAL) : NULL;
+
+    if (relay_is_remote(conn))
+        relay_target_reply(l, conn, id, type, payload);
+    if (!c)
+        return;
+    c->asked--;
+    if (!out) {
+        native_cut_off(c);
+        return;
+    }
+    buf_append(out, payload.data, payload.size);
+    end_reply(c);
+    native_end_if_answered(c);
+}
+
+bool native_part(struct loop *l, uint64_t conn, uint64_t id,
+                 struct slice part)
+{
+    struct client *c = native_client(native_of(l), conn);
+    struct frame_header h = {.id = id, .kind = FRAME_PART,
+                             .type = MESSAGE_WATCH_PART};
+
+    if (!c || conn_closing(c->conn) || c->ending)
+        return false;
+    if (conn_send(c->conn, &h, &part, 1, CONN_CONTROL) == STATUS_OK)
+        return true;
+    native_cut_off(c); /* a part that is left out would be a gap */
+    return false;
+}
+
+size_t native_waiting(const struct loop *l, uint64_t conn)
+{
+    const struct client *c = native_client(native_of(l), conn);
+
+    return c && !conn_closing(c->conn) ? conn_pending(c->conn) : 0;
+}
+
+void native_reply(struct loop *l, const struct effect *e)
+{
+    struct client *c = native_client(native_of(l), e->reply.to.conn);
+    uint32_t asked = e->reply.to.tag % (1u << NATIVE_TAG_TYPE_BITS);
+    uint16_t type = translate_reply_type(asked);
+    size_t size = e->reply.reply.value.size;
+    bool write = operation_is_write(e->reply.op);
+    struct effect instead = *e;
+    struct hint hint;
+    struct buf *out = NULL;
+
+    if (!c)
+        return;
+    if (asked == MESSAGE_JOIN) {
+        join_decided(l, e);
+        return;
+    }
+    if (e->reply.op != OP_WATCH)
+        c->under_way--;
+    else if (c->watches)
+        c->watches--;
+    else
+        return; /* it has ended, and was not told that they have */
+    native_note_reply(c, e);
+    if (e->reply.op == OP_LOOK) { /* that is no deadline: call/lookups.h */
+        instead.reply.reply.expire_at = 0;
+        e = &instead;
+    }
+    c->usual = MAX_OF(size, c->usual - c->usual / 8);
+    if (write || (!room_is_exhausted(conn_set_pending(l->conns), size) &&
+                  memory_limit_admits(size)))
+        out = begin_reply(c, e->reply.to.id, type,
+                          size > VALUE_SMALL ? CONN_NORMAL : CONN_CONTROL);
+    if (!out && size) {
+        /* A read can be repeated; a write has happened. */
+        instead.reply.reply = (struct reply){
+            .status = write ? STATUS_UNKNOWN : STATUS_BUSY};
+        e = &instead;
+        out = begin_reply(c, e->reply.to.id, type, CONN_CONTROL);
+    }
+    if (!out) {
+        native_cut_off(c);
+        return;
+    }
+    hint = native_hint(l, &e->reply.reply);
+    translate_reply(asked, &e->reply.reply, &hint, out);
+    end_reply(c);
+    native_end_if_answered(c);
+    if (c->paused && c->under_way < NATIVE_REQUESTS_MAX / 2) {
+        c->paused = false;
+        if (!c->pass.attempt)
+            conn_resume(c->conn);
+    }
+}
