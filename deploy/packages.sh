@@ -23,7 +23,7 @@ TEST_PACKAGES=(
     php-cli php-redis php-illuminate-queue php-illuminate-redis
     php-illuminate-events
     prometheus-redis-exporter php-symfony-messenger php-symfony-redis-messenger
-    clang-tidy shellcheck pyflakes3
+    clang-tidy shellcheck pyflakes3 chromium fonts-inter
     autoconf automake libtool liblz4-dev libcyaml-dev dpkg-dev zsh fish
 )
 # For tests/packages/containers, which only `tests/run --full` runs.

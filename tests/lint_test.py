@@ -17,8 +17,11 @@ TREE = {
             "        return 1;\n}\n"),
     "b.sh": "#!/bin/sh\nunused=1\n",
     "c.py": "import os\n",
+    "d.mjs": "const unused = 1;\n",
+    "node/console/e.js": "document.title = 1;\n",
 }
-FOUND = ["a.c:3: ", "b.sh:2: ", "c.py:1: "]
+FOUND = ["a.c:3: ", "b.sh:2: ", "c.py:1: ", "d.mjs:1: ",
+         "node/console/e.js:1: TS"]
 
 
 def lint(exempt):
@@ -50,7 +53,7 @@ def main():
     if code != 1 or missed:
         print(f"not found: {missed}\n{out}")
         return 1
-    code, out = lint(["a.c", "b.sh", "c.py"])
+    code, out = lint([f.split(":")[0] for f in FOUND])
     if code != 0:
         print(f"exempt files have findings:\n{out}")
         return 1

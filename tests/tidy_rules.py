@@ -132,6 +132,9 @@ BANNED = {
     "system": "posix_spawn", "tmpnam": "mkdtemp", "mktemp": "mkdtemp",
     "setjmp": "a status", "longjmp": "a status",
 }
+BANNED_IN_CONSOLE = (r"innerHTML|outerHTML|insertAdjacentHTML|\w+HTMLUnsafe|"
+                     r"document\.write|DOMParser|createContextualFragment|"
+                     r"srcdoc")
 BANNED_IN_PURE = {
     c: "an argument or an effect" for c in (
         "time", "clock_gettime", "gettimeofday", "clock", "getrandom",

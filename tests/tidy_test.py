@@ -67,6 +67,8 @@ PLANTED = [
     ("what is hidden", "node/core/replica/r.h",
      header("node/core/replica/r.h", "node/core/shard.h"),
      "node/core/replica/ must not see node/core/jobs/j.h"),
+    ("markup from a string", "node/console/a.js", "p.innerHTML = name;",
+     "parses text as HTML"),
     ("no root", "proto/x.c", '#include "x.h"', "include from the root"),
     ("libuv in a pure file", "proto/x.c", "#include <uv.h>", "pure file"),
     ("RocksDB elsewhere", "rpc/conn.c", "#include <rocksdb/c.h>",
