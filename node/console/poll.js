@@ -14,7 +14,8 @@ const TIMEOUT_MS = 5000;
  * Calls `report` after each attempt, until `signal` is aborted. At most one
  * request is outstanding.
  * @template T
- * @param {string} path @param {number} intervalMs @param {AbortSignal} signal
+ * @param {() => string} path
+ * @param {number} intervalMs @param {AbortSignal} signal
  * @param {(state: Polled<T>) => void} report
  */
 export function poll(path, intervalMs, signal, report) {
@@ -28,7 +29,7 @@ export function poll(path, intervalMs, signal, report) {
     if (busy || document.hidden || signal.aborted) return;
     busy = true;
     try {
-      state = { data: await getJson(path, AbortSignal.timeout(TIMEOUT_MS)) };
+      state = { data: await getJson(path(), AbortSignal.timeout(TIMEOUT_MS)) };
     } catch (cause) {
       const error = cause instanceof ApiError ? cause
         : new ApiError(0, "UNREACHABLE", "The response is incomplete.");

@@ -1,0 +1,92 @@
+// The document of /console/api/cluster, and the states that follow from it.
+// See node/front/http/console/README.md. Pure.
+
+import { capital } from "../format.js";
+
+/**
+ * @typedef {"ok" | "warn" | "bad" | "info" | "plain"} Tone
+ * @typedef {[tone: Tone, text: string]} State
+ * @typedef {{name: string, severity: string, detail: string,
+ *   advice: string}} Alarm
+ * @typedef {{node: number, address: string, zone: string, reachable: boolean,
+ *   membership: string, error?: string, silent_ms?: string, state?: string,
+ *   version?: string, uptime_ms?: string, boot_count?: string,
+ *   ready?: boolean | null, unready?: string, resident_bytes?: string,
+ *   store_bytes?: string, peers_up?: number[], notes?: string[],
+ *   alarms?: Alarm[] | null, connections?: number, disk_free_bytes?: string,
+ *   certificate_expires_ms?: string, cpu_percent?: number,
+ *   requests_per_second?: number, p99_us?: number}} ClusterNode
+ * @typedef {{node: number, role: string, state: string, lag?: string,
+ *   install_bytes?: string, install_of?: string}} Member
+ * @typedef {{group: number, slots: number, leader: number, replicas: number,
+ *   replicas_up: number, term: string, lag: string | null, bytes: string,
+ *   keys_estimate: string, healthy: boolean, state: string,
+ *   members: Member[]}} Group
+ * @typedef {{move: number, from: number, to: number, slots: number,
+ *   ranges: number[][], state: string, bytes_estimate: string, pass?: number,
+ *   bytes_copied?: string}} Move
+ * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
+ *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],
+ *   groups: Group[], moves: Move[],
+ *   plan: {lines: {when: string, text: string}[]} | null}} Cluster
+ */
+
+/** @template T @param {T[]} items @param {(item: T) => unknown} valueOf */
+export const sum = (items, valueOf) =>
+  items.reduce((total, item) => total + Number(valueOf(item) ?? 0), 0);
+
+/** @param {Group} group */
+export const groupName = ({ group }) => (group ? String(group) : "meta");
+
+/** @param {Cluster} cluster */
+export const dataGroups = (cluster) => cluster.groups.filter((g) => g.group);
+
+/** @param {Cluster} cluster @param {number} node */
+export const ledBy = (cluster, node) =>
+  cluster.groups.filter((group) => group.leader === node);
+
+/** @param {Group} group @param {number} node */
+export const isOn = (group, node) => group.members.some((m) => m.node === node);
+
+/** @param {Group} group @param {number} [without] A node to disregard. */
+export function hasMajority(group, without) {
+  const voters = group.members.filter((m) => m.state !== "creating");
+  const up = voters.filter((m) => m.node !== without &&
+    ["leader", "follower", "candidate"].includes(m.role));
+  return up.length * 2 > voters.length;
+}
+
+/** @param {Group} group @returns {State} */
+export function groupState(group) {
+  if (group.state === "new" && !group.slots) return ["info", "Starting"];
+  if (!group.leader)
+    return ["bad", hasMajority(group) ? "Electing" : "No majority"];
+  if (group.replicas_up < group.replicas) return ["warn", "Degraded"];
+  if (!group.healthy) return ["warn", "Catching up"];
+  return group.state === "leaving" ? ["info", "Leaving"] : ["ok", "Healthy"];
+}
+
+/** @param {ClusterNode} node @returns {State} */
+export function nodeState({ reachable, state, membership, ready, alarms }) {
+  if (["lost", "foreign"].includes(membership))
+    return ["bad", capital(membership)];
+  if (!reachable) return ["bad", "Unreachable"];
+  if (state && state !== "serving") return ["warn", capital(state)];
+  if (membership !== "serving") return ["info", capital(membership)];
+  if (alarms?.some((a) => a.severity === "critical")) return ["warn", "Alarm"];
+  return ready === false ? ["warn", "Not ready"] : ["ok", "Up"];
+}
+
+/** One entry per kind of alarm, critical ones first. @param {Cluster} c */
+export function alarmsOf(c) {
+  const all = c.nodes.flatMap(({ node, alarms }) =>
+    (alarms ?? []).map((alarm) => ({ ...alarm, node })));
+  return [...Map.groupBy(all, (alarm) => alarm.name)]
+    .map(([name, reports]) => ({
+      name,
+      reports,
+      critical: reports.some((alarm) => alarm.severity === "critical"),
+    }))
+    .sort((a, b) =>
+      Number(b.critical) - Number(a.critical) || a.name.localeCompare(b.name));
+}

@@ -1,0 +1,205 @@
+// The overview's charts of the cluster's load.
+
+import { h, patch } from "../dom.js";
+import { clock, compact, duration } from "../format.js";
+import { poll } from "../poll.js";
+import { dot, failure, inline, muted, segmented, spread } from "../widgets.js";
+import { Choices } from "./parts.js";
+
+/**
+ * @typedef {{time_ms: number} & Record<string, number | null>} Point
+ * @typedef {import("../cluster/feed.js").Feed} Feed
+ * @typedef {{title: string, format: (value: number) => string,
+ *   lines: [field: string, label: string, color: string][]}} Plot
+ */
+
+const HISTORY_MS = 15 * 60_000;
+const GAP_MS = 30_000; // a line is broken where points are further apart
+const RANGES = { "1m": "1 min", "": "5 min", "15m": "15 min" };
+const SPANS_MS = new Map([["1m", 60_000], ["15m", HISTORY_MS]]);
+
+/** @param {number} us */
+const micros = (us) => duration(us / 1000);
+
+/** @param {string} title @param {string} kind @returns {Plot} */
+const latency = (title, kind) => ({
+  title,
+  format: micros,
+  lines: [[`${kind}_p50_us`, "p50", "c4"], [`${kind}_p99_us`, "p99", "c6"]],
+});
+
+/** @type {Plot[]} */
+const PLOTS = [
+  {
+    title: "Requests per second",
+    format: compact,
+    lines: [["reads", "Reads", "c0"], ["writes", "Writes", "c1"],
+      ["errors", "Errors", "bad"]],
+  },
+  latency("Read latency", "read"),
+  latency("Write latency", "write"),
+  latency("Log sync time", "sync"),
+];
+
+/** @type {Map<string, string>} */
+const colors = new Map();
+window.addEventListener("themechange", () => colors.clear());
+
+/** Resolves a CSS color variable for the canvas. @param {string} name */
+function color(name) {
+  if (!colors.has(name)) {
+    const probe = document.body.appendChild(h("span", { hidden: true }));
+    probe.style.color = `var(--${name})`;
+    colors.set(name, getComputedStyle(probe).color);
+    probe.remove();
+  }
+  return colors.get(name) ?? "";
+}
+
+/** Marks when nodes left and came. @param {any} chart @param {Feed} feed */
+function drawMarks({ ctx, chartArea, scales }, feed) {
+  for (const { time, tone, marked } of feed.changes) {
+    if (!marked || time < scales.x.min) continue;
+    const x = Math.round(scales.x.getPixelForValue(time));
+    ctx.fillStyle = color(tone === "info" ? "accent" : tone);
+    for (let y = chartArea.top; y < chartArea.bottom; y += 7)
+      ctx.fillRect(x, y, 1, 4);
+  }
+}
+
+/** Puts the ticks at round times. @param {any} axis */
+function timeTicks(axis) {
+  const step = (axis.max - axis.min) / (axis.max - axis.min > 60_000 ? 5 : 3);
+  axis.ticks = [];
+  for (let t = Math.ceil(axis.min / step) * step; t <= axis.max; t += step)
+    axis.ticks.push({ value: t });
+}
+
+/** @param {Plot} plot @param {number} min @param {number} max */
+function options({ format }, min, max) {
+  const ticks = { color: color("muted"), maxRotation: 0 };
+  /** @param {number} ms */
+  const time = (ms) => clock(ms).slice(0, max - min > 60_000 ? 5 : 8);
+  const callbacks = {
+    /** @param {any[]} items */
+    title: (items) => clock(items[0].parsed.x),
+    /** @param {any} item */
+    label: (item) => ` ${item.dataset.label}: ${format(item.parsed.y)}`,
+  };
+  return {
+    animation: false,
+    maintainAspectRatio: false,
+    spanGaps: GAP_MS,
+    interaction: { mode: "index", intersect: false },
+    plugins: { legend: { display: false }, tooltip: { callbacks } },
+    scales: {
+      x: {
+        type: "linear", min, max, afterBuildTicks: timeTicks,
+        grid: { display: false, drawBorder: false },
+        ticks: { ...ticks, align: "inner", callback: time },
+      },
+      y: {
+        min: 0, suggestedMax: format === micros ? 100 : 4,
+        grid: { color: color("border"), drawBorder: false, drawTicks: false },
+        ticks: { ...ticks, padding: 6, maxTicksLimit: 5, callback: format },
+      },
+    },
+  };
+}
+
+/** @param {Plot} plot @param {Point[]} points */
+const datasets = (plot, points) => plot.lines.map(([field, label, name]) => ({
+  label,
+  data: points.map((point) => ({ x: point.time_ms, y: point[field] })),
+  // A value without neighbors would otherwise be invisible.
+  pointRadius: points.map((_, i) =>
+    typeof (points[i - 1]?.[field] ?? points[i + 1]?.[field]) === "number"
+      ? 0 : 1.5),
+  fill: true,
+  borderWidth: 1.5,
+  borderJoinStyle: "round",
+  borderColor: color(name),
+  backgroundColor: color(name).replace(")", ", 0.08)"),
+}));
+
+/**
+ * Returns a function that draws the plot.
+ * @param {HTMLElement} parent @param {Plot} plot
+ * @param {import("../cluster/feed.js").Context} context
+ */
+function addChart(parent, plot, { feed, signal }) {
+  const { Chart } = /** @type {any} */ (window);
+  const canvas = h("canvas", { role: "img", "aria-label": plot.title });
+  const legend = h("div", { class: "legend" });
+  const idle = muted("No activity in this period");
+  parent.append(h("section", { class: "card chart" },
+    h("h3", {}, plot.title), legend,
+    h("div", { class: "plot" }, canvas, idle)));
+  Chart.defaults.font.family = getComputedStyle(document.body).fontFamily;
+  Chart.defaults.font.size = 11;
+  const chart = new Chart(canvas, {
+    type: "line",
+    options: options(plot, 0, HISTORY_MS),
+    plugins: [{
+      id: "marks",
+      /** @param {unknown} drawn */
+      afterDatasetsDraw: (drawn) => drawMarks(drawn, feed),
+    }],
+  });
+  signal.addEventListener("abort", () => chart.destroy());
+
+  /** @param {Point[]} points @param {number} min @param {number} max */
+  return (points, min, max) => {
+    patch(legend, plot.lines.map(([field, label, name]) => {
+      const value = points.at(-1)?.[field] ?? null;
+      return inline(dot(name), muted(label),
+        h("strong", {}, value === null ? "–" : plot.format(value)));
+    }));
+    idle.hidden = points.some((p) => plot.lines.some(([field]) => p[field]));
+    chart.options = options(plot, min, max);
+    chart.data.datasets = datasets(plot, points).map((fresh, i) =>
+      Object.assign(chart.data.datasets[i] ?? {}, fresh));
+    chart.update();
+  };
+}
+
+/**
+ * @param {HTMLElement} root
+ * @param {import("../cluster/feed.js").Context} context
+ */
+export function mountCharts(root, context) {
+  const { feed, params, signal } = context;
+  const choices = new Choices(params, render);
+  const header = h("div", { class: "stack tight" });
+  const grid = h("div", { class: "charts" });
+  root.append(header, grid);
+  const charts = PLOTS.map((plot) => addChart(grid, plot, context));
+  /** @type {Point[]} */
+  let points = [];
+  /** @type {Error | undefined} */
+  let error;
+
+  function render() {
+    const max = points.at(-1)?.time_ms ?? Date.now();
+    const min = max - (SPANS_MS.get(choices.get("range")) ?? 5 * 60_000);
+    const shown = points.filter((point) => point.time_ms >= min);
+    patch(header, spread(h("h2", {}, "Load"),
+      segmented("Time range", RANGES, ...choices.bind("range"))),
+    error && !feed.error && failure(error));
+    for (const draw of charts) draw(shown, min, max);
+  }
+
+  /** @param {import("../poll.js").Polled<{points: Point[]}>} state */
+  function receive(state) {
+    error = state.error;
+    if (state.data && !error) points.push(...state.data.points);
+    const oldest = (points.at(-1)?.time_ms ?? 0) - HISTORY_MS;
+    points = points.filter((point) => point.time_ms >= oldest);
+    render();
+  }
+
+  window.addEventListener("themechange", render, { signal });
+  poll(() => `/console/api/series?after=${points.at(-1)?.time_ms ?? 0}`,
+    1000, signal, receive);
+  render();
+}

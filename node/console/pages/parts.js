@@ -1,0 +1,126 @@
+// What several cluster pages have in common.
+
+import { setParams } from "../api.js";
+import { h, patch } from "../dom.js";
+import { bytes, capital, plural } from "../format.js";
+import { icon } from "../icons.js";
+import {
+  badge, card, empty, loading, muted, prose, shellCommand, spread,
+} from "../widgets.js";
+
+/**
+ * @typedef {import("../cluster/model.js").Cluster} Cluster
+ * @typedef {import("../dom.js").Child} Child
+ */
+
+/**
+ * Keeps `root` equal to `view(cluster)`. Returns a function that redraws it.
+ * @param {HTMLElement} root
+ * @param {import("../cluster/feed.js").Context} context
+ * @param {(cluster: Cluster) => Child} view
+ */
+export function live(root, { feed, signal }, view) {
+  function render() {
+    const { cluster, error } = feed;
+    if (!cluster) patch(root, !error && loading());
+    else if (cluster.cluster) patch(root, view(cluster));
+    else patch(root, card("This node is not part of a cluster yet",
+      cluster.nodes.flatMap((node) => [
+        ...(node.notes ?? []),
+        ...(node.alarms ?? []).map((a) => `${a.detail}: ${a.advice}`),
+      ]).map((text) => h("p", {}, prose(text))),
+      shellCommand("To form a new cluster, list all of its nodes after -e",
+        [...feed.cli(), "cluster", "init"])));
+  }
+  feed.addEventListener("update", render, { signal });
+  queueMicrotask(render); // once the caller has the returned function
+  return render;
+}
+
+/** A page's filters and selections, which are kept in its address. */
+export class Choices {
+  /** @param {URLSearchParams} params @param {() => void} changed */
+  constructor(params, changed) {
+    this.params = params;
+    this.changed = changed;
+  }
+
+  /** @param {string} name */
+  get(name) {
+    return this.params.get(name) ?? "";
+  }
+
+  /** @param {string} name @param {string} value */
+  set(name, value) {
+    this.params.set(name, value);
+    setParams(Object.fromEntries(this.params));
+    this.changed();
+  }
+
+  /**
+   * The last two arguments of select() and segmented().
+   * @param {string} name @returns {[string, (value: string) => void]}
+   */
+  bind(name) {
+    return [this.get(name), (value) => this.set(name, value)];
+  }
+
+  /** @param {string} name @param {import("../dom.js").Attributes} more */
+  input(name, more) {
+    return h("input", {
+      type: "search", spellcheck: "false", autocapitalize: "none", ...more,
+      value: this.get(name),
+      oninput: (event) => this.set(name, event.target.value),
+    });
+  }
+}
+
+/** @param {Cluster} cluster @returns {[string, string][]} */
+export const nodeOptions = (cluster) =>
+  cluster.nodes.map(({ node }) => [String(node), `Node ${node}`]);
+
+/**
+ * @param {"ok" | "warn" | "bad"} tone @param {string} sentence
+ * @param {...Child} details
+ */
+export const banner = (tone, sentence, ...details) =>
+  h("div", { class: `notice banner ${tone}`, "data-key": "banner" }, icon(tone),
+    h("div", {}, h("p", { role: "status" }, sentence), ...details));
+
+/** @param {...Child} commands */
+export const commandCard = (...commands) =>
+  card("Commands", h("div", { class: "columns" }, ...commands),
+    location.protocol === "https:" && muted(prose(
+      "Set `COATCHECK_CA` to the file of the cluster's authority first.")));
+
+/** Ends the options if a name looks like one. @param {...string} names */
+export const operands = (...names) =>
+  names.some((name) => name.startsWith("-")) ? ["--", ...names] : names;
+
+/**
+ * @param {import("../api.js").Session} session @param {string} rights
+ * @param {string[]} roles Built-in roles that have these rights.
+ */
+export const noAccess = ({ user }, rights, roles) =>
+  h("div", { class: "card" },
+    empty("You have no access to this page", prose(`It needs ${rights}.`)),
+    user && shellCommand("An administrator can grant access",
+      ["coatcheck", "user", "grant", ...operands(user), ...roles]));
+
+/** @param {import("../cluster/model.js").Move} move @param {Child} [more] */
+export function moveProgress(move, more) {
+  const copied = Number(move.bytes_copied ?? 0);
+  const total = Math.max(Number(move.bytes_estimate), copied);
+  // The total is an estimate, so only the move's state can fill the bar.
+  const value = move.state === "finishing" ? 1
+    : Math.min(copied / (total || 1), 0.95);
+  return h("div", { class: "stack tight", "data-key": move.move },
+    spread(
+      h("strong", {}, `${plural(move.slots, "slot")} from group ${move.from} `,
+        `to group ${move.to}`),
+      badge(move.state === "cancelled" ? "warn" : "info", capital(move.state))),
+    h("progress", { value, "aria-label": `Move ${move.move}` }),
+    muted(`Move ${move.move}: ${bytes(copied)} of about ${bytes(total)} copied`,
+      move.pass ? `, pass ${move.pass}` : null),
+    more);
+}

@@ -1,0 +1,173 @@
+// The ring of slots, running moves, and the slot of a key.
+
+import { getJson } from "../api.js";
+import { dataGroups, sum } from "../cluster/model.js";
+import { h } from "../dom.js";
+import { count, plural } from "../format.js";
+import {
+  card, dot, empty, facts, failure, field, loading, muted, segmented, select,
+  shellCommand, spread,
+} from "../widgets.js";
+import {
+  Choices, commandCard, live, moveProgress, operands,
+} from "./parts.js";
+import { ring } from "./ring.js";
+
+/**
+ * @typedef {import("../cluster/model.js").Cluster} Cluster
+ * @typedef {import("../cluster/feed.js").Feed} Feed
+ * @typedef {{count: number, ranges: number[][],
+ *   planned: {slots: number}[]}} Slots
+ */
+
+const PATH = "/console/api/slots";
+
+/** @param {Cluster} cluster @param {Slots} slots @param {boolean} byLeader */
+function sharesOf(cluster, slots, byLeader) {
+  const leaders = new Map(cluster.groups.map((g) => [g.group, g.leader]));
+  const byOwner = Map.groupBy(slots.ranges,
+    ([, , group]) => (byLeader ? leaders.get(group) ?? 0 : group));
+  return [...byOwner].sort(([a], [b]) => a - b).map(([id, ranges]) => ({
+    id,
+    ranges,
+    name: id ? `${byLeader ? "Node" : "Group"} ${id}` : "No leader",
+    tone: id ? `c${(id - 1) % 8}` : "bad",
+    slots: sum(ranges, ([first, last]) => last - first + 1),
+  }));
+}
+
+/**
+ * @param {Cluster} cluster @param {Slots} slots @param {Choices} choices
+ * @param {number | undefined} slot
+ */
+function ringCard(cluster, slots, choices, slot) {
+  const shares = sharesOf(cluster, slots, choices.get("by") === "leader");
+  const chosen = shares.find(({ name }) => name === choices.get("only"));
+  const moving = cluster.moves.flatMap((move) => move.ranges);
+  return h("section", { class: "card stack tight" },
+    spread(h("h2", {}, "Distribution"), segmented("Color",
+      { "": "By group", leader: "By leader" }, ...choices.bind("by"))),
+    ring(slots.count, shares, moving, chosen, slot),
+    h("div", { class: "shares" }, shares.map((share) => h("button", {
+      "data-key": share.name,
+      "aria-pressed": String(share === chosen),
+      onclick: () => choices.set("only", share === chosen ? "" : share.name),
+    }, dot(share.tone), share.name, muted(count(share.slots))))));
+}
+
+/** @param {Feed} feed @param {Cluster} cluster @param {Slots} slots */
+function movesCard(feed, { moves }, slots) {
+  const planned = sum(slots.planned, (step) => step.slots);
+  return card("Moves",
+    moves.length ? muted("The ring's outer arc marks the moving slots.")
+      : empty("No slots are moving",
+        "Slots move when you add, remove or rebalance groups."),
+    moves.map((move) => moveProgress(move, move.state === "copying" &&
+      shellCommand(`Cancel move ${move.move}`,
+        [...feed.cli(), "move", "cancel", move.move]))),
+    planned > 0 && muted(`Still to move: ${plural(planned, "slot")}.`));
+}
+
+/** @param {Cluster} cluster @param {Slots} slots @param {number} slot */
+function placement(cluster, slots, slot) {
+  const range = slots.ranges.find(([a, b]) => a <= slot && slot <= b);
+  const group = cluster.groups.find((g) => g.group === range?.[2]);
+  return group && facts({
+    Slot: slot,
+    Group: h("a", { href: `#/groups?group=${group.group}` }, group.group),
+    Leader: group.leader ? `Node ${group.leader}` : "None",
+    "On nodes": group.members.map((member) => member.node).join(", "),
+  });
+}
+
+/** @param {Feed} feed @param {Cluster} cluster @param {Choices} choices */
+function commands(feed, cluster, choices) {
+  const ids = dataGroups(cluster).filter((group) => group.state !== "leaving")
+    .map(({ group }) => String(group));
+  const to = ids.find((id) => id === choices.get("to")) ?? ids[ids.length - 1];
+  return commandCard(
+    h("div", { class: "toolbar" },
+      field("Slots to move", choices.input("move", { placeholder: "0-99" })),
+      select("Target", ids.map((id) => [id, `Group ${id}`]), to,
+        (id) => choices.set("to", id))),
+    shellCommand("Move slots", [...feed.cli(), "move", "slots", "--to", to,
+      ...operands(choices.get("move") || "0-99")]),
+    shellCommand("Give each group its share", [...feed.cli(), "rebalance"]));
+}
+
+/**
+ * Holds the result of the latest request; earlier ones are aborted.
+ * @template T
+ */
+class Latest {
+  /** @type {T | undefined} */
+  data;
+  /** @type {unknown} */
+  error;
+  #request = new AbortController();
+
+  /** @param {string} path @param {() => void} done */
+  async load(path, done) {
+    this.#request.abort();
+    this.#request = new AbortController();
+    const { signal } = this.#request;
+    try {
+      this.data = await getJson(path, signal);
+      this.error = undefined;
+    } catch (error) {
+      if (!signal.aborted) this.error = error;
+    }
+    done();
+  }
+}
+
+/** @param {(query: URLSearchParams) => void} find */
+function lookupForm(find) {
+  /** @param {Event & {target: HTMLFormElement}} event */
+  function onsubmit(event) {
+    event.preventDefault();
+    const { key, keyspace } = event.target;
+    find(new URLSearchParams({ key: key.value, keyspace: keyspace.value }));
+  }
+  const text = { required: true, spellcheck: "false", autocapitalize: "none" };
+  return h("form", { class: "lookup", onsubmit },
+    field("Key", h("input", { name: "key", placeholder: "user:42", ...text })),
+    field("Keyspace",
+      h("input", { name: "keyspace", value: "default", ...text })),
+    h("button", { class: "primary" }, "Find"));
+}
+
+/**
+ * @param {HTMLElement} root
+ * @param {import("../cluster/feed.js").Context} context
+ */
+export function mount(root, context) {
+  const { feed, params, signal } = context;
+  const choices = new Choices(params, () => render());
+  /** @type {Latest<Slots>} */
+  const map = new Latest();
+  /** @type {Latest<{slot: number}>} */
+  const found = new Latest();
+  let epoch = "";
+
+  const render = live(root, context, (cluster) => {
+    const slots = map.data;
+    const problem = map.error ? failure(map.error) : null;
+    if (!slots) return problem ?? loading();
+    const slot = found.error ? undefined : found.data?.slot;
+    return [problem, h("div", { class: "columns" },
+      ringCard(cluster, slots, choices, slot),
+      h("div", { class: "stack" },
+        card("Find a key's slot",
+          lookupForm((query) => found.load(`${PATH}?${query}`, render)),
+          h("div", { role: "status" }, found.error ? failure(found.error)
+            : slot !== undefined && placement(cluster, slots, slot))),
+        movesCard(feed, cluster, slots), commands(feed, cluster, choices)))];
+  });
+  feed.watch(signal, () => {
+    const { cluster } = feed;
+    if (!cluster?.cluster || (cluster.epoch === epoch && !map.error)) return;
+    epoch = cluster.epoch;
+    map.load(PATH, render);
+  });
+}
