@@ -1,0 +1,112 @@
+// The panel of the selected key: what all types have in common.
+
+import { h } from "../dom.js";
+import { duration } from "../format.js";
+import {
+  badge, empty, facts, failure, inline, loading, spread,
+} from "../widgets.js";
+import { toEscaped } from "./bytes.js";
+import { loadCollection } from "./collection.js";
+import { button, dialog, ttlInput } from "./forms.js";
+import { loader } from "./paging.js";
+import { loadString } from "./string.js";
+import { COLLECTIONS, typeBadge } from "./types.js";
+
+/** @typedef {import("../dom.js").Child} Child */
+
+/**
+ * @typedef {object} OpenKey
+ * @property {import("./keyspace.js").Keyspace} keyspace
+ * @property {import("./bytes.js").Bytes} key
+ * @property {string[]} cursors The position in a collection: see pager().
+ * @property {(cursors: string[]) => unknown} go
+ * @property {(...args: Parameters<typeof dialog>) => Promise<void>} change
+ *   Opens a dialog, and reloads afterwards.
+ */
+
+/**
+ * @typedef {object} Content
+ * @property {Record<string, Child>} facts
+ * @property {import("../dom.js").Leaf} action For viewers who may write.
+ * @property {Child} body
+ */
+
+/** @param {OpenKey} open */
+function expire({ keyspace, key, change }) {
+  const ttl = ttlInput("Empty: never expires");
+  return change("Set expiry", ttl.element, {
+    verb: "Save",
+    submit() {
+      const ms = ttl.read();
+      return keyspace.run(ms ? ["PEXPIRE", key, ms] : ["PERSIST", key]);
+    },
+  });
+}
+
+/** @param {OpenKey} open */
+const remove = ({ keyspace, key, change }) => change("Delete this key?",
+  h("p", {}, h("code", {}, toEscaped(key, 200)),
+    ` will be deleted from the keyspace ${keyspace.name}.`),
+  { verb: "Delete", danger: true, submit: () => keyspace.run(["DEL", key]) });
+
+/** @param {OpenKey} open @param {string} type @param {number} ttl */
+async function render(open, type, ttl) {
+  const load = type in COLLECTIONS ? loadCollection : loadString;
+  // A key whose content cannot be shown can still be deleted.
+  const content = await load(open, COLLECTIONS[type])
+    .catch((error) => ({ facts: {}, action: null, body: failure(error) }));
+  return [
+    h("header", { class: "key-name" },
+      typeBadge(type), h("h2", {}, toEscaped(open.key))),
+    spread(
+      facts({
+        ...content.facts,
+        Expires: ttl < 0 ? "Never" : `in ${duration(ttl)}`,
+      }),
+      inline(open.keyspace.mayWrite(open.key) ? [
+        content.action,
+        button("Set expiry", () => expire(open)),
+        button("Delete", () => remove(open), { class: "small danger" }),
+      ] : badge("plain", "Read-only"))),
+    h("div", { class: "stack tight key-content" }, content.body),
+  ];
+}
+
+/**
+ * @param {OpenKey["keyspace"]} keyspace @param {OpenKey["key"]} key
+ * @param {() => Promise<unknown>} changed
+ */
+export function keyDetail(keyspace, key, changed) {
+  const element = h("div", { class: "stack", tabindex: -1 }, loading());
+  let lastType = "";
+
+  /** @type {OpenKey} */
+  const open = {
+    keyspace,
+    key,
+    cursors: [],
+    go(cursors) {
+      open.cursors = cursors;
+      return reload();
+    },
+    async change(...args) {
+      await dialog(...args);
+      await changed();
+      if (document.activeElement === document.body) element.focus();
+    },
+  };
+
+  const reload = loader(element, async () => {
+    if (!key) return empty("No key selected", "Select a key to see its value.");
+    const name = h("code", {}, toEscaped(key, 200));
+    if (!keyspace.mayRead(key)) return empty("You may not read this key", name);
+    const [type, ttl] = await Promise.all(
+      [keyspace.run(["TYPE", key]), keyspace.run(["PTTL", key])]);
+    if (type !== lastType) open.cursors = [];
+    lastType = type;
+    if (type === "none") return empty("This key does not exist", name);
+    return render({ ...open }, type, Number(ttl));
+  });
+
+  return { element, reload };
+}

@@ -1,0 +1,142 @@
+// Dialogs, and the inputs for bytes and times.
+
+import { h, patch } from "../dom.js";
+import { failure, field, segmented, spread } from "../widgets.js";
+import {
+  fromEscaped, fromHex, fromText, toEscaped, toHex, toText,
+} from "./bytes.js";
+
+/** @typedef {import("./bytes.js").Bytes} Bytes */
+/** @typedef {import("../dom.js").Child} Child */
+/** @typedef {{element: HTMLElement, read: () => Bytes}} Input */
+
+/** The attributes of an input that the browser must not correct. */
+export const VERBATIM = {
+  class: "mono",
+  autocapitalize: "none",
+  autocomplete: "off",
+  autocorrect: "off",
+  spellcheck: "false",
+};
+
+/** @param {string} text @param {() => unknown} action */
+export const button = (text, action, attributes = {}) =>
+  h("button", {
+    type: "button", class: "small", onclick: () => action(), ...attributes,
+  }, text);
+
+/**
+ * Opens a modal form. If `submit` throws, the form stays open and shows the
+ * error. Resolves on closing, to whether `submit` succeeded.
+ * @param {string} title @param {Child} content
+ * @param {{verb: string, submit?: () => unknown, danger?: boolean}} [action]
+ * @returns {Promise<boolean>}
+ */
+export function dialog(title, content, action) {
+  const message = h("div", { class: "optional" });
+  const accept = h("button",
+    { class: action?.danger ? "danger" : "primary" }, action?.verb);
+  const cancel = button(action ? "Cancel" : "Close", () => box.close(),
+    { class: null });
+
+  /** @param {Event} event */
+  async function onsubmit(event) {
+    event.preventDefault();
+    accept.disabled = cancel.disabled = true;
+    patch(message);
+    try {
+      await action?.submit?.();
+      box.close("done");
+    } catch (error) {
+      patch(message, failure(error));
+      accept.disabled = cancel.disabled = false;
+      accept.focus();
+    }
+  }
+
+  const box = h("dialog", {
+    "aria-label": title,
+    oncancel: (event) => cancel.disabled && event.preventDefault(),
+  }, h("form", { class: "stack", onsubmit },
+    h("h2", {}, title), content, message,
+    h("div", { class: "inline actions" }, cancel, action && accept)));
+  // As part of the page, it disappears when the viewer navigates away.
+  document.querySelector(".keys")?.append(box);
+  box.showModal();
+  const first = box.querySelector("input, textarea");
+  (first instanceof HTMLElement ? first : cancel).focus();
+  return new Promise((resolve) => box.addEventListener("close", () => {
+    box.remove();
+    resolve(box.returnValue === "done");
+  }));
+}
+
+/** One line, with escapes. @param {string} label @returns {Input} */
+export function lineInput(label, bytes = "") {
+  const input = h("input", { ...VERBATIM, value: toEscaped(bytes) });
+  return { element: field(label, input), read: () => fromEscaped(input.value) };
+}
+
+/** Null unless a textarea keeps it: CR would become LF. @param {Bytes} bytes */
+const toPlain = (bytes) =>
+  /[^\t\n -~\x80-\xff]/.test(bytes) ? null : toText(bytes);
+
+/**
+ * @type {Record<string, {show: (bytes: Bytes) => string | null,
+ *   parse: (text: string) => Bytes}>}
+ */
+const NOTATIONS = {
+  text: { show: toPlain, parse: fromText },
+  escaped: { show: toEscaped, parse: fromEscaped },
+  hex: { show: toHex, parse: fromHex },
+};
+
+/** A value in a notation of choice. @param {string} label @returns {Input} */
+export function valueInput(label, bytes = "") {
+  const area = h("textarea", { ...VERBATIM, rows: 8, "aria-label": label });
+  const head = h("div");
+  let notation = "text";
+  const read = () => NOTATIONS[notation].parse(area.value);
+
+  /** @param {string} wanted */
+  function choose(wanted, source = read) {
+    let problem;
+    try {
+      const text = NOTATIONS[wanted].show(source());
+      if (text === null) throw new Error("These bytes are not plain text.");
+      area.value = text;
+      notation = wanted;
+    } catch (error) {
+      problem = failure(error);
+    }
+    const names = { text: "Text", escaped: "Escaped", hex: "Hex" };
+    patch(head, spread(label, segmented("Notation", names, notation, choose)),
+      problem);
+  }
+
+  const fallback = toText(bytes) === null ? "hex" : "escaped";
+  choose(toPlain(bytes) === null ? fallback : "text", () => bytes);
+  return { element: h("div", { class: "field" }, head, area), read };
+}
+
+/** The input that suits a column. @param {string} label */
+export const inputFor = (label, bytes = "") =>
+  (label === "Value" ? valueInput : lineInput)(label, bytes);
+
+/** Reads milliseconds, or 0 if left empty. @param {string} placeholder */
+export function ttlInput(placeholder) {
+  /** @type {Record<string, number>} */
+  const units = { ms: 1, s: 1e3, m: 6e4, min: 6e4, h: 36e5, d: 864e5 };
+  const input = h("input", { ...VERBATIM, placeholder });
+
+  function read() {
+    const text = input.value.trim();
+    if (!text) return 0;
+    const [, number, unit] = /^([\d.]+) *([a-z]*)$/.exec(text) ?? [];
+    const ms = Math.round(Number(number) * units[unit || "s"]);
+    if (ms > 0 && Number.isSafeInteger(ms)) return ms;
+    throw new Error("Enter a time to live such as 90s, 15m, 12h or 7d.");
+  }
+
+  return { element: field("Time to live (90s, 15m, 12h, 7d)", input), read };
+}

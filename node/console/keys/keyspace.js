@@ -1,0 +1,156 @@
+// The requests of the key browser: /v1/kv and /redis, within one keyspace.
+
+import { ApiError, request } from "../api.js";
+import * as format from "../format.js";
+import {
+  fromArray, fromField, fromText, percentEncode, toArray,
+} from "./bytes.js";
+
+/** @typedef {import("./bytes.js").Bytes} Bytes */
+/** @typedef {(Bytes | number)[]} Command */
+/** @typedef {{key: Bytes, type: string, expiresAt: number | null}} Entry */
+
+const PAGE_KEYS = 100;
+const REPLY_MAX = 4 << 20;
+
+/** The command was executed, but its reply was not read to the end. */
+export class ReplyTooLarge extends Error {}
+
+/**
+ * Stops reading as soon as it has more than `limit` bytes.
+ * @param {Response} response @param {number} limit
+ */
+async function readUpTo(response, limit) {
+  const reader = response.body?.getReader();
+  let bytes = "";
+  while (reader && bytes.length <= limit) {
+    const { value } = await reader.read();
+    if (!value) return bytes;
+    bytes += fromArray(value);
+  }
+  await reader?.cancel();
+  return bytes;
+}
+
+/**
+ * A reviver for JSON.parse() that decodes strings and keeps 64-bit integers.
+ * @param {string} name @param {unknown} value @param {{source: string}} [raw]
+ */
+function revive(name, value, raw) {
+  if (typeof value === "string")
+    return name === "error" || value === "OK" ? value : atob(value);
+  if (raw && Number.isInteger(value) && !Number.isSafeInteger(value))
+    return BigInt(raw.source);
+  return value;
+}
+
+export class Keyspace {
+  /**
+   * @param {any} row Of /console/api/keyspaces.
+   * @param {AbortSignal} signal Ends all requests.
+   */
+  constructor(row, signal) {
+    /** @param {Record<string, string>[]} rules */
+    const prefixes = (rules) =>
+      [...new Set(rules.map((rule) => fromField(rule, "prefix")))].sort();
+    /** @type {string} */
+    this.name = row.name;
+    this.readable = prefixes(row.read);
+    this.writable = prefixes(row.write);
+    this.signal = signal;
+  }
+
+  /** Only decides what to offer: the node checks. @param {Bytes} key */
+  mayRead(key) {
+    return this.readable.some((prefix) => key.startsWith(prefix));
+  }
+
+  /** @param {Bytes} key */
+  mayWrite(key) {
+    return this.writable.some((prefix) => key.startsWith(prefix));
+  }
+
+  /** @param {string} path @param {Record<string, Bytes | number>} query */
+  url(path, query = {}) {
+    const pairs = Object.entries({ keyspace: fromText(this.name), ...query })
+      .filter(([, value]) => value)
+      .map(([name, value]) => `${name}=${percentEncode(String(value))}`);
+    return `${path}?${pairs.join("&")}`;
+  }
+
+  /** Browsers would resolve a key like ".." in the path. @param {Bytes} key */
+  keyUrl(key, query = {}) {
+    return this.url("/v1/kv/", { key, ...query });
+  }
+
+  /**
+   * @param {Bytes} prefix @param {string} cursor
+   * @returns {Promise<{entries: Entry[], next: string}>}
+   */
+  async scan(prefix, cursor) {
+    const query = { prefix, cursor, limit: PAGE_KEYS, keys_only: 1 };
+    const response =
+      await request(this.url("/v1/kv", query), { signal: this.signal });
+    const lines = (await response.text()).trimEnd().split("\n")
+      .map((line) => JSON.parse(line));
+    const last = lines.pop();
+    if (!last.done)
+      throw new Error(last.error?.message ?? "The scan was interrupted.");
+    const entries = lines.map((line) => ({
+      key: fromField(line, "key"),
+      type: line.type,
+      expiresAt: line.expires_at_ms,
+    }));
+    return { entries, next: last.cursor ?? "" };
+  }
+
+  /** Reads a string's first bytes. @param {Bytes} key @param {number} limit */
+  async get(key, limit) {
+    const response = await request(this.keyUrl(key), { signal: this.signal });
+    const value = await readUpTo(response, limit);
+    // A proxy may compress the response, or leave out its length.
+    const announced = Number(response.headers.get("Content-Length"));
+    return {
+      value: value.slice(0, limit),
+      size: Math.max(value.length, value.length > limit ? announced : 0),
+      etag: response.headers.get("ETag") ?? "",
+    };
+  }
+
+  /**
+   * Writes a string. Returns false if the condition does not hold.
+   * @param {Bytes} key @param {Bytes} value
+   * @param {Record<string, string>} headers The condition.
+   * @param {{ttl_ms: number} | {keep_ttl: 1}} expiry
+   */
+  async putIf(key, value, headers, expiry) {
+    try {
+      await request(this.keyUrl(key, expiry),
+        { method: "PUT", headers, body: toArray(value), signal: this.signal });
+      return true;
+    } catch (error) {
+      if (error instanceof ApiError && error.status === 412) return false;
+      throw error;
+    }
+  }
+
+  /**
+   * Runs a Redis command. The strings in its reply are Bytes.
+   * @param {Command} command @returns {Promise<any>}
+   */
+  async run(command, { limit = REPLY_MAX, signal = this.signal } = {}) {
+    const words = command.map((word) => ({ base64: btoa(String(word)) }));
+    const response = await request(this.url("/redis"), {
+      method: "POST",
+      headers:
+        { "Content-Type": "application/json", "Upstash-Encoding": "base64" },
+      body: JSON.stringify(words),
+      signal,
+    });
+    const body = await readUpTo(response, limit);
+    if (body.length > limit)
+      throw new ReplyTooLarge("The command was executed, but its reply is " +
+        `too large to show (over ${format.bytes(limit)}).`);
+    return JSON.parse(body, revive).result;
+  }
+}

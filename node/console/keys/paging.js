@@ -1,0 +1,37 @@
+// Loads a panel's content, and steps through its pages.
+
+import { patch } from "../dom.js";
+import { failure, inline, muted } from "../widgets.js";
+import { button } from "./forms.js";
+
+/**
+ * Returns a function that fills `element` with the result of `load`, or with
+ * its error. The latest call wins.
+ * @param {HTMLElement} element
+ * @param {() => Promise<import("../dom.js").Child>} load
+ * @returns {() => Promise<void>}
+ */
+export function loader(element, load) {
+  let calls = 0;
+  return async function reload() {
+    const call = ++calls;
+    element.setAttribute("aria-busy", "true");
+    const content = await load().catch((error) =>
+      [failure(error), inline(button("Try again", reload))]);
+    if (call !== calls) return;
+    element.removeAttribute("aria-busy");
+    patch(element, content);
+  };
+}
+
+/**
+ * @param {string[]} cursors Those that led to this page; none on the first.
+ * @param {string} next Empty on the last page.
+ * @param {(cursors: string[]) => unknown} go
+ */
+export const pager = (cursors, next, go) =>
+  (cursors.length > 0 || next !== "") && inline(
+    button("Previous", () => go(cursors.slice(0, -1)),
+      { disabled: !cursors.length }),
+    muted(`Page ${cursors.length + 1}`),
+    button("Next", () => go([...cursors, next]), { disabled: !next }));
