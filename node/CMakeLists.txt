@@ -55,7 +55,8 @@ add_library(coat_front STATIC
   front/audit.c front/authorize.c front/backpressure.c front/doors.c
   front/health.c front/logins.c front/throttle.c
   front/http/access.c front/http/exposition.c front/http/http.c
-  front/http/json_text.c
+  front/http/authenticate.c front/http/exchange.c front/http/intake.c
+  front/http/json_text.c front/http/probes.c front/http/sessions.c
   front/http/metrics.c front/http/process.c front/http/routes.c
   front/native/activity.c
   front/native/admin.c front/native/auth.c front/native/backpressure.c

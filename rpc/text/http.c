@@ -1,7 +1,7 @@
 /* http.c - see http.h. */
 #include "rpc/text/http.h"
 
-#include <stdio.h>
+enum { EMPTY_LINES_MAX = 4 }; /* before a request */
 
 static bool refuse(struct http_request *r, unsigned code, const char *why)
 {
@@ -97,7 +97,7 @@ static bool skip(struct slice *s, const char *word)
 
 /* ---- the request line ---- */
 
-static int hex_digit(uint8_t c)
+int http_hex_digit(uint8_t c)
 {
     c = small(c);
     return is_digit(c) ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
@@ -113,30 +113,58 @@ static bool has_dots(struct slice path)
     return false;
 }
 
+/* Decode the byte at `*at` and advance. -1: a malformed escape. */
+static int decode_byte(struct slice text, size_t *at)
+{
+    int c = text.data[(*at)++], high, low;
+
+    if (c != '%')
+        return c;
+    if (text.size - *at < 2)
+        return -1;
+    high = http_hex_digit(text.data[(*at)++]);
+    low = http_hex_digit(text.data[(*at)++]);
+    return high < 0 || low < 0 ? -1 : high * 16 + low;
+}
+
+bool http_decode(struct slice text, bool in_query, struct buf *out)
+{
+    for (size_t at = 0; at < text.size;) {
+        bool space = in_query && text.data[at] == '+';
+        int c = decode_byte(text, &at);
+        if (c < 0)
+            return false;
+        buf_u8(out, space ? ' ' : (uint8_t)c);
+    }
+    return true;
+}
+
 static bool read_path(struct http_request *r, struct slice path)
 {
+    bool control = false;
     size_t n = 0;
 
-    for (size_t i = 0; i < path.size; i++) {
-        int c = path.data[i];
-        if (c == '%') {
-            int high = i + 2 < path.size ? hex_digit(path.data[i + 1]) : -1;
-            int low = high < 0 ? -1 : hex_digit(path.data[i + 2]);
-            if (low < 0)
-                return refuse(r, 400, "a % in the path is not followed by two "
-                                      "hexadecimal digits");
-            c = high * 16 + low;
-            i += 2;
-        }
-        if (c < ' ' || c == 0x7f)
-            return refuse(r, 400, "the path has a control character");
-        if (n == HTTP_PATH_MAX)
-            return refuse(r, 414, "the path is longer than 255 bytes");
-        r->path[n++] = (char)c;
+    r->raw_path = path;
+    for (size_t at = 0; at < path.size; n++) {
+        int c = decode_byte(path, &at);
+        if (c < 0)
+            return refuse(r, 400, "a % in the path is not followed by two "
+                                  "hexadecimal digits");
+        control |= c < ' ' || c == 0x7f;
+        if (n < HTTP_PATH_MAX)
+            r->path[n] = (char)c;
     }
-    r->path[n] = 0;
-    return !has_dots(slice_of(r->path, n)) ||
-           refuse(r, 400, "the path has a . or .. segment");
+    if (n > HTTP_PATH_MAX)
+        r->path_why = "the path is longer than 255 bytes";
+    else if (control)
+        r->path_why = "the path has a control character";
+    else if (has_dots(slice_of(r->path, n)))
+        r->path_why = "the path has a . or .. segment";
+    else
+        return true;
+    r->path_code = n > HTTP_PATH_MAX ? 414 : 400;
+    r->path[0] = 0;
+    return true;
 }
 
 static bool read_authority(struct http_request *r, struct slice text)
@@ -178,25 +206,31 @@ static bool read_target(struct http_request *r, struct slice target)
     return read_path(r, path);
 }
 
-/* `*old`: it is HTTP/1.0. */
-static bool read_request_line(struct http_request *r, struct slice line,
-                              bool *old)
+static const char *const methods[] = {
+    [HTTP_GET] = "GET", [HTTP_HEAD] = "HEAD", [HTTP_POST] = "POST",
+    [HTTP_PUT] = "PUT", [HTTP_DELETE] = "DELETE"};
+
+const char *http_method_name(enum http_method method)
 {
-    static const char *const methods[] = {
-        [HTTP_GET] = "GET", [HTTP_HEAD] = "HEAD", [HTTP_POST] = "POST"};
+    return methods[method];
+}
+
+static bool read_request_line(struct http_request *r, struct slice line)
+{
     struct slice method = cut(&line, ' '), target = cut(&line, ' ');
     unsigned i = 0;
 
     if (line.size != 8 || memcmp(line.data, "HTTP/", 5) != 0)
         return refuse(r, 400, "the first line is not METHOD TARGET HTTP/1.1");
-    *old = slice_equal(line, slice_str("HTTP/1.0"));
-    if (!*old && !slice_equal(line, slice_str("HTTP/1.1")))
+    r->old = slice_equal(line, slice_str("HTTP/1.0"));
+    if (!r->old && !slice_equal(line, slice_str("HTTP/1.1")))
         return refuse(r, 505, "only HTTP/1.1 and HTTP/1.0 are supported");
     while (i < ARRAY_LEN(methods) &&
            !slice_equal(method, slice_str(methods[i])))
         i++;
     if (i == ARRAY_LEN(methods))
-        return refuse(r, 501, "only GET, HEAD and POST are supported");
+        return refuse(r, 501,
+                      "only GET, HEAD, POST, PUT and DELETE are supported");
     r->method = (enum http_method)i;
     return read_target(r, target);
 }
@@ -254,50 +288,77 @@ static unsigned count_fields(const struct http_request *r, const char *name)
     return n;
 }
 
-static bool read_host(struct http_request *r, bool old)
+static bool read_host(struct http_request *r)
 {
     struct slice value;
 
     if (count_fields(r, "host") > 1)
         return refuse(r, 400, "Host is given twice");
     if (!http_field(r, "host", &value))
-        return old || refuse(r, 400, "Host is missing");
+        return r->old || refuse(r, 400, "Host is missing");
     return r->host.size || read_authority(r, value); /* the target's counts */
 }
 
-static bool read_length(struct http_request *r, size_t *length)
+static bool read_encoding(struct http_request *r, struct slice value)
 {
-    struct slice value;
-    bool number;
-
-    *length = 0;
-    if (count_fields(r, "transfer-encoding"))
-        return refuse(r, 501, "Transfer-Encoding is not supported: send a "
-                              "Content-Length");
-    if (count_fields(r, "content-length") > 1)
-        return refuse(r, 400, "Content-Length is given twice");
-    if (!http_field(r, "content-length", &value))
-        return true;
-    number = value.size > 0;
-    for (size_t i = 0; number && i < value.size; i++) {
-        number = is_digit(value.data[i]);
-        if (number && *length <= HTTP_BODY_MAX)
-            *length = *length * 10 + (size_t)(value.data[i] - '0');
-    }
-    if (!number)
-        return refuse(r, 400, "Content-Length is not a number");
-    if (*length > HTTP_BODY_MAX)
-        return refuse(r, 413, "the body is larger than 16 KiB");
-    return !count_fields(r, "expect") ||
-           refuse(r, 417, "Expect is not supported: send the body at once");
+    if (r->old || count_fields(r, "content-length"))
+        return refuse(r, 400, "Transfer-Encoding cannot be used with "
+                              "Content-Length or HTTP/1.0");
+    r->chunked = count_fields(r, "transfer-encoding") == 1 &&
+                 http_is(value, "chunked");
+    return r->chunked ||
+           refuse(r, 501, "the only supported Transfer-Encoding is chunked");
 }
 
-static bool wants_close(const struct http_request *r)
+static bool read_length(struct http_request *r)
+{
+    struct slice value;
+    size_t i = 0;
+
+    if (http_field(r, "transfer-encoding", &value))
+        return read_encoding(r, value);
+    if (!http_field(r, "content-length", &value))
+        return true;
+    if (count_fields(r, "content-length") > 1)
+        return refuse(r, 400, "Content-Length is given twice");
+    for (; i < value.size && is_digit(value.data[i]); i++)
+        r->length = MIN_OF(r->length * 10 + (unsigned)(value.data[i] - '0'),
+                           HTTP_LENGTH_MAX);
+    return (i && i == value.size) ||
+           refuse(r, 400, "Content-Length is not a number");
+}
+
+static bool read_expect(struct http_request *r)
+{
+    struct slice value;
+
+    if (r->old || !http_field(r, "expect", &value))
+        return true;
+    r->expects = http_is(value, "100-continue");
+    return r->expects ||
+           refuse(r, 417, "the only supported Expect is 100-continue");
+}
+
+bool http_cookie(const struct http_request *r, const char *name,
+                 struct slice *value)
+{
+    for (unsigned i = 0; i < r->n_fields; i++) {
+        struct slice list = r->fields[i].value;
+        while (list.size && http_is(r->fields[i].name, "cookie")) {
+            *value = trimmed(cut(&list, ';'));
+            if (slice_equal(cut(value, '='), slice_str(name)))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool has_option(const struct http_request *r, const char *option)
 {
     for (unsigned i = 0; i < r->n_fields; i++) {
         struct slice list = r->fields[i].value;
         while (list.size && http_is(r->fields[i].name, "connection"))
-            if (http_is(trimmed(cut(&list, ',')), "close"))
+            if (http_is(trimmed(cut(&list, ',')), option))
                 return true;
     }
     return false;
@@ -322,12 +383,12 @@ static bool next_line(struct http_request *r, struct slice *left,
 static bool read_head(struct http_request *r, struct slice *left)
 {
     struct slice line;
-    bool old = false;
 
-    while (skip(left, "\r\n")) /* some clients end a body with one */
+    /* Some clients end a body with an empty line. */
+    for (unsigned i = 0; i < EMPTY_LINES_MAX && skip(left, "\r\n"); i++)
         ;
     if (!may_be_http(r, *left) || !next_line(r, left, &line) ||
-        !read_request_line(r, line, &old))
+        !read_request_line(r, line))
         return false;
     for (;;) {
         if (!next_line(r, left, &line))
@@ -337,31 +398,37 @@ static bool read_head(struct http_request *r, struct slice *left)
         if (!read_field(r, line))
             return false;
     }
-    r->last = old || wants_close(r);
-    return read_host(r, old);
+    r->last = has_option(r, "close") ||
+              (r->old && !has_option(r, "keep-alive"));
+    return read_host(r) && read_length(r) && read_expect(r);
 }
 
-enum http_result http_parse(struct slice bytes, struct http_request *out,
-                            size_t *size)
+enum http_result http_parse(struct slice bytes, bool large,
+                            struct http_request *out, size_t *size)
 {
-    size_t seen = MIN_OF(bytes.size, (size_t)HTTP_HEAD_MAX), length;
+    size_t max = large ? HTTP_LARGE_HEAD_MAX : HTTP_HEAD_MAX;
+    size_t seen = MIN_OF(bytes.size, max);
     struct slice left = slice_of(bytes.data, seen);
 
     *out = (struct http_request){0};
-    if (!read_head(out, &left)) {
-        if (!out->code && seen == HTTP_HEAD_MAX)
-            refuse(out, out->path[0] ? 431 : 414,
-                   "the request's head is larger than 8 KiB");
-        *size = bytes.size + 1;
-        return out->code ? HTTP_REFUSED : HTTP_INCOMPLETE;
+    if (read_head(out, &left)) {
+        *size = seen - left.size;
+        return HTTP_REQUEST;
     }
-    if (!read_length(out, &length))
-        return HTTP_REFUSED;
-    *size = seen - left.size + length;
-    if (*size > bytes.size)
-        return HTTP_INCOMPLETE;
-    out->body = slice_of(left.data, length);
-    return HTTP_REQUEST;
+    if (!out->code && seen == max)
+        refuse(out, out->raw_path.size ? 431 : 414,
+               large ? "the request's head is larger than 384 KiB"
+                     : "the request's head is larger than 8 KiB");
+    *size = bytes.size + 1;
+    return out->code ? HTTP_REFUSED : HTTP_INCOMPLETE;
+}
+
+/* A head has a bounded number of lines. */
+bool http_worth_parsing(struct slice bytes, size_t scanned)
+{
+    return scanned < HTTP_HEAD_MAX || bytes.size >= HTTP_LARGE_HEAD_MAX ||
+           (bytes.size > scanned &&
+            memchr(bytes.data + scanned, '\n', bytes.size - scanned));
 }
 
 bool http_parameter(const struct http_request *r, const char *name,
@@ -388,20 +455,31 @@ static const char *phrase_of(unsigned code)
         const char *phrase;
     } phrases[] = {
         {200, "OK"},
+        {204, "No Content"},
+        {302, "Found"},
+        {304, "Not Modified"},
         {400, "Bad Request"},
         {401, "Unauthorized"},
         {403, "Forbidden"},
         {404, "Not Found"},
         {405, "Method Not Allowed"},
         {408, "Request Timeout"},
+        {409, "Conflict"},
+        {410, "Gone"},
+        {412, "Precondition Failed"},
         {413, "Content Too Large"},
         {414, "URI Too Long"},
+        {415, "Unsupported Media Type"},
         {417, "Expectation Failed"},
         {421, "Misdirected Request"},
+        {429, "Too Many Requests"},
         {431, "Request Header Fields Too Large"},
+        {500, "Internal Server Error"},
         {501, "Not Implemented"},
         {503, "Service Unavailable"},
+        {504, "Gateway Timeout"},
         {505, "HTTP Version Not Supported"},
+        {507, "Insufficient Storage"},
     };
 
     for (unsigned i = 0; i < ARRAY_LEN(phrases); i++)
@@ -423,26 +501,58 @@ static void put_field(struct buf *out, const char *name, const char *value)
     put(out, "\r\n");
 }
 
-void http_respond(struct buf *out, const struct http_response *r)
+static void put_number(struct buf *out, size_t n, unsigned base)
 {
-    char text[80];
+    char text[24];
+    size_t at = sizeof text;
 
-    snprintf(text, sizeof text, "HTTP/1.1 %u %s\r\n", r->code,
-             phrase_of(r->code));
-    put(out, text);
-    if (r->date)
-        put_field(out, "Date", r->date);
+    do
+        text[--at] = "0123456789abcdef"[n % base];
+    while (n /= base);
+    buf_append(out, text + at, sizeof text - at);
+}
+
+static void put_content_fields(struct buf *out, const struct http_response *r)
+{
     put_field(out, "Content-Type",
               r->type ? r->type : "text/plain; charset=utf-8");
-    snprintf(text, sizeof text, "%zu", r->body.size);
-    put_field(out, "Content-Length", text);
-    put_field(out, "Cache-Control", "no-store");
+    if (!r->streamed) {
+        put(out, "Content-Length: ");
+        put_number(out, r->body.size, 10);
+        put(out, "\r\n");
+    } else if (!r->old) {
+        put_field(out, "Transfer-Encoding", "chunked");
+    }
+}
+
+void http_respond(struct buf *out, const struct http_response *r)
+{
+    bool has_content = r->code != 204 && r->code != 304;
+
+    put(out, "HTTP/1.1 ");
+    put_number(out, r->code, 10);
+    buf_u8(out, ' ');
+    put(out, phrase_of(r->code));
+    put(out, "\r\n");
+    if (r->date)
+        put_field(out, "Date", r->date);
+    if (has_content)
+        put_content_fields(out, r);
+    put_field(out, "Cache-Control", r->cacheable ? "no-cache" : "no-store");
     put_field(out, "X-Content-Type-Options", "nosniff");
-    if (r->last)
-        put_field(out, "Connection", "close");
+    if (r->last || r->old)
+        put_field(out, "Connection", r->last ? "close" : "keep-alive");
     if (r->fields)
         put(out, r->fields);
     put(out, "\r\n");
-    if (!r->head_only)
+    if (has_content && !r->head_only && !r->streamed)
         buf_append(out, r->body.data, r->body.size);
+}
+
+void http_chunk(struct buf *out, struct slice bytes)
+{
+    put_number(out, bytes.size, 16);
+    put(out, "\r\n");
+    buf_append(out, bytes.data, bytes.size);
+    put(out, "\r\n");
 }

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "rpc/text/http.h"
+#include "rpc/text/http_body.h"
 
 static bool lies_in(struct slice part, struct slice all)
 {
@@ -14,19 +14,27 @@ static bool lies_in(struct slice part, struct slice all)
 static void check_request(const struct http_request *r, struct slice bytes)
 {
     size_t n = strlen(r->path);
+    struct buf path = {0};
+    bool decodes = http_decode(r->raw_path, false, &path);
     struct slice value;
 
-    assert(bytes.size <= HTTP_HEAD_MAX + HTTP_BODY_MAX);
-    assert(r->path[0] == '/' && !strstr(r->path, "/../"));
+    assert(bytes.size <= HTTP_HEAD_MAX);
+    assert(r->path_why ? !n : r->path[0] == '/');
+    assert(!strstr(r->path, "/../"));
+    assert(decodes && lies_in(r->query, bytes));
+    assert(!n || slice_equal(buf_slice(&path), slice_str(r->path)));
+    buf_release(&path);
     assert(n < 3 || strcmp(r->path + n - 3, "/..") != 0);
     for (size_t i = 0; i < n; i++)
         assert((uint8_t)r->path[i] >= ' ');
-    assert(r->host.size || r->last);
+    assert(r->host.size || r->old);
     assert(lies_in(r->host, r->authority) && lies_in(r->authority, bytes));
-    assert(lies_in(r->query, bytes) && lies_in(r->body, bytes));
     for (unsigned i = 0; i < r->n_fields; i++)
         assert(r->fields[i].name.size && lies_in(r->fields[i].value, bytes));
-    assert(!http_field(r, "transfer-encoding", &value));
+    assert(r->chunked == http_field(r, "transfer-encoding", &value));
+    assert(!r->chunked || !http_field(r, "content-length", &value));
+    if (http_cookie(r, "coatcheck", &value))
+        assert(lies_in(value, bytes));
     if (http_parameter(r, "groups", &value))
         assert(lies_in(value, r->query));
 }
@@ -39,16 +47,39 @@ static void check_beginning(struct slice bytes, enum http_result whole,
     struct http_request r;
     size_t size = 0;
     enum http_result result =
-        http_parse(slice_of(exact, bytes.size), &r, &size);
+        http_parse(slice_of(exact, bytes.size), false, &r, &size);
 
     if (result == HTTP_INCOMPLETE) {
-        assert(size > bytes.size && size <= HTTP_HEAD_MAX + HTTP_BODY_MAX);
+        assert(size > bytes.size && size <= HTTP_HEAD_MAX);
         assert(whole != HTTP_REQUEST || size <= took);
     } else {
         assert(result == whole && r.code == code);
         assert(result != HTTP_REQUEST || size == took);
     }
     free(exact);
+}
+
+/* The body is the same at once and byte by byte. Returns the bytes it takes,
+ * which are all unless it is complete. */
+static size_t check_body(const struct http_request *r, struct slice bytes)
+{
+    struct http_body whole = http_body_begin(r), split = whole;
+    struct buf a = {0}, b = {0};
+    size_t took, at = 0, n;
+    enum http_result result = http_body_read(&whole, bytes, &a, &took), last;
+
+    do {
+        last = http_body_read(
+            &split, slice_of(bytes.data + at, at < bytes.size), &b, &n);
+        at += n;
+    } while (last == HTTP_INCOMPLETE && n);
+    assert(last == result && at == took && whole.why == split.why);
+    assert(slice_equal(buf_slice(&a), buf_slice(&b)));
+    assert(a.size <= took && a.size <= whole.announced);
+    assert(result != HTTP_REQUEST || a.size == whole.announced);
+    buf_release(&a);
+    buf_release(&b);
+    return result == HTTP_REQUEST ? took : bytes.size;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -59,7 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (left.size) {
         struct http_request r;
         size_t took = 0;
-        enum http_result result = http_parse(left, &r, &took);
+        enum http_result result = http_parse(left, false, &r, &took);
         for (size_t n = 1; n <= left.size; n += 1 + n / 4)
             check_beginning(slice_of(left.data, n), result, r.code, took);
         if (result == HTTP_REFUSED)
@@ -68,6 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             break;
         assert(took && took <= left.size);
         check_request(&r, slice_of(left.data, took));
+        took += check_body(&r, slice_of(left.data + took, left.size - took));
         left = slice_of(left.data + took, left.size - took);
     }
     return 0;

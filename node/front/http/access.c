@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <resolv.h>
+#include <stdio.h>
 #include <strings.h>
 
 #include "node/shell/node.h"
@@ -66,6 +67,55 @@ bool access_origin_is_ours(const struct http_request *r)
                    r->authority);
 }
 
+bool access_is_cross_site(const struct http_request *r)
+{
+    struct slice site;
+
+    return http_field(r, "sec-fetch-site", &site) &&
+           !http_is(site, "same-origin") && !http_is(site, "none");
+}
+
+/* What follows `prefix` in the field. False: it does not begin with that. */
+static bool field_after(const struct http_request *r, const char *name,
+                        const char *prefix, struct slice *rest)
+{
+    size_t n = strlen(prefix);
+
+    if (!http_field(r, name, rest) || rest->size <= n ||
+        !http_is(slice_of(rest->data, n), prefix))
+        return false;
+    *rest = slice_of(rest->data + n, rest->size - n);
+    return true;
+}
+
+bool access_is_browser(const struct http_request *r)
+{
+    struct slice rest;
+
+    return field_after(r, "user-agent", "mozilla/", &rest);
+}
+
+const char *access_denies_anonymous(const struct arrival *a)
+{
+    return a->loopback || a->insecure
+               ? NULL
+               : "a cluster without users serves the HTTP API to loopback "
+                 "only: add a user, or set insecure";
+}
+
+void access_cookie_name(const struct http_request *r, bool encrypted,
+                        char *name, size_t size)
+{
+    struct slice a = r->authority;
+    const uint8_t *colon = a.size && a.data[a.size - 1] != ']'
+                               ? memrchr(a.data, ':', a.size)
+                               : NULL;
+
+    snprintf(name, size, "%scoatcheck%s%.*s", encrypted ? "__Host-" : "",
+             colon ? "-" : "", colon ? (int)(a.data + a.size - colon - 1) : 0,
+             colon ? (const char *)colon + 1 : "");
+}
+
 const char *access_denies_metrics(const struct node_options *o,
                                   const char *peer)
 {
@@ -75,27 +125,33 @@ const char *access_denies_metrics(const struct node_options *o,
                  "started with metrics-open";
 }
 
+/* Returns whether there is a colon. Without one, all of it is the secret. */
+static bool split_login(struct slice text, struct basic_login *out)
+{
+    const uint8_t *colon = memchr(text.data, ':', text.size);
+    size_t skip = colon ? (size_t)(colon - text.data) + 1 : 0;
+
+    out->user = slice_of(text.data, colon ? skip - 1 : 0);
+    out->secret = slice_of(text.data + skip, text.size - skip);
+    return colon;
+}
+
 bool access_login(const struct http_request *r, struct basic_login *out)
 {
-    static const char scheme[] = "basic ";
-    const size_t skip = sizeof scheme - 1;
     char text[2 * sizeof out->bytes];
-    const uint8_t *colon;
     struct slice value;
     int n;
 
-    if (!http_field(r, "authorization", &value) || value.size <= skip ||
-        value.size - skip >= sizeof text ||
-        !http_is(slice_of(value.data, skip), scheme))
+    if (field_after(r, "authorization", "bearer ", &value)) {
+        split_login(value, out);
+        return value.size <= sizeof out->bytes;
+    }
+    if (!field_after(r, "authorization", "basic ", &value) ||
+        value.size >= sizeof text)
         return false;
-    memcpy(text, value.data + skip, value.size - skip);
-    text[value.size - skip] = 0;
+    memcpy(text, value.data, value.size);
+    text[value.size] = 0;
     n = b64_pton(text, out->bytes, sizeof out->bytes);
     explicit_bzero(text, sizeof text);
-    colon = n > 0 ? memchr(out->bytes, ':', (size_t)n) : NULL;
-    if (!colon)
-        return false;
-    out->user = slice_of(out->bytes, (size_t)(colon - out->bytes));
-    out->secret = slice_of(colon + 1, (size_t)n - out->user.size - 1);
-    return true;
+    return n > 0 && split_login(slice_of(out->bytes, (size_t)n), out);
 }

@@ -6,7 +6,7 @@
  * exchange at a time.
  *
  * The server does not time handlers out. It disconnects a client that stops
- * reading. Everything runs on the connection's loop, which may be any loop.
+ * reading. Everything runs on the main loop.
  * No callback is made from inside a function of this file. */
 #ifndef NODE_FRONT_HTTP_EXCHANGE_H
 #define NODE_FRONT_HTTP_EXCHANGE_H

@@ -1,390 +1,109 @@
-/* http.c - the HTTP door: its connections, on the main loop.
+/* http.c - the HTTP frontend's connections: admission, time limits, shutdown.
  *
- * A connection has one request under way; it is not read from meanwhile, nor
- * while much of its answers waits. Each state has a time limit:
- *
- *   IDLE -> READING -> [LOGIN ->] WAITING -> GATHERING -> TAKING -> IDLE, or
- *                   \______________ at once ____________/           ENDING
- *
- * On the other loops the door only notes that they turn. */
-#include <stdatomic.h>
-#include <stdio.h>
+ * All connections are on the main loop. On the other loops the frontend only
+ * records that they are running. */
 #include <stdlib.h>
-#include <sys/queue.h>
-#include <time.h>
 
-#include "node/front/doors.h"
-#include "node/front/http/access.h"
-#include "node/front/http/exposition.h"
-#include "node/front/http/metrics.h"
-#include "node/front/http/routes.h"
+#include "node/front/http/server.h"
 #include "node/front/logins.h"
-#include "node/shell/node.h"
 #include "rpc/listener.h"
-#include "rpc/tls/secret.h"
 
+/* In ticks of 100 ms, which do not count while the loop is held up. */
 enum {
-    /* In ticks of 100 ms, which do not count while the loop is held up. */
-    IDLE_TICKS = 1200,    /* longer than between two scrapes */
-    PATIENCE_TICKS = 100, /* for all else */
-    LIVE_MS = 30000,
-    PENDING_MAX = 64 * 1024,
+    IDLE_TICKS = 1200,      /* longer than between two scrapes */
+    READER_TICKS = 300,     /* for a client with a login that does not read */
+    HALF_CLOSED_TICKS = 20, /* without output, for a client that may be gone */
+    PATIENCE_TICKS = 100,   /* for all else */
 };
 
-enum state {
-    IDLE,      /* between requests */
-    READING,   /* the first request, or one that has begun */
-    LOGIN,     /* its password is being looked at */
-    WAITING,   /* for a round of vitals to begin, */
-    GATHERING, /* ... to end */
-    TAKING,    /* more than PENDING_MAX waits to be sent */
-    ENDING,    /* its last answer is on its way */
-    GONE,      /* it is being closed, and in no list */
-};
+/* ---- phases ---- */
 
-struct visitor {
-    TAILQ_ENTRY(visitor) next;
-    struct http *door;
-    struct conn *conn;
-    char peer[ADDRESS_MAX + 1];
-    enum state state;
-    unsigned since;        /* ticks */
-    enum page page;        /* that it waits for */
-    bool head_only, last;  /* of the request under way */
-    struct pass pass;      /* from its first login on: then it has a guard */
-    uint8_t login[ACCESS_DIGEST_BYTES]; /* of what made the pass what it is */
-};
-
-struct http {
-    struct loop *l;
-    atomic_uint_fast64_t ticked_ms; /* the main loop reads each loop's */
-    struct listener *listener;
-    TAILQ_HEAD(, visitor) visitors; /* by `since`, the oldest first */
-    unsigned counts[GONE + 1];      /* of them, by state */
-    uint64_t displaced;
-    bool gathering;
-    struct process process;
-};
-
-static struct http *http_of(const struct loop *l)
+static void enter(struct exchange *x, enum phase phase)
 {
-    return l->doors[DOOR_HTTP];
+    struct http_server *s = x->server;
+
+    x->phase = phase;
+    x->since = s->l->ticks;
+    x->order = s->moves++;
+    s->counts[phase]++;
+    TAILQ_INSERT_TAIL(&s->in[phase], x, next);
 }
 
-static void move(struct visitor *c, enum state to)
+static void leave(struct exchange *x)
 {
-    struct http *d = c->door;
+    x->server->counts[x->phase]--;
+    TAILQ_REMOVE(&x->server->in[x->phase], x, next);
+}
 
-    if (c->state == GONE)
+void server_move(struct exchange *x, enum phase to)
+{
+    if (x->phase == PHASE_CLOSED)
         return;
-    d->counts[c->state]--;
-    d->counts[to]++;
-    c->state = to;
-    c->since = d->l->ticks;
-    TAILQ_REMOVE(&d->visitors, c, next);
-    if (to != GONE)
-        TAILQ_INSERT_TAIL(&d->visitors, c, next);
+    leave(x);
+    enter(x, to);
 }
 
-/* Call `f` for those in this state; it may move them. */
-static void for_each(struct http *d, enum state state,
-                     void (*f)(struct visitor *c, void *arg), void *arg)
+void server_pause(struct exchange *x, enum phase to)
 {
-    struct visitor *c = TAILQ_FIRST(&d->visitors);
-
-    for (unsigned left = d->counts[state]; left;) {
-        struct visitor *behind = TAILQ_NEXT(c, next);
-        if (c->state == state) {
-            left--;
-            f(c, arg);
-        }
-        c = behind;
-    }
+    server_move(x, to);
+    x->paused = true;
+    conn_pause(x->conn);
 }
 
-static void cut_off(struct visitor *c, const char *why)
+void server_resume(struct exchange *x, enum phase to)
 {
-    move(c, GONE);
-    conn_close(c->conn, STATUS_BUSY, why);
+    server_move(x, to);
+    if (x->paused)
+        conn_resume(x->conn);
+    x->paused = false;
 }
 
-/* ---- answers ---- */
-
-static void go_on(struct visitor *c, void *arg UNUSED)
+void server_each(struct http_server *s, enum phase phase,
+                 void (*f)(struct exchange *x, void *arg), void *arg)
 {
-    if (conn_pending(c->conn) > PENDING_MAX)
+    struct exchange **all, *x;
+    unsigned n = 0;
+
+    if (!s->counts[phase])
         return;
-    move(c, IDLE);
-    conn_resume(c->conn);
+    all = xmalloc(s->counts[phase] * sizeof(struct exchange *));
+    TAILQ_FOREACH(x, &s->in[phase], next)
+        all[n++] = x;
+    for (unsigned i = 0; i < n; i++)
+        if (all[i]->phase == phase)
+            f(all[i], arg);
+    free(all);
 }
 
-static void respond(struct visitor *c, struct http_response r)
+static bool has_handler(const struct exchange *x)
 {
-    struct buf *out = conn_begin_bytes(c->conn);
-    time_t now = (time_t)(node_wall_ms() / 1000);
-    char date[40];
-    struct tm tm;
-
-    if (!out) {
-        move(c, ENDING);
-        return;
-    }
-    if (gmtime_r(&now, &tm) &&
-        strftime(date, sizeof date, "%a, %d %b %Y %H:%M:%S GMT", &tm))
-        r.date = date;
-    r.head_only = c->head_only;
-    r.last = c->last;
-    http_respond(out, &r);
-    conn_end_bytes(c->conn);
-    move(c, c->last ? ENDING : TAKING);
-    if (c->last) {
-        conn_finish(c->conn, r.code == 400 ? STATUS_BAD_FRAME : STATUS_CLOSED,
-                    NULL);
-        return;
-    }
-    conn_pause(c->conn);
-    go_on(c, NULL);
+    return x->phase >= PHASE_HANDLING && x->phase <= PHASE_STALLED;
 }
 
-/* The body is one line, and gets its end here. */
-static void respond_line(struct visitor *c, struct http_response r)
+/* ---- connections ---- */
+
+static void cut_off(struct exchange *x, const char *why)
 {
-    struct buf line = {0};
-
-    buf_append(&line, r.body.data, r.body.size);
-    buf_u8(&line, '\n');
-    r.body = buf_slice(&line);
-    respond(c, r);
-    buf_release(&line);
+    server_move(x, PHASE_CLOSED);
+    conn_close(x->conn, STATUS_BUSY, why);
 }
 
-static void say(struct visitor *c, unsigned code, const char *text)
+static void abort_request(struct exchange *x, void *arg UNUSED)
 {
-    respond_line(c, (struct http_response){.code = code,
-                                           .body = slice_str(text)});
+    exchange_cancel(x);
+    exchange_abort(x);
 }
 
-/* This loop turns, or nobody would answer. */
-static void say_live(struct visitor *c)
-{
-    const struct node *n = c->door->l->node;
-    char text[80];
-
-    for (unsigned i = 1; i < n->n_loops; i++) {
-        instant ticked = {atomic_load(&http_of(&n->loops[i])->ticked_ms)};
-        uint64_t ms = instant_since(node_now(), ticked).ms;
-        if (ms <= LIVE_MS)
-            continue;
-        snprintf(text, sizeof text, "event loop %u has been stalled for %u s",
-                 i, (unsigned)(ms / 1000));
-        say(c, 503, text);
-        return;
-    }
-    say(c, 200, "ok");
-}
-
-/* ---- answers that are made of vitals ---- */
-
-/* Each text is made once, however many wait for it. */
-struct gathered {
-    const struct vitals *v;
-    struct health health;
-    struct buf texts[2]; /* the metrics, without and with groups */
-};
-
-static void say_gathered(struct visitor *c, void *arg)
-{
-    struct gathered *g = arg;
-    struct buf *text = &g->texts[c->page == PAGE_GROUPS];
-    struct process_figures process;
-
-    if (c->page == PAGE_READY || c->page == PAGE_SERVING) {
-        const char *why =
-            c->page == PAGE_READY ? g->health.unready : g->health.not_serving;
-        say(c, why[0] ? 503 : 200, why[0] ? why : "ok");
-        return;
-    }
-    if (!text->size) {
-        process = process_look(&c->door->process, c->door->l->uv);
-        metrics_write(g->v, &g->health, &process, c->page == PAGE_GROUPS, text);
-    }
-    respond(c, (struct http_response){.code = 200, .type = EXPOSITION_TYPE,
-                                      .body = buf_slice(text)});
-}
-
-static void on_vitals(struct loop *main, const struct vitals *v)
-{
-    struct http *d = http_of(main);
-    struct gathered g = {.v = v};
-
-    d->gathering = false;
-    health_judge(v, &g.health);
-    for_each(d, GATHERING, say_gathered, &g);
-    buf_release(&g.texts[0]);
-    buf_release(&g.texts[1]);
-}
-
-static void join_round(struct visitor *c, void *arg)
-{
-    enum vitals_depth *depth = arg;
-
-    if (c->page == PAGE_GROUPS)
-        *depth = VITALS_GROUPS;
-    else if (c->page == PAGE_METRICS && *depth == VITALS_HEALTH)
-        *depth = VITALS_METRICS;
-    move(c, GATHERING);
-}
-
-static void say_stopping(struct visitor *c, void *arg UNUSED)
-{
-    say(c, 503, "it is stopping");
-}
-
-static void turn(struct loop *l)
-{
-    struct http *d = http_of(l);
-    enum vitals_depth depth = VITALS_HEALTH;
-
-    for_each(d, TAKING, go_on, NULL);
-    if (l->closing) /* the other loops may have ended */
-        for_each(d, WAITING, say_stopping, NULL);
-    if (d->gathering || !d->counts[WAITING])
-        return;
-    for_each(d, WAITING, join_round, &depth);
-    d->gathering = true;
-    vitals_gather(l, depth, on_vitals);
-}
-
-static bool wants_turn(const struct loop *l)
-{
-    return !http_of(l)->gathering && http_of(l)->counts[WAITING];
-}
-
-static void wait_for_vitals(struct visitor *c)
-{
-    move(c, WAITING);
-    conn_pause(c->conn);
-}
-
-/* ---- logins ---- */
-
-static void ask_for_login(struct visitor *c, const char *why)
-{
-    respond_line(c, (struct http_response){
-        .code = 401, .body = slice_str(why),
-        .fields = "WWW-Authenticate: Basic realm=\"coatcheck\"\r\n"});
-}
-
-static void on_decided(struct pass *p, enum status st, const char *why)
-{
-    struct visitor *c = CONTAINER_OF(p, struct visitor, pass);
-
-    if (c->state == GONE)
-        return;
-    if (st == STATUS_OK)
-        st = authorize_allows(p, RIGHT_OPERATE, "METRICS", &why);
-    if (st == STATUS_OK)
-        wait_for_vitals(c);
-    else if (st == STATUS_UNAUTHENTICATED)
-        ask_for_login(c, why);
-    else
-        say(c, st == STATUS_DENIED ? 403 : 503, why);
-}
-
-/* Each request is checked anew, and this door bounds its own connections. */
-static void on_news(struct pass *p UNUSED, enum pass_news news UNUSED)
-{
-}
-
-/* Every request brings its login, as a proxy may send those of several users by
- * one connection. The same one as before is not decided, nor logged, again. */
-static void log_in(struct visitor *c, const struct http_request *r)
-{
-    static const struct pass_events events = {on_news, on_decided};
-    uint8_t digest[ACCESS_DIGEST_BYTES];
-    enum status st = STATUS_OK;
-    struct basic_login b;
-    const char *why = "";
-
-    if (!access_login(r, &b)) {
-        ask_for_login(c, "metrics need a user with the right operate: send its "
-                         "name and token with HTTP Basic authentication");
-        return;
-    }
-    if (!c->pass.guard)
-        pass_begin(&c->pass, c->door->l, c->conn, PASS_BY_NETWORK, &events);
-    secret_digest(slice_of(b.bytes, b.user.size + 1 + b.secret.size), digest);
-    if (!c->pass.who || !secret_same(digest, c->login)) {
-        pass_become(&c->pass, NULL, NULL);
-        memcpy(c->login, digest, sizeof digest);
-        st = logins_try(&c->pass, b.user, b.secret, &why);
-    }
-    explicit_bzero(&b, sizeof b);
-    if (st != STATUS_INCOMPLETE) {
-        on_decided(&c->pass, st, why);
-        return;
-    }
-    move(c, LOGIN);
-    conn_pause(c->conn);
-}
-
-/* ---- requests ---- */
-
-static void take(struct visitor *c, const struct http_request *r)
-{
-    const struct loop *l = c->door->l;
-    bool by_login = authorize_has_users(l->guard) &&
-                    access_denies_metrics(&l->node->o, c->peer);
-    struct http_response refusal;
-
-    c->head_only = r->method == HTTP_HEAD;
-    c->last = r->last;
-    c->page = routes_find(&l->node->o, by_login ? NULL : c->peer, r, &refusal);
-    if (c->page == PAGE_NONE) {
-        respond_line(c, refusal);
-    } else if (c->page == PAGE_LIVE) {
-        say_live(c);
-    } else if (c->page != PAGE_READY && c->page != PAGE_SERVING && by_login) {
-        log_in(c, r);
-    } else {
-        wait_for_vitals(c);
-    }
-}
-
-static void say_last(struct visitor *c, unsigned code, const char *why)
-{
-    c->head_only = false;
-    c->last = true;
-    say(c, code, why);
-}
-
-static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
-{
-    struct visitor *c = conn_user(conn);
-    struct http_request r;
-    size_t size;
-
-    switch (http_parse(bytes, &r, &size)) {
-    case HTTP_INCOMPLETE:
-        if (c->state == IDLE)
-            move(c, READING);
-        *wanted = size;
-        return 0;
-    case HTTP_REFUSED:
-        say_last(c, r.code, r.why);
-        return bytes.size;
-    case HTTP_REQUEST:
-        break;
-    }
-    take(c, &r);
-    return size;
-}
-
-/* All its whole requests are answered: it was paused until then. */
+/* The client may have gone, or may still wait for its response. */
 static void on_end(struct conn *conn)
 {
-    move(conn_user(conn), ENDING);
-    conn_finish(conn, STATUS_CLOSED, "the client closed the connection");
+    struct exchange *x = conn_user(conn);
+
+    x->half_closed = x->last = true;
+    if (has_handler(x))
+        return;
+    x->reader = (struct http_body){0};
+    exchange_abort(x);
 }
 
 static void on_overfull(struct conn *conn, bool one UNUSED)
@@ -395,102 +114,244 @@ static void on_overfull(struct conn *conn, bool one UNUSED)
 static void on_close(struct conn *conn, enum status why UNUSED,
                      const char *detail UNUSED)
 {
-    struct visitor *c = conn_user(conn);
-    struct http *d = c->door;
+    struct exchange *x = conn_user(conn);
+    struct http_server *s = x->server;
 
-    move(c, GONE);
-    d->counts[GONE]--;
-    if (c->pass.guard)
-        pass_end(&c->pass);
-    free(c);
-    if (d->listener)
-        listener_left(d->listener);
+    server_move(x, PHASE_CLOSED);
+    exchange_cancel(x);
+    exchange_release_states(x);
+    intake_release(x);
+    if (x->pass.guard)
+        pass_end(&x->pass);
+    leave(x);
+    free(x);
+    if (s->listener)
+        listener_left(s->listener);
 }
 
 static const struct conn_events callbacks = {
-    .on_bytes = on_bytes,
+    .on_bytes = intake_bytes,
     .on_close = on_close,
     .on_end = on_end,
     .on_overfull = on_overfull,
 };
 
-/* ---- who comes, and who has to go ---- */
-
-/* A probe that is not let in has the node restarted. So some places are kept
- * free: who has done nothing for longest goes. */
-static void make_room(struct http *d)
+/* A probe that cannot connect gets the node restarted. So some connections are
+ * kept free, by closing the one that has been inactive for longest. */
+static void make_room(struct http_server *s)
 {
-    unsigned places = d->l->node->files.http;
-    struct visitor *c = TAILQ_FIRST(&d->visitors);
+    unsigned max = s->l->node->files.http;
+    struct exchange *oldest = NULL;
 
-    if (listener_count(d->listener) - d->counts[GONE] <= places - places / 8)
+    if (listener_count(s->listener) - s->counts[PHASE_CLOSED] <= max - max / 8)
         return;
-    while (c && (c->state == WAITING || c->state == GATHERING))
-        c = TAILQ_NEXT(c, next);
-    if (!c)
+    for (unsigned phase = 0; phase <= PHASE_ENDING; phase++) {
+        struct exchange *x = TAILQ_FIRST(&s->in[phase]);
+        if (x && (!oldest || x->order < oldest->order))
+            oldest = x;
+    }
+    if (!oldest)
         return;
-    d->displaced++;
-    cut_off(c, "closed to make room for a new connection");
+    s->displaced++;
+    cut_off(oldest, "closed to make room for a new connection");
 }
 
-static void on_accept(struct listener *l, struct stream *stream, void *user)
+static void on_accept(struct listener *l UNUSED, struct stream *stream,
+                      void *user)
 {
-    struct http *d = user;
-    struct visitor *c = xcalloc(1, sizeof *c);
+    struct http_server *s = user;
+    struct exchange *x = xcalloc(1, sizeof *x);
 
-    (void)l;
-    make_room(d);
-    c->door = d;
-    c->state = READING;
-    c->since = d->l->ticks;
-    d->counts[READING]++;
-    TAILQ_INSERT_TAIL(&d->visitors, c, next);
-    c->conn = conn_new(d->l->conns, stream, &callbacks, c);
-    conn_count_in(c->conn, &d->l->meter.doors[DOOR_HTTP].traffic);
-    conn_peer(c->conn, c->peer);
+    make_room(s);
+    x->server = s;
+    enter(x, PHASE_HEAD);
+    x->conn = conn_new(s->l->conns, stream, &callbacks, x);
+    conn_count_in(x->conn, &s->l->meter.doors[DOOR_HTTP].traffic);
+    conn_peer(x->conn, x->peer);
 }
 
-static void end_if_late(struct visitor *c, void *arg UNUSED)
+/* ---- time limits ---- */
+
+static unsigned age_of(const struct exchange *x)
 {
-    if (c->door->l->ticks - c->since <
-        (c->state == IDLE ? IDLE_TICKS : PATIENCE_TICKS))
-        return;
-    if (c->state == LOGIN)
-        logins_leave(&c->pass);
-    if (c->state == READING)
-        say_last(c, 408, "the request did not arrive within 10 s");
-    else if (c->state == LOGIN)
-        say(c, 503, "the login did not finish within 10 s");
-    else if (c->state == WAITING || c->state == GATHERING)
-        say(c, 503, "an event loop of the node has not answered for 10 s");
-    else
-        cut_off(c, "it has been silent for too long");
+    return x->server->l->ticks - x->since;
+}
+
+/* While a response is produced or sent, only a lack of progress counts. */
+static void check_output(struct exchange *x, void *arg UNUSED)
+{
+    bool streams = x->phase == PHASE_STREAMING || x->phase == PHASE_STALLED;
+    bool unsent = conn_pending(x->conn);
+    uint64_t sent = conn_sent(x->conn);
+
+    if (x->paused && has_handler(x) && !x->half_closed)
+        x->half_closed = conn_peer_has_ended(x->conn);
+    if (sent != x->progress || (!unsent && !x->half_closed))
+        server_move(x, x->phase);
+    x->progress = sent;
+    if ((streams && !authenticate_holds(x)) ||
+        (!unsent && has_handler(x) && age_of(x) >= HALF_CLOSED_TICKS))
+        abort_request(x, NULL);
+    else if (age_of(x) >=
+             (route_needs_login(x->route) ? READER_TICKS : PATIENCE_TICKS))
+        cut_off(x, "the response is not being read");
+}
+
+static void time_out(struct exchange *x)
+{
+    if (x->phase == PHASE_HEAD) {
+        exchange_refuse_last(x, 408, "the request did not arrive within 10 s");
+    } else if (x->phase == PHASE_BODY) {
+        exchange_refuse_last(x, 408, "less than 64 KiB of the body arrived "
+                                     "within 10 s");
+    } else if (x->phase == PHASE_LOGIN) {
+        logins_leave(&x->pass);
+        exchange_refuse_last(x, 503, "the login did not finish within 10 s");
+    } else if (x->phase == PHASE_QUEUED) {
+        exchange_refuse_last(x, 503, "request bodies use too much memory");
+    } else if (x->phase == PHASE_WAITING || x->phase == PHASE_GATHERING) {
+        exchange_line(x, 503,
+                      "an event loop of the node has not answered for 10 s");
+    } else {
+        cut_off(x, "it has been silent for too long");
+    }
 }
 
 static void tick(struct loop *l)
 {
-    struct http *d = http_of(l);
+    struct http_server *s = server_of(l);
+    struct exchange *x;
 
-    atomic_store(&d->ticked_ms, node_now().ms);
-    for (unsigned state = 0; state < GONE; state++)
-        for_each(d, (enum state)state, end_if_late, NULL);
+    atomic_store(&s->ticked_ms, node_now().ms);
+    s->date[0] = 0;
+    for (enum phase phase = PHASE_IDLE; phase < PHASE_CLOSED; phase++) {
+        unsigned limit = phase == PHASE_IDLE ? IDLE_TICKS : PATIENCE_TICKS;
+        if (phase == PHASE_SENDING || phase >= PHASE_HANDLING)
+            server_each(s, phase, check_output, NULL);
+        else
+            while ((x = TAILQ_FIRST(&s->in[phase])) && age_of(x) >= limit)
+                time_out(x);
+    }
+    for (unsigned i = 0; i < s->n_modules; i++)
+        if (s->modules[i].module->tick)
+            s->modules[i].module->tick(s->modules[i].state);
 }
 
-/* ---- the door ---- */
+/* ---- shutdown ---- */
+
+static void give_up(struct exchange *x, void *arg UNUSED)
+{
+    exchange_cancel(x);
+    exchange_fail(x, STATUS_UNKNOWN,
+                  "the node stopped before the outcome was known");
+}
+
+static void detach(struct exchange *x, void *arg UNUSED)
+{
+    exchange_cancel(x);
+    exchange_release_states(x);
+}
+
+/* End the streams, and stop the modules after the last response. */
+static void wind_down(struct http_server *s)
+{
+    server_each(s, PHASE_STREAMING, abort_request, NULL);
+    server_each(s, PHASE_STALLED, abort_request, NULL);
+    if (s->counts[PHASE_HANDLING] || !s->n_modules)
+        return;
+    for (enum phase phase = PHASE_IDLE; phase < PHASES; phase++)
+        server_each(s, phase, detach, NULL);
+    for (unsigned i = 0; i < s->n_modules; i++)
+        if (s->modules[i].module->stop)
+            s->modules[i].module->stop(s->modules[i].state);
+    s->n_modules = 0;
+}
+
+/* It is called a second time when the node no longer waits for replies. */
+static void stop(struct loop *l)
+{
+    struct http_server *s = server_of(l);
+
+    listener_free(s->listener);
+    s->listener = NULL;
+    if (s->stopping)
+        server_each(s, PHASE_HANDLING, give_up, NULL);
+    s->stopping = true;
+    wind_down(s);
+}
+
+static bool owes(const struct loop *l)
+{
+    const unsigned *counts = server_of(l)->counts;
+
+    return counts[PHASE_WAITING] || counts[PHASE_GATHERING] ||
+           counts[PHASE_HANDLING];
+}
+
+/* ---- the loop's callbacks ---- */
+
+static void continue_if_drained(struct exchange *x, void *arg UNUSED)
+{
+    if (conn_pending(x->conn) > SERVER_PENDING_MAX)
+        return;
+    if (x->phase == PHASE_SENDING) {
+        exchange_next(x);
+        return;
+    }
+    server_move(x, PHASE_STREAMING);
+    if (x->events && x->events->drain)
+        x->events->drain(x->user);
+}
+
+static void turn(struct loop *l)
+{
+    struct http_server *s = server_of(l);
+
+    server_each(s, PHASE_SENDING, continue_if_drained, NULL);
+    server_each(s, PHASE_STALLED, continue_if_drained, NULL);
+    intake_admit_queued(s);
+    probes_turn(s);
+    if (s->stopping)
+        wind_down(s);
+}
+
+static bool any_drained(const struct http_server *s, enum phase phase)
+{
+    const struct exchange *x;
+
+    TAILQ_FOREACH(x, &s->in[phase], next)
+        if (conn_pending(x->conn) <= SERVER_PENDING_MAX)
+            return true;
+    return false;
+}
+
+static bool wants_turn(const struct loop *l)
+{
+    const struct http_server *s = server_of(l);
+
+    return (!s->gathering && s->counts[PHASE_WAITING]) || intake_can_admit(s) ||
+           any_drained(s, PHASE_SENDING) || any_drained(s, PHASE_STALLED);
+}
+
+static void rights_changed(struct loop *l)
+{
+    console_sessions_check(&server_of(l)->sessions, rights_access(l->rights));
+}
 
 static void *make(struct loop *l)
 {
-    struct http *d = xcalloc(1, sizeof *d);
+    struct http_server *s = xcalloc(1, sizeof *s);
 
-    d->l = l;
-    TAILQ_INIT(&d->visitors);
-    return d;
+    s->l = l;
+    for (unsigned phase = 0; phase < PHASES; phase++)
+        TAILQ_INIT(&s->in[phase]);
+    return s;
 }
 
 static bool start_listening(struct loop *l, char *error)
 {
     const struct node *n = l->node;
-    struct http *d = http_of(l);
+    struct http_server *s = server_of(l);
     struct listener_options o = {
         .address = n->o.http_listen,
         .conns_max = n->files.http,
@@ -501,38 +362,27 @@ static bool start_listening(struct loop *l, char *error)
                              "too many connections\n"),
     };
 
-    atomic_store(&d->ticked_ms, node_now().ms);
+    atomic_store(&s->ticked_ms, node_now().ms);
     if (l->index || !n->o.http_listen.host[0])
         return true; /* no HTTP door is wanted */
-    process_init(&d->process,
+    process_init(&s->process,
                  (node_wall_ms() - (node_now().ms - n->started_ms)) * 1000);
-    d->listener = listener_new(l->uv, &o, on_accept, d, error);
-    return d->listener != NULL;
+    s->listener = listener_new(l->uv, &o, on_accept, s, error);
+    return s->listener != NULL;
 }
 
 static void files_changed(struct loop *l)
 {
-    if (http_of(l)->listener)
-        listener_limit(http_of(l)->listener, l->node->files.http);
+    if (server_of(l)->listener)
+        listener_limit(server_of(l)->listener, l->node->files.http);
 }
 
 static void look(const struct loop *l, struct door_look *sum)
 {
-    const struct http *d = http_of(l);
+    const struct http_server *s = server_of(l);
 
-    if (d->listener)
-        sum->turned_away += d->displaced + listener_refused(d->listener);
-}
-
-static void stop(struct loop *l)
-{
-    listener_free(http_of(l)->listener);
-    http_of(l)->listener = NULL;
-}
-
-static bool owes(const struct loop *l)
-{
-    return http_of(l)->counts[WAITING] || http_of(l)->counts[GATHERING];
+    if (s->listener)
+        sum->turned_away += s->displaced + listener_refused(s->listener);
 }
 
 const struct door http_door = {
@@ -541,6 +391,7 @@ const struct door http_door = {
     .make = make,
     .listen = start_listening,
     .files_changed = files_changed,
+    .rights_changed = rights_changed,
     .turn = turn,
     .wants_turn = wants_turn,
     .tick = tick,

@@ -2,6 +2,27 @@
 #include "node/front/http/routes.h"
 
 #include "node/front/http/access.h"
+#include "node/front/http/server.h"
+
+enum {
+    GET = 1 << HTTP_GET,
+    HEAD = 1 << HTTP_HEAD,
+    POST = 1 << HTTP_POST,
+    PUT = 1 << HTTP_PUT,
+    DELETE = 1 << HTTP_DELETE,
+};
+
+/* The first row that matches the path is used. */
+static const struct route routes[] = {
+    {"/v1/*", 0, ROUTE_API, BODY_SMALL, NULL},
+
+    {"/redis/*", 0, ROUTE_REDIS, BODY_SMALL, NULL},
+
+    {"/console/api/session", GET | HEAD | POST | DELETE, ROUTE_CONSOLE_SESSION,
+     BODY_SMALL, authenticate_session},
+    {"/console/api/*", 0, ROUTE_CONSOLE_API, BODY_SMALL, NULL},
+    {"/console/*", 0, ROUTE_CONSOLE_FILE, BODY_SMALL, NULL},
+};
 
 static const struct {
     const char *path;
@@ -17,9 +38,70 @@ static enum page refuse(struct http_response *out, unsigned code,
                         const char *why)
 {
     *out = (struct http_response){.code = code, .body = slice_str(why)};
-    if (code == 405)
-        out->fields = "Allow: GET, HEAD\r\n";
+    if (code == 302)
+        out->fields = "Location: /console/\r\n";
     return PAGE_NONE;
+}
+
+static enum page refuse_method(struct http_response *out, unsigned methods)
+{
+    static _Thread_local char allow[64];
+    const char *before = "Allow: ";
+    char *at = allow;
+
+    for (enum http_method m = HTTP_GET; m <= HTTP_DELETE; m++)
+        if (methods & 1u << m) {
+            at = stpcpy(stpcpy(at, before), http_method_name(m));
+            before = ", ";
+        }
+    memcpy(at, "\r\n", sizeof "\r\n");
+    refuse(out, 405, methods == (GET | HEAD)
+                         ? "this page supports only GET and HEAD"
+                         : "this path does not support the method: see the "
+                           "Allow header");
+    out->fields = allow;
+    return PAGE_NONE;
+}
+
+const struct route *routes_match(const struct http_request *r)
+{
+    for (const struct route *t = routes; t < routes + ARRAY_LEN(routes); t++) {
+        size_t n = strlen(t->path);
+        bool prefix = t->path[n - 1] == '*';
+        n -= prefix;
+        if ((prefix ? r->raw_path.size >= n : r->raw_path.size == n) &&
+            !memcmp(r->raw_path.data, t->path, n))
+            return t;
+    }
+    return NULL;
+}
+
+static enum page check_route(const struct node_options *o,
+                             const struct http_request *r,
+                             const struct route *route,
+                             struct http_response *refusal)
+{
+    bool api = route->kind == ROUTE_API || route->kind == ROUTE_REDIS;
+    struct slice mode;
+    /* Other sites may link to the console. */
+    bool link = route->kind == ROUTE_CONSOLE_FILE &&
+                http_field(r, "sec-fetch-mode", &mode) &&
+                http_is(mode, "navigate");
+
+    if (api && !o->http_api)
+        return refuse(refusal, 404, "the HTTP API is off: set http-api");
+    if (!api && !o->http_console)
+        return refuse(refusal, 404, "the console is off: set http-console");
+    if (!link && access_is_cross_site(r))
+        return refuse(refusal, 403,
+                      "requests from another origin are not served");
+    if (!api && r->path_why)
+        return refuse(refusal, r->path_code, r->path_why);
+    if (!route->handler)
+        return refuse(refusal, 404, "no such path");
+    return route->methods & 1u << r->method
+               ? PAGE_ROUTE
+               : refuse_method(refusal, route->methods);
 }
 
 static enum page find_metrics(const struct node_options *o, const char *peer,
@@ -38,7 +120,7 @@ static enum page find_metrics(const struct node_options *o, const char *peer,
 }
 
 enum page routes_find(const struct node_options *o, const char *peer,
-                      const struct http_request *r,
+                      const struct http_request *r, const struct route *route,
                       struct http_response *refusal)
 {
     enum page page = PAGE_NONE;
@@ -49,13 +131,20 @@ enum page routes_find(const struct node_options *o, const char *peer,
     if (!access_origin_is_ours(r))
         return refuse(refusal, 403,
                       "requests from another origin are not served");
+    if (route)
+        return check_route(o, r, route, refusal);
+    if (r->path_why)
+        return refuse(refusal, r->path_code, r->path_why);
+    if (!strcmp(r->path, "/console") ||
+        (o->http_console && !strcmp(r->path, "/")))
+        return refuse(refusal, 302, "the console is at /console/");
     for (unsigned i = 0; i < ARRAY_LEN(pages); i++)
         if (!strcmp(r->path, pages[i].path))
             page = pages[i].page;
     if (page == PAGE_NONE)
         return refuse(refusal, 404, "no such page: use /livez, /readyz, "
                                     "/servingz or /metrics");
-    if (r->method == HTTP_POST)
-        return refuse(refusal, 405, "this page supports only GET and HEAD");
+    if (r->method != HTTP_GET && r->method != HTTP_HEAD)
+        return refuse_method(refusal, GET | HEAD);
     return page == PAGE_METRICS ? find_metrics(o, peer, r, refusal) : page;
 }

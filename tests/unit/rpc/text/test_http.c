@@ -11,8 +11,10 @@
 #include "rpc/text/http.h"
 
 #define GET "GET / HTTP/1.1\r\nHost: a\r\n"
+#define CHUNKED "Transfer-Encoding: chunked\r\n"
 
 static struct http_request r;
+static bool large;
 
 static void assert_text(struct slice got, const char *want)
 {
@@ -23,7 +25,8 @@ static void must_read(const char *text)
 {
     size_t size = 0;
 
-    assert_int_equal(http_parse(slice_str(text), &r, &size), HTTP_REQUEST);
+    assert_int_equal(http_parse(slice_str(text), large, &r, &size),
+                     HTTP_REQUEST);
     assert_int_equal(size, strlen(text));
 }
 
@@ -31,7 +34,7 @@ static void must_refuse(struct slice bytes, unsigned code, const char *why)
 {
     size_t size;
 
-    if (http_parse(bytes, &r, &size) != HTTP_REFUSED || r.code != code ||
+    if (http_parse(bytes, large, &r, &size) != HTTP_REFUSED || r.code != code ||
         !strstr(r.why, why))
         fail_msg("%.60s: %u %s", (const char *)bytes.data, r.code,
                  r.why ? r.why : "taken");
@@ -45,12 +48,12 @@ static void a_request_is_taken_apart(void **state)
     (void)state;
     must_read("\r\nPOST /a%20b/%41?x=1&groups=2&flag HTTP/1.1\r\n"
               "hOsT: \t[::1]:7413 \r\nCookie: old=\xff\r\nEmpty:\r\n"
-              "Content-Length: 003\r\n\r\nabc");
+              "Content-Length: 003\r\n\r\n");
     assert_int_equal(r.method, HTTP_POST);
     assert_string_equal(r.path, "/a b/A");
     assert_text(r.host, "::1");
     assert_text(r.authority, "[::1]:7413");
-    assert_text(r.body, "abc");
+    assert_int_equal(r.length, 3);
     assert_false(r.last);
     assert_true(http_field(&r, "cookie", &value));
     assert_text(value, "old=\xff");
@@ -78,23 +81,26 @@ static void the_last_request_is_known_as_that(void **state)
     must_read("GET /readyz HTTP/1.0\r\n\r\n");
     assert_true(r.last);
     assert_int_equal(r.host.size, 0);
+    must_read("GET / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n");
+    assert_false(r.last);
 }
 
 /* Would break: what is read would depend on how TCP cuts it. */
 static void every_beginning_is_incomplete(void **state)
 {
     static const char two[] = "\r\n" GET "Content-Length: 2\r\n\r\nab" GET;
-    size_t whole = strlen(two) - strlen(GET), size;
+    size_t whole = strlen(two) - strlen("ab" GET), size;
 
     (void)state;
     for (size_t n = 1; n < whole; n++) {
         uint8_t *exact = memcpy(xmalloc(n), two, n);
-        assert_int_equal(http_parse(slice_of(exact, n), &r, &size),
+        assert_int_equal(http_parse(slice_of(exact, n), large, &r, &size),
                          HTTP_INCOMPLETE);
         assert_in_range(size, n + 1, whole);
         free(exact);
     }
-    assert_int_equal(http_parse(slice_str(two), &r, &size), HTTP_REQUEST);
+    assert_int_equal(http_parse(slice_str(two), large, &r, &size),
+                     HTTP_REQUEST);
     assert_int_equal(size, whole);
 }
 
@@ -113,10 +119,6 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {"GET / HTTP/1.1\r\nHost: a@b\r\n\r\n", 400, "the host is not"},
         {"GET / HTTP/1.1\r\nHost: a:x\r\n\r\n", 400, "the host is not"},
         {"GET / HTTP/1.1\r\nHost: [::1\r\n\r\n", 400, "the host is not"},
-        {"GET /a/../b HTTP/1.1\r\n", 400, ".."},
-        {"GET /%2e%2E%2fb HTTP/1.1\r\n", 400, ".."},
-        {"GET /a/. HTTP/1.1\r\n", 400, ".."},
-        {"GET /a%00 HTTP/1.1\r\n", 400, "control character"},
         {"GET /a%0 HTTP/1.1\r\n", 400, "hexadecimal"},
         {"GET /a%g0 HTTP/1.1\r\n", 400, "hexadecimal"},
         {"GET /\xff HTTP/1.1\r\n", 400, "percent-encoded"},
@@ -126,8 +128,8 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {"GET /\r\n", 400, "first line"},
         {"GET / HTTP/1.1\n", 400, "CR LF"},
         {"PRI * HTTP/2.0\r\n", 505, "HTTP/1.1"},
-        {"DELETE / HTTP/1.1\r\n", 501, "GET, HEAD and POST"},
-        {"get / HTTP/1.1\r\n", 501, "GET, HEAD and POST"},
+        {"PATCH / HTTP/1.1\r\n", 501, "PUT and DELETE"},
+        {"get / HTTP/1.1\r\n", 501, "PUT and DELETE"},
         {"\x16\x03\x01", 400, "TLS"},
         {"\x01", 400, "not HTTP"},
         {GET "X : y\r\n", 400, "NAME: VALUE"},
@@ -137,13 +139,11 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {GET "Content-Length: 1, 2\r\n\r\n", 400, "not a number"},
         {GET "Content-Length: -1\r\n\r\n", 400, "not a number"},
         {GET "Content-Length:\r\n\r\n", 400, "not a number"},
-        {GET "Content-Length: 16385\r\n\r\n", 413, "16 KiB"},
-        {GET "Content-Length: 1000000000\r\n\r\n", 413, "16 KiB"},
-        {GET "Content-Length: 18446744073709551617\r\n\r\n", 413, "16 KiB"},
-        {GET "Transfer-Encoding: chunked\r\nContent-Length: 1\r\n\r\n", 501,
-         "Transfer-Encoding"},
-        {GET "Expect: 100-continue\r\nContent-Length: 1\r\n\r\n", 417,
-         "Expect"},
+        {GET CHUNKED "Content-Length: 1\r\n\r\n", 400, "Content-Length"},
+        {"PUT / HTTP/1.0\r\n" CHUNKED "\r\n", 400, "HTTP/1.0"},
+        {GET CHUNKED CHUNKED "\r\n", 501, "Transfer-Encoding"},
+        {GET "Transfer-Encoding: gzip, chunked\r\n\r\n", 501, "chunked"},
+        {GET "Expect: more\r\n\r\n", 417, "Expect"},
     };
 
     (void)state;
@@ -179,13 +179,101 @@ static void bounds_hold_to_the_byte(void **state)
     must_refuse(repeated(&b, GET "X:", "y", room + 1, "\r\n\r\n"), 431,
                 "8 KiB");
     must_refuse(repeated(&b, "GET /?", "y", 9000, ""), 414, "8 KiB");
-    must_refuse(repeated(&b, "", "\r\n", 9000, ""), 414, "8 KiB");
+    must_refuse(repeated(&b, "", "\r\n", 9000, ""), 400, "not HTTP");
     must_read((const char *)repeated(&b, "GET /", "y", 254,
                                      " HTTP/1.0\r\n\r\n").data);
-    must_refuse(repeated(&b, "GET /", "y", 255, " HTTP/1.0\r\n"), 414, "255");
-    must_read((const char *)repeated(&b, GET "Content-Length: 16384\r\n\r\n",
-                                     "y", HTTP_BODY_MAX, "").data);
+    assert_int_equal(strlen(r.path), 255);
+    must_read((const char *)repeated(&b, "GET /", "y", 255,
+                                     " HTTP/1.0\r\n\r\n").data);
+    assert_int_equal(r.path_code, 414);
+    must_read(GET "Content-Length: 18446744073709551617\r\n\r\n");
+    assert_int_equal(r.length, HTTP_LENGTH_MAX);
     buf_release(&b);
+}
+
+/* Would break: the longest key, or quadratic time for a slow sender. */
+static void a_large_head_is_parsed_once_per_line(void **state)
+{
+    struct buf b = {0};
+    struct slice head =
+        repeated(&b, "PUT /", "%00", 65535, " HTTP/1.0\r\n\r\n");
+    unsigned parses = 0;
+
+    (void)state;
+    large = true;
+    for (size_t n = HTTP_HEAD_MAX; n < head.size; n++)
+        parses += http_worth_parsing(slice_of(head.data, n + 1), n);
+    assert_int_equal(parses, 2);
+    must_read((const char *)head.data);
+    head = repeated(&b, "GET /", "y", HTTP_LARGE_HEAD_MAX - 5, "");
+    assert_true(http_worth_parsing(head, head.size - 1));
+    must_refuse(head, 414, "384 KiB");
+    large = false;
+    buf_release(&b);
+}
+
+/* Would break: a binary key would be altered, or be taken for a file name. */
+static void unusual_paths_are_only_available_raw(void **state)
+{
+    static const char *const paths[] = {"/a/../b", "/%2e%2E%2fb", "/a/.",
+                                        "/%00+%2F%ff"};
+    struct buf b = {0}, key = {0};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(paths); i++) {
+        must_read((const char *)repeated(&b, "DELETE ", paths[i], 1,
+                                         " HTTP/1.0\r\n\r\n").data);
+        assert_string_equal(r.path, "");
+        assert_int_equal(r.path_code, 400);
+        assert_text(r.raw_path, paths[i]);
+    }
+    assert_true(http_decode(r.raw_path, false, &key));
+    assert_true(http_decode(slice_str("+%2b"), true, &key));
+    assert_true(slice_equal(buf_slice(&key), slice_of("/\0+/\xff +", 7)));
+    assert_false(http_decode(slice_str("%4"), true, &key));
+    buf_release(&b);
+    buf_release(&key);
+}
+
+/* Would break: another application's cookie would hide the session. */
+static void a_cookie_is_found_by_its_whole_name(void **state)
+{
+    struct slice value;
+
+    (void)state;
+    must_read(GET "Cookie: ab=1; c\r\nX: b=1\r\nCookie: d=a=3; a=2=\r\n\r\n");
+    assert_true(http_cookie(&r, "a", &value));
+    assert_text(value, "2=");
+    assert_false(http_cookie(&r, "b", &value));
+}
+
+static bool response_has(struct http_response x, const char *text)
+{
+    struct buf out = {0};
+    bool found;
+
+    http_respond(&out, &x);
+    found = memmem(out.data, out.size, text, strlen(text));
+    buf_release(&out);
+    return found;
+}
+
+/* Would break: a client would wait for a body that never comes. */
+static void streams_and_empty_responses_have_no_length(void **state)
+{
+    struct http_response x = {.code = 200, .streamed = true};
+    struct buf out = {0};
+
+    (void)state;
+    assert_true(response_has(x, "Transfer-Encoding: chunked"));
+    assert_false(response_has(x, "Content-Length"));
+    x.old = true;
+    assert_false(response_has(x, "Transfer-Encoding"));
+    assert_false(response_has((struct http_response){.code = 204}, "Length"));
+    http_chunk(&out, slice_str("eleven byte"));
+    http_chunk(&out, slice_str(""));
+    assert_text(buf_slice(&out), "b\r\neleven byte\r\n0\r\n\r\n");
+    buf_release(&out);
 }
 
 /* Would break: a client would not find the end of a response. */
@@ -220,6 +308,10 @@ int main(void)
         cmocka_unit_test(every_beginning_is_incomplete),
         cmocka_unit_test(bad_requests_are_refused_with_their_cause),
         cmocka_unit_test(bounds_hold_to_the_byte),
+        cmocka_unit_test(a_large_head_is_parsed_once_per_line),
+        cmocka_unit_test(unusual_paths_are_only_available_raw),
+        cmocka_unit_test(a_cookie_is_found_by_its_whole_name),
+        cmocka_unit_test(streams_and_empty_responses_have_no_length),
         cmocka_unit_test(a_response_tells_its_length),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

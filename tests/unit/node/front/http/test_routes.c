@@ -31,8 +31,9 @@ static unsigned ask(const char *peer, const char *line, const char *host)
     size_t size;
 
     snprintf(text, sizeof text, "%s HTTP/1.1\r\nHost: %s\r\n\r\n", line, host);
-    assert_int_equal(http_parse(slice_str(text), &r, &size), HTTP_REQUEST);
-    page = routes_find(&o, peer, &r, &refusal);
+    assert_int_equal(http_parse(slice_str(text), false, &r, &size),
+                     HTTP_REQUEST);
+    page = routes_find(&o, peer, &r, routes_match(&r), &refusal);
     return page ? page : refusal.code;
 }
 
@@ -107,19 +108,20 @@ static void metrics_are_for_loopback_unless_they_are_open(void **state)
 static bool logs_in(const char *authorization, struct basic_login *b)
 {
     struct http_request r;
-    char text[1200];
+    static char text[1200];
     size_t size;
 
     snprintf(text, sizeof text,
              "GET / HTTP/1.0\r\nAuthorization: %s\r\n\r\n", authorization);
-    assert_int_equal(http_parse(slice_str(text), &r, &size), HTTP_REQUEST);
+    assert_int_equal(http_parse(slice_str(text), false, &r, &size),
+                     HTTP_REQUEST);
     return access_login(&r, b);
 }
 
 /* Would break: a password with a colon would be cut, a long one overflow. */
 static void a_login_is_a_name_and_all_behind_the_first_colon(void **state)
 {
-    static const char *const bad[] = {"", "Basic", "Bearer YTpi", "Basic YQ==",
+    static const char *const bad[] = {"", "Basic", "Digest YTpi", "Basic YQ==",
                                       "Basic YTpi!", "Basic YTp"};
     char long_one[1000] = "Basic YTpi";
     struct basic_login b;

@@ -1,0 +1,315 @@
+/* exchange.c - responses and handler state; see exchange.h. */
+#include "node/front/http/exchange.h"
+
+#include <assert.h>
+#include <time.h>
+
+#include "node/front/backpressure.h"
+#include "node/front/http/json_text.h"
+#include "node/front/http/server.h"
+
+#define BASIC "WWW-Authenticate: Basic realm=\"coatcheck\"\r\n"
+#define BEARER "WWW-Authenticate: Bearer realm=\"coatcheck\"\r\n"
+
+struct loop *exchange_loop(const struct exchange *x)
+{
+    return x->server->l;
+}
+
+void exchange_defer(struct exchange *x, const struct exchange_events *events,
+                    void *user)
+{
+    x->events = events;
+    x->user = user;
+}
+
+void exchange_cancel(struct exchange *x)
+{
+    const struct exchange_events *events = x->events;
+
+    x->events = NULL;
+    if (events)
+        events->cancel(x->user);
+}
+
+/* ---- complete responses ---- */
+
+static const char *date_of(struct http_server *s)
+{
+    struct tm tm;
+    time_t now;
+
+    if (s->date[0])
+        return s->date;
+    now = (time_t)(node_wall_ms() / 1000);
+    return gmtime_r(&now, &tm) && strftime(s->date, sizeof s->date,
+                                           "%a, %d %b %Y %H:%M:%S GMT", &tm)
+               ? s->date
+               : NULL;
+}
+
+static void send_response(struct exchange *x, struct http_response *r)
+{
+    struct buf *out = conn_begin_bytes(x->conn);
+
+    if (x->expects) { /* the client may or may not send its body now */
+        x->reader = (struct http_body){0};
+        x->last = true;
+    }
+    if (!out)
+        return;
+    x->last |= x->route && x->server->stopping;
+    r->date = date_of(x->server);
+    r->head_only = x->method == HTTP_HEAD;
+    r->old = x->old;
+    r->last = x->last;
+    http_respond(out, r);
+    conn_end_bytes(x->conn);
+}
+
+void exchange_next(struct exchange *x)
+{
+    if (!http_body_is_complete(&x->reader) && !conn_closing(x->conn)) {
+        /* Closing could reset the connection before the response is read. */
+        server_resume(x, PHASE_DISCARDING);
+    } else if (conn_pending(x->conn) > SERVER_PENDING_MAX) {
+        server_pause(x, PHASE_SENDING);
+    } else if (x->last || conn_closing(x->conn)) {
+        server_move(x, PHASE_ENDING);
+        conn_finish(x->conn, STATUS_CLOSED, NULL);
+    } else {
+        x->route = NULL;
+        x->method = HTTP_GET;
+        server_resume(x, PHASE_IDLE);
+    }
+}
+
+static void finish(struct exchange *x)
+{
+    x->events = NULL;
+    intake_release(x);
+    exchange_next(x);
+}
+
+static void send_text(struct exchange *x, struct http_response r,
+                      struct buf *text)
+{
+    buf_u8(text, '\n');
+    r.body = buf_slice(text);
+    send_response(x, &r);
+    buf_release(text);
+}
+
+/* Is there no memory for a large response that the client can ask for again?
+ * Clients without a login get a small part of the budget. */
+static bool must_shed(const struct exchange *x, size_t size)
+{
+    return size > SERVER_PENDING_MAX && x->route && x->method == HTTP_GET &&
+           conn_set_pending(x->server->l->conns) >
+               (route_needs_login(x->route) ? ROOM_ALL_MAX : ROOM_MANY / 2);
+}
+
+void exchange_respond(struct exchange *x, struct http_response r)
+{
+    if (must_shed(x, r.body.size)) {
+        exchange_fail(x, STATUS_BUSY, "unread responses use too much memory");
+        return;
+    }
+    send_response(x, &r);
+    finish(x);
+}
+
+void exchange_json(struct exchange *x, unsigned code, struct slice json)
+{
+    exchange_respond(x, (struct http_response){
+        .code = code, .type = EXCHANGE_JSON, .body = json});
+}
+
+void exchange_line(struct exchange *x, unsigned code, const char *text)
+{
+    struct buf line = {0};
+
+    json_text_raw(&line, text);
+    send_text(x, (struct http_response){.code = code}, &line);
+    finish(x);
+}
+
+/* ---- errors ---- */
+
+static void send_error(struct exchange *x, struct http_response r,
+                       const char *name, const char *message, bool maybe)
+{
+    struct buf out = {0};
+
+    /* A Basic challenge would open the browser's dialog over the console. */
+    if (r.code == 401)
+        r.fields = !x->route ? BASIC : x->from_browser ? BEARER : BASIC BEARER;
+    if (r.code == 503 && x->route && !maybe)
+        r.fields = "Retry-After: 1\r\n";
+    if (!x->route || x->route->kind == ROUTE_CONSOLE_FILE) {
+        json_text_raw(&out, message);
+    } else if (x->route->kind == ROUTE_REDIS) {
+        r.type = EXCHANGE_JSON;
+        json_text_raw(&out, "{\"error\":");
+        json_text_string(&out, slice_str(message));
+        buf_u8(&out, '}');
+    } else {
+        r.type = EXCHANGE_JSON;
+        json_text_raw(&out, "{\"error\":{\"code\":");
+        json_text_string(&out, slice_str(name));
+        json_text_raw(&out, ",\"message\":");
+        json_text_string(&out, slice_str(message));
+        json_text_raw(&out, maybe ? ",\"maybe_executed\":true}}"
+                                  : ",\"maybe_executed\":false}}");
+    }
+    send_text(x, r, &out);
+}
+
+void exchange_error(struct exchange *x, unsigned code, const char *name,
+                    const char *message, bool maybe_executed)
+{
+    send_error(x, (struct http_response){.code = code}, name, message,
+               maybe_executed);
+    finish(x);
+}
+
+/* The first row of a code also names the server's own errors. */
+static const struct {
+    enum status status;
+    unsigned code;
+} codes[] = {
+    {STATUS_UNAUTHENTICATED, 401}, {STATUS_DENIED, 403},
+    {STATUS_DENIED, 421},          {STATUS_NOT_FOUND, 404},
+    {STATUS_NO_KEYSPACE, 404},     {STATUS_TOO_LARGE, 413},
+    {STATUS_VALUE_TOO_LARGE, 413}, {STATUS_BUSY, 503},
+    {STATUS_TIMEOUT, 503},         {STATUS_TIMEOUT, 408},
+    {STATUS_UNKNOWN, 504},
+};
+
+void exchange_fail(struct exchange *x, enum status st, const char *message)
+{
+    enum retry retry = status_retry(st);
+    unsigned code = retry == RETRY_NO ? 400 : retry == RETRY_SAFE ? 503 : 500;
+
+    for (unsigned i = ARRAY_LEN(codes); i-- > 0;)
+        if (codes[i].status == st)
+            code = codes[i].code;
+    exchange_error(x, code, status_name(st),
+                   message ? message : status_text(st),
+                   retry == RETRY_UNSAFE && x->method != HTTP_GET);
+}
+
+static const char *name_of(unsigned code)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(codes); i++)
+        if (codes[i].code == code)
+            return status_name(codes[i].status);
+    return status_name(STATUS_INVALID);
+}
+
+void exchange_refuse(struct exchange *x, unsigned code, const char *why,
+                     const char *fields)
+{
+    send_error(x, (struct http_response){.code = code, .fields = fields},
+               name_of(code), why, false);
+    finish(x);
+}
+
+void exchange_refuse_last(struct exchange *x, unsigned code, const char *why)
+{
+    x->last = true;
+    send_error(x, (struct http_response){.code = code}, name_of(code), why,
+               false);
+    conn_finish(x->conn, code == 400 ? STATUS_BAD_FRAME : STATUS_CLOSED, NULL);
+    finish(x);
+}
+
+/* ---- streamed responses ---- */
+
+void exchange_begin(struct exchange *x, struct http_response r)
+{
+    /* HTTP/1.0 has no chunks. After HEAD the client would send its next request
+     * while the handler is still streaming. */
+    x->last |= x->old || x->method == HTTP_HEAD;
+    r.streamed = true;
+    send_response(x, &r);
+    intake_release(x);
+    server_move(x, PHASE_STREAMING);
+}
+
+static void send_chunk(struct exchange *x, struct slice bytes)
+{
+    struct buf *out = x->method == HTTP_HEAD ? NULL : conn_begin_bytes(x->conn);
+
+    if (!out)
+        return;
+    if (x->old)
+        buf_append(out, bytes.data, bytes.size);
+    else
+        http_chunk(out, bytes);
+    conn_end_bytes(x->conn);
+}
+
+void exchange_write(struct exchange *x, struct slice bytes)
+{
+    if (bytes.size)
+        send_chunk(x, bytes);
+}
+
+bool exchange_has_room(struct exchange *x)
+{
+    if (conn_pending(x->conn) <= SERVER_PENDING_MAX)
+        return true;
+    if (x->phase == PHASE_STREAMING)
+        server_move(x, PHASE_STALLED);
+    return false;
+}
+
+void exchange_end(struct exchange *x)
+{
+    send_chunk(x, slice_str(""));
+    finish(x);
+}
+
+void exchange_abort(struct exchange *x)
+{
+    x->last = true;
+    finish(x);
+}
+
+/* ---- handler state ---- */
+
+static unsigned index_of(struct http_server *s, const struct exchange_module *m)
+{
+    unsigned i = 0;
+
+    while (i < s->n_modules && s->modules[i].module != m)
+        i++;
+    if (i < s->n_modules)
+        return i;
+    assert(i < SERVER_MODULES_MAX);
+    s->modules[s->n_modules++].module = m;
+    s->modules[i].state = m->make ? m->make(s->l) : NULL;
+    return i;
+}
+
+void *exchange_loop_state(struct exchange *x, const struct exchange_module *m)
+{
+    return x->server->modules[index_of(x->server, m)].state;
+}
+
+void **exchange_connection_state(struct exchange *x,
+                                 const struct exchange_module *m)
+{
+    return &x->states[index_of(x->server, m)];
+}
+
+void exchange_release_states(struct exchange *x)
+{
+    for (unsigned i = 0; i < x->server->n_modules; i++) {
+        const struct exchange_module *m = x->server->modules[i].module;
+        if (x->states[i] && m->release)
+            m->release(x->states[i]);
+        x->states[i] = NULL;
+    }
+}

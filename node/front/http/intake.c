@@ -1,0 +1,306 @@
+/* intake.c - takes a request from its first byte to its handler.
+ *
+ * The order is head, route, login, memory for the body, body. A request that
+ * must wait for its login or for memory is left unconsumed in the connection,
+ * and is parsed again afterwards. */
+#include <stdio.h>
+
+#include "node/core/budget.h"
+#include "node/front/http/access.h"
+#include "node/front/http/server.h"
+
+enum {
+    LARGE_HEADS_MAX = 32,        /* buffered heads above HTTP_HEAD_MAX */
+    DISCARD_MAX = 2 * BODY_JSON, /* a larger body closes the connection */
+    PROGRESS_BYTES = 64 << 10,   /* of a body restart its time limit */
+};
+
+static bool has_api(const struct exchange *x)
+{
+    return x->server->l->node->o.http_api;
+}
+
+/* ---- memory ---- */
+
+/* One body always fits. */
+static bool fits(const struct exchange *x, uint64_t size)
+{
+    size_t others = x->server->body_bytes - x->reserved;
+
+    return !others || others + size <= budget(BUDGET_CLIENT_INPUT) / 4;
+}
+
+/* The reservation lasts until the response, as the handler keeps a copy. */
+static bool reserve_body(struct exchange *x)
+{
+    size_t size = (size_t)x->reader.announced;
+
+    if (size <= BODY_SMALL || size <= x->reserved)
+        return true;
+    if (!fits(x, size))
+        return false;
+    x->server->body_bytes += size - x->reserved;
+    x->reserved = size;
+    return true;
+}
+
+bool intake_can_admit(const struct http_server *s)
+{
+    const struct exchange *x = TAILQ_FIRST(&s->in[PHASE_QUEUED]);
+
+    return x && fits(x, x->reader.announced);
+}
+
+void intake_admit_queued(struct http_server *s)
+{
+    struct exchange *x;
+
+    while ((x = TAILQ_FIRST(&s->in[PHASE_QUEUED])) && reserve_body(x))
+        server_resume(x, PHASE_HEAD);
+}
+
+/* May a head of this size stay in memory? If not, the request is rejected. */
+static bool keep_head(struct exchange *x, size_t size)
+{
+    if (size <= HTTP_HEAD_MAX || x->large_head)
+        return true;
+    if (x->server->large_heads == LARGE_HEADS_MAX) {
+        exchange_refuse_last(x, 503, "too many requests with heads above 8 KiB "
+                                     "are arriving");
+        return false;
+    }
+    x->server->large_heads++;
+    x->large_head = true;
+    return true;
+}
+
+static void release_head(struct exchange *x)
+{
+    x->server->large_heads -= x->large_head;
+    x->large_head = false;
+}
+
+void intake_release(struct exchange *x)
+{
+    release_head(x);
+    x->server->body_bytes -= x->reserved;
+    x->reserved = 0;
+    buf_release(&x->head);
+    buf_release(&x->body);
+}
+
+/* ---- bodies ---- */
+
+static void dispatch(struct exchange *x, const struct http_request *r)
+{
+    const struct http_server *s = x->server;
+    unsigned busy = s->counts[PHASE_HANDLING] + server_streams(s);
+
+    release_head(x);
+    if (s->stopping) {
+        exchange_fail(x, STATUS_UNAVAILABLE, "the node is stopping");
+    } else if (!authenticate_holds(x)) {
+        exchange_fail(x, STATUS_UNAUTHENTICATED, "the login has ended");
+    } else if (busy >= s->l->node->files.http / 4 * 3) {
+        /* The other connections can be evicted, so a probe always gets in. */
+        exchange_fail(x, STATUS_BUSY, "too many HTTP requests are in progress");
+    } else {
+        server_move(x, PHASE_HANDLING);
+        x->route->handler(x, r);
+    }
+}
+
+/* The buffers must outlive a response that the handler sends at once. */
+static void dispatch_buffered(struct exchange *x)
+{
+    struct buf head = x->head, body = x->body;
+    struct http_request r;
+    size_t size;
+
+    x->head = x->body = (struct buf){0};
+    if (http_parse(buf_slice(&head), true, &r, &size) == HTTP_REQUEST) {
+        r.body = body.size ? buf_slice(&body) : slice_str("");
+        dispatch(x, &r);
+    }
+    buf_release(&head);
+    buf_release(&body);
+}
+
+static bool is_discardable(const struct exchange *x)
+{
+    return x->reader.announced <=
+           (has_api(x) ? (size_t)DISCARD_MAX : (size_t)BODY_SMALL);
+}
+
+static void refuse_size(struct exchange *x)
+{
+    size_t max = x->route && has_api(x) ? x->route->body_max : BODY_SMALL;
+    char text[64];
+
+    snprintf(text, sizeof text, "the body is larger than %zu %s",
+             max >> (max >> 20 ? 20 : 10), max >> 20 ? "MiB" : "KiB");
+    if (!is_discardable(x)) {
+        x->reader = (struct http_body){0};
+        x->last = true;
+    }
+    exchange_fail(
+        x, max == BODY_VALUE ? STATUS_VALUE_TOO_LARGE : STATUS_TOO_LARGE, text);
+}
+
+static size_t take_body(struct exchange *x, struct slice bytes)
+{
+    size_t before = x->body.size, taken;
+    enum http_result result =
+        http_body_read(&x->reader, bytes, &x->body, &taken);
+
+    if (result == HTTP_REFUSED)
+        exchange_refuse_last(x, 400, x->reader.why);
+    else if (x->reader.announced > x->route->body_max)
+        refuse_size(x);
+    else if (!reserve_body(x))
+        exchange_fail(x, STATUS_BUSY, "request bodies use too much memory");
+    else if (result == HTTP_REQUEST)
+        dispatch_buffered(x);
+    else if (before / PROGRESS_BYTES != x->body.size / PROGRESS_BYTES)
+        server_move(x, PHASE_BODY);
+    return taken;
+}
+
+static size_t discard_body(struct exchange *x, struct slice bytes)
+{
+    size_t taken;
+
+    if (http_body_read(&x->reader, bytes, NULL, &taken) == HTTP_REFUSED ||
+        !is_discardable(x)) {
+        x->reader = (struct http_body){0};
+        x->last = true;
+    }
+    if (http_body_is_complete(&x->reader))
+        exchange_next(x);
+    return taken;
+}
+
+static void await_body(struct exchange *x, struct slice head)
+{
+    static const char proceed[] = "HTTP/1.1 100 Continue\r\n\r\n";
+    struct buf *out = x->expects ? conn_begin_bytes(x->conn) : NULL;
+
+    if (out) {
+        buf_append(out, proceed, sizeof proceed - 1);
+        conn_end_bytes(x->conn);
+    }
+    x->expects = false;
+    buf_append(&x->head, head.data, head.size);
+    if (x->reader.announced)
+        buf_reserve(&x->body, (size_t)x->reader.announced);
+    server_move(x, PHASE_BODY);
+}
+
+/* ---- heads ---- */
+
+/* False: the request is answered, or waits in PHASE_LOGIN. */
+static bool admit(struct exchange *x, const struct http_request *r)
+{
+    const struct loop *l = x->server->l;
+    const char *why = NULL;
+    enum status st = STATUS_OK;
+    struct http_response refusal;
+    bool metrics_login;
+
+    x->route = routes_match(r);
+    metrics_login = !x->route && authorize_has_users(l->guard) &&
+                    access_denies_metrics(&l->node->o, x->peer);
+    x->page = routes_find(&l->node->o, metrics_login ? NULL : x->peer, r,
+                          x->route, &refusal);
+    metrics_login &= x->page == PAGE_METRICS || x->page == PAGE_GROUPS;
+    if (!is_discardable(x)) {
+        refuse_size(x);
+        return false;
+    }
+    if (x->page == PAGE_NONE) {
+        exchange_refuse(x, refusal.code, (const char *)refusal.body.data,
+                        refusal.fields);
+        return false;
+    }
+    if (metrics_login || route_needs_login(x->route))
+        st = authenticate(x, r, &why);
+    if (metrics_login && st == STATUS_OK)
+        st = authorize_allows(&x->pass, RIGHT_OPERATE, "METRICS", &why);
+    if (st == STATUS_INCOMPLETE)
+        server_pause(x, PHASE_LOGIN);
+    else if (st != STATUS_OK)
+        exchange_fail(x, st, why);
+    return st == STATUS_OK;
+}
+
+/* The head is the first `size` of `bytes`. Returns how many are consumed. */
+static size_t take_request(struct exchange *x, struct http_request *r,
+                           struct slice bytes, size_t size)
+{
+    bool complete = !r->chunked && r->length <= bytes.size - size;
+
+    x->method = r->method;
+    x->old = r->old;
+    x->last = r->last;
+    x->expects = r->expects && !complete;
+    x->from_browser = access_is_browser(r);
+    x->reader = http_body_begin(r);
+    if (!admit(x, r))
+        return x->phase == PHASE_LOGIN ? 0 : size;
+    if (!x->route) {
+        probes_serve(x);
+    } else if (r->length > x->route->body_max) {
+        refuse_size(x);
+    } else if (complete) {
+        r->body = slice_of(bytes.data + size, (size_t)r->length);
+        x->reader = (struct http_body){0};
+        dispatch(x, r);
+        return size + r->body.size;
+    } else if (!reserve_body(x)) {
+        server_pause(x, PHASE_QUEUED);
+        return 0;
+    } else if (keep_head(x, size)) {
+        await_body(x, slice_of(bytes.data, size));
+    }
+    return size;
+}
+
+static size_t take_head(struct exchange *x, struct slice bytes, size_t *wanted)
+{
+    enum http_result result = HTTP_INCOMPLETE;
+    struct http_request r;
+    size_t size = 0;
+
+    if (http_worth_parsing(bytes, x->scanned))
+        result = http_parse(bytes, has_api(x), &r, &size);
+    x->scanned = 0;
+    if (result == HTTP_REQUEST)
+        return take_request(x, &r, bytes, size);
+    if (result == HTTP_REFUSED) {
+        x->route = routes_match(&r);
+        exchange_refuse_last(x, r.code, r.why);
+        return bytes.size;
+    }
+    if (!keep_head(x, bytes.size))
+        return bytes.size;
+    if (x->phase == PHASE_IDLE)
+        server_move(x, PHASE_HEAD);
+    x->scanned = bytes.size;
+    *wanted = bytes.size + 1;
+    return 0;
+}
+
+size_t intake_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
+{
+    struct exchange *x = conn_user(conn);
+
+    if (x->phase == PHASE_IDLE || x->phase == PHASE_HEAD)
+        return take_head(x, bytes, wanted);
+    if (x->phase == PHASE_BODY)
+        return take_body(x, bytes);
+    if (x->phase == PHASE_DISCARDING)
+        return discard_body(x, bytes);
+    /* Pausing costs system calls, so it is done only if the client pipelines. */
+    server_pause(x, x->phase);
+    return 0;
+}

@@ -1,0 +1,105 @@
+/* probes.c - answers the probes and /metrics. */
+#include <stdio.h>
+
+#include "node/front/http/exposition.h"
+#include "node/front/http/metrics.h"
+#include "node/front/http/server.h"
+
+enum { LIVE_MS = 30000 };
+
+/* This loop turns, or nobody would answer. */
+static void say_live(struct exchange *x)
+{
+    const struct node *n = x->server->l->node;
+    char text[80];
+
+    for (unsigned i = 1; i < n->n_loops; i++) {
+        instant ticked = {atomic_load(&server_of(&n->loops[i])->ticked_ms)};
+        uint64_t ms = instant_since(node_now(), ticked).ms;
+        if (ms <= LIVE_MS)
+            continue;
+        snprintf(text, sizeof text, "event loop %u has been stalled for %u s",
+                 i, (unsigned)(ms / 1000));
+        exchange_line(x, 503, text);
+        return;
+    }
+    exchange_line(x, 200, "ok");
+}
+
+/* ---- answers that are made of vitals ---- */
+
+/* Each text is made once, however many wait for it. */
+struct gathered {
+    const struct vitals *v;
+    struct health health;
+    struct buf texts[2]; /* the metrics, without and with groups */
+};
+
+static void say_gathered(struct exchange *x, void *arg)
+{
+    struct gathered *g = arg;
+    struct buf *text = &g->texts[x->page == PAGE_GROUPS];
+    struct process_figures process;
+
+    if (x->page == PAGE_READY || x->page == PAGE_SERVING) {
+        const char *why =
+            x->page == PAGE_READY ? g->health.unready : g->health.not_serving;
+        exchange_line(x, why[0] ? 503 : 200, why[0] ? why : "ok");
+        return;
+    }
+    if (!text->size) {
+        process = process_look(&x->server->process, x->server->l->uv);
+        metrics_write(g->v, &g->health, &process, x->page == PAGE_GROUPS, text);
+    }
+    exchange_respond(x, (struct http_response){
+        .code = 200, .type = EXPOSITION_TYPE, .body = buf_slice(text)});
+}
+
+static void on_vitals(struct loop *main, const struct vitals *v)
+{
+    struct http_server *s = server_of(main);
+    struct gathered g = {.v = v};
+
+    s->gathering = false;
+    health_judge(v, &g.health);
+    server_each(s, PHASE_GATHERING, say_gathered, &g);
+    buf_release(&g.texts[0]);
+    buf_release(&g.texts[1]);
+}
+
+static void join_round(struct exchange *x, void *arg)
+{
+    enum vitals_depth *depth = arg;
+
+    if (x->page == PAGE_GROUPS)
+        *depth = VITALS_GROUPS;
+    else if (x->page == PAGE_METRICS && *depth == VITALS_HEALTH)
+        *depth = VITALS_METRICS;
+    server_move(x, PHASE_GATHERING);
+}
+
+static void say_stopping(struct exchange *x, void *arg UNUSED)
+{
+    exchange_line(x, 503, "it is stopping");
+}
+
+void probes_turn(struct http_server *s)
+{
+    enum vitals_depth depth = VITALS_HEALTH;
+
+    if (s->l->closing) /* the other loops may have ended */
+        server_each(s, PHASE_WAITING, say_stopping, NULL);
+    if (s->gathering || !s->counts[PHASE_WAITING])
+        return;
+    server_each(s, PHASE_WAITING, join_round, &depth);
+    s->gathering = true;
+    vitals_gather(s->l, depth, on_vitals);
+}
+
+void probes_serve(struct exchange *x)
+{
+    if (x->page == PAGE_LIVE)
+        say_live(x);
+    else
+        server_pause(x, PHASE_WAITING);
+}
