@@ -58,6 +58,8 @@ add_library(coat_front STATIC
   front/http/authenticate.c front/http/exchange.c front/http/intake.c
   front/http/json_text.c front/http/probes.c front/http/sessions.c
   front/http/metrics.c front/http/process.c front/http/routes.c
+  front/http/redis/commands.c front/http/redis/handler.c
+  front/http/redis/reply.c front/http/redis/request.c
   front/native/activity.c
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
@@ -73,7 +75,7 @@ add_library(coat_front STATIC
   front/redis/void.c
   front/redis/admin/acl.c front/redis/admin/acl_change.c
   front/redis/admin/acl_rules.c front/redis/admin/auth.c
-  front/redis/admin/client_filter.c
+  front/redis/admin/client_filter.c front/redis/admin/gateway.c
   front/redis/admin/client_list.c front/redis/admin/cluster.c
   front/redis/admin/ignored_config.c front/redis/admin/info.c
   front/redis/admin/kill.c front/redis/admin/meta.c front/redis/admin/rights.c

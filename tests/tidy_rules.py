@@ -28,6 +28,8 @@ PURE = [
     "proto/", "raft/", "node/machine/", "node/core/",
     "rpc/frame.", "rpc/calls.", "rpc/types.", "rpc/dial_queue.", "rpc/text/",
     "rpc/net/address.",
+    "node/front/http/redis/commands.", "node/front/http/redis/reply.",
+    "node/front/http/redis/request.", "node/front/http/json_text.",
     "node/front/redis/keys.", "node/front/redis/retry_order.",
     "node/front/redis/tracking/feed.", "node/front/redis/tracking/key_table.",
     "node/front/redis/tracking/prefixes.",
@@ -78,6 +80,8 @@ MAY_INCLUDE = {
        for part in _JOBS},
     **{f"node/front/{name}/": [*_FOR_FRONTENDS, f"node/front/{name}/"]
        for name in ("http", "native", "redis")},
+    "node/front/http/redis/": [*_FOR_FRONTENDS, "node/front/http/",
+                               "node/front/redis/admin/gateway.h"],
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",
                     "node/store/", "node/script/", "node/shell/"],
@@ -186,6 +190,9 @@ UNTESTED = {
     for name in ("bootstrap/admin_request", "bootstrap/bootstrap",
                  "security/initial_admin")
 }
+UNTESTED.update({
+    f"node/front/{name}.c": "see tests/system/test_http_redis.py"
+    for name in ("http/redis/handler", "redis/admin/gateway")})
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
@@ -194,6 +201,7 @@ TESTED_BY = {
     "node/core/move/move_transport.c": "mover",
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",
+    "node/front/http/redis/commands.c": "request",
     "node/front/native/replies.c": "native",
     "node/front/redis/admin/client_filter.c": "kill",
     "node/front/redis/tracking/access.c": "tracking",

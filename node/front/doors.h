@@ -11,7 +11,7 @@ extern const struct door native_door, redis_door, http_door;
 /* For node_options.doors. */
 extern const struct door *const doors_all[DOORS];
 
-/* Opens an in-process connection to DOOR_NATIVE or DOOR_REDIS on `l`, and
+/* Opens an in-process connection on `l` to a frontend that has `accept`, and
  * returns the client's end. It has the login and the peer address of `login`,
  * of which a plain copy will do. It ends like any connection when its user or
  * token is gone. The caller limits the number of such connections. */

@@ -32,7 +32,8 @@ static bool fail(struct shebang *out, const char *text, struct slice word)
 static bool take_flags(struct slice flags, struct shebang *out)
 {
     static const char *const known[] = {"no-writes", "allow-oom", "allow-stale",
-                                        "no-cluster", "allow-cross-slot-keys"};
+                                        "no-cluster", "allow-cross-slot-keys",
+                                        "allow-key-locking" /* Upstash */};
 
     while (flags.size) {
         struct slice flag = cut(&flags, ",");

@@ -42,3 +42,11 @@ coat_fuzz(fuzz_calls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_calls.c
   ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/shelf.c
   ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/shelf_check.c
   LIBS coat_machine CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/calls)
+
+coat_fuzz(fuzz_upstash SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_upstash.c
+  ${CMAKE_SOURCE_DIR}/node/front/http/json_text.c
+  ${CMAKE_SOURCE_DIR}/node/front/http/redis/commands.c
+  ${CMAKE_SOURCE_DIR}/node/front/http/redis/reply.c
+  ${CMAKE_SOURCE_DIR}/node/front/http/redis/request.c
+  LIBS coat_rpc_pure PkgConfig::NODE_JSON resolv
+  CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/upstash)

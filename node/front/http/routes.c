@@ -2,6 +2,7 @@
 #include "node/front/http/routes.h"
 
 #include "node/front/http/access.h"
+#include "node/front/http/redis/handler.h"
 #include "node/front/http/server.h"
 
 enum {
@@ -16,7 +17,12 @@ enum {
 static const struct route routes[] = {
     {"/v1/*", 0, ROUTE_API, BODY_SMALL, NULL},
 
-    {"/redis/*", 0, ROUTE_REDIS, BODY_SMALL, NULL},
+    {"/redis", POST | PUT, ROUTE_REDIS, BODY_JSON, upstash_handle},
+    {"/redis/", POST | PUT, ROUTE_REDIS, BODY_JSON, upstash_handle},
+    {"/redis/pipeline", POST | PUT, ROUTE_REDIS, BODY_JSON, upstash_handle},
+    {"/redis/multi-exec", POST | PUT, ROUTE_REDIS, BODY_JSON, upstash_handle},
+    {"/redis/*", GET | HEAD | POST | PUT, ROUTE_REDIS, BODY_VALUE,
+     upstash_handle},
 
     {"/console/api/session", GET | HEAD | POST | DELETE, ROUTE_CONSOLE_SESSION,
      BODY_SMALL, authenticate_session},

@@ -374,7 +374,7 @@ static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
     struct redis_client *c = cmd->client;
     enum status st = redis_database_for(cmd, o);
 
-    if (st == STATUS_OK && c->door->given_ups[cmd->database].count &&
+    if (st == STATUS_OK && redis_has_given_up(c->door, cmd->database) &&
         redis_settle_first(cmd, o))
         st = STATUS_UNAVAILABLE;
     if (st == STATUS_OK && cmd->tells && !redis_has_room_to_tell(cmd)) {
@@ -420,7 +420,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     q.deadline = redis_attempt_ends(
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
-        q.keyspace = redis_keyspace(cmd->database, keyspace);
+        q.keyspace = redis_keyspace_in(l, cmd->database, keyspace);
     keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
     if (write) {
         struct redis_write *w = redis_write_place(cmd, part);

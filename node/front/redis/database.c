@@ -32,13 +32,41 @@ enum {
     NEWS_MS = 1000, /* a refusal is told to others for so long */
 };
 
+struct slice redis_keyspace_in(const struct loop *l, unsigned database,
+                               char *text)
+{
+    const struct map_keyspace *k;
+
+    if (database < REDIS_DATABASES)
+        return redis_keyspace(database, text);
+    k = map_keyspace_find(shard_map(l->shard), database - REDIS_DATABASES);
+    snprintf(text, REDIS_KEYSPACE_SIZE, "%s",
+             k && k->state == KEYSPACE_ACTIVE ? k->name : "(dropped)");
+    return slice_str(text);
+}
+
+bool redis_database_named(const struct loop *l, struct slice name,
+                          unsigned *database)
+{
+    char text[REDIS_KEYSPACE_SIZE];
+    const struct map_keyspace *k;
+
+    if (slice_equal(name, slice_str("default")))
+        name.size = 0;
+    for (*database = 0; *database < REDIS_DATABASES; ++*database)
+        if (slice_equal(name, redis_keyspace(*database, text)))
+            return true;
+    k = l->shard ? map_keyspace_named(shard_map(l->shard), name) : NULL;
+    return k && !__builtin_add_overflow(k->id, *database, database);
+}
+
 static const struct map_keyspace *keyspace_of(const struct loop *l,
                                               unsigned database)
 {
     char name[REDIS_KEYSPACE_SIZE];
 
     return l->shard ? map_keyspace_named(shard_map(l->shard),
-                                         redis_keyspace(database, name))
+                                         redis_keyspace_in(l, database, name))
                     : NULL;
 }
 
@@ -161,10 +189,13 @@ static void ask(struct redis_client *c, unsigned database)
 
 enum status redis_database_ready(struct redis_client *c, unsigned database)
 {
-    struct redis_database *b = &c->door->databases[database];
+    struct redis_database *b;
 
     if (!database || keyspace_of(c->door->l, database))
         return STATUS_OK;
+    if (database >= REDIS_DATABASES)
+        return STATUS_NO_KEYSPACE;
+    b = &c->door->databases[database];
     if (b->refused && instant_since(node_now(), b->at).ms < NEWS_MS)
         return b->refused;
     if (!b->asked && instant_since(node_now(), b->at).ms >= PAUSE_MS)

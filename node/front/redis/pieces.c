@@ -25,7 +25,8 @@ static void let_go(const struct redis_cmd *cmd)
     struct request q = {
         .from = {origin_conn(c->generation, c->place, DOOR_REDIS), UINT64_MAX,
                  REDIS_TAG_NOBODY},
-        .keyspace = redis_keyspace(cmd->database, keyspace),
+        .keyspace =
+            redis_keyspace_in(cmd->client->door->l, cmd->database, keyspace),
         .operation = cmd->op,
         .deadline = instant_add(now, MS(REDIS_GIVE_UP_MS))};
 

@@ -23,7 +23,6 @@
 #include "proto/base/log.h"
 #include "proto/slot.h"
 #include "rpc/listener.h"
-#include "rpc/net/memory.h"
 
 enum {
     WORDS_MAX = 4096, /* of a command without keys: each may cost much more than
@@ -327,6 +326,10 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     }
     c->heard = c->door->l->ticks;
     c->last = what;
+    if (what && c->over_http)
+        refusal = redis_gateway_refusal(c, what, a);
+    if (refusal)
+        return answer(c, NULL, a, refusal);
     if (what && what->flags & REDIS_ATTACK) {
         log_warn("redis_attack", "why=\"%s\"", what->summary);
         conn_close(c->conn, STATUS_BAD_FRAME, what->summary);
@@ -521,7 +524,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->next_free = d->free_client;
     d->free_client = c->place + 1;
     d->open--;
-    if (d->listeners[c->port] && !memory_is_stream(conn_stream(conn)))
+    if (d->listeners[c->port] && !c->over_http)
         listener_left(d->listeners[c->port]);
 }
 
@@ -540,6 +543,7 @@ struct redis_client *redis_accept(struct redis *d, struct stream *stream,
 
     c->id = redis_client_next_id(d);
     c->port = port;
+    c->over_http = false;
     c->protocol = 2;
     c->database = 0;
     c->since_ms = node_now().ms;
@@ -550,11 +554,6 @@ struct redis_client *redis_accept(struct redis *d, struct stream *stream,
     conn_count_in(c->conn, &d->l->meter.doors[DOOR_REDIS].traffic);
     redis_pass_begin(c);
     return c;
-}
-
-static struct pass *accept_in_process(struct loop *l, struct stream *stream)
-{
-    return &redis_accept(redis_of(l), stream, REDIS_PORT_ORDINARY)->pass;
 }
 
 static void *make(struct loop *l)
@@ -644,8 +643,7 @@ static bool owes(const struct loop *l)
 
 static void release(struct loop *l)
 {
-    for (unsigned i = 0; i < REDIS_DATABASES; i++)
-        given_ups_release(&redis_of(l)->given_ups[i]);
+    redis_given_ups_release(redis_of(l));
     redis_senders_release(&redis_of(l)->senders);
     buf_release(&redis_of(l)->words);
     buf_release(&redis_of(l)->value);
@@ -657,7 +655,6 @@ const struct door redis_door = {
     .look = redis_listen_look,
     .make = make,
     .listen = redis_listen,
-    .accept = accept_in_process,
     .files_changed = redis_listen_limit,
     .rights_changed = redis_acl_tick,
     .reply = redis_reply,

@@ -41,6 +41,8 @@
 #include "node/front/authorize.h"
 #include "node/front/backpressure.h"
 #include "node/front/doors.h"
+#include "node/front/redis/admin/gateway.h"
+#include "node/front/redis/database.h"
 #include "node/front/redis/keys.h"
 #include "node/front/redis/pubsub/channels.h"
 #include "node/front/redis/pubsub/deliveries.h"
@@ -91,10 +93,6 @@ static inline bool redis_arg_is(const struct redis_args *a, uint32_t i,
 
 /* Does `name`, in small letters, match? The pattern's case does not count. */
 bool redis_glob(struct slice pattern, const char *name);
-
-/* The name of a database's keyspace; empty: the default one. */
-enum { REDIS_KEYSPACE_SIZE = 16 };
-struct slice redis_keyspace(unsigned database, char *text);
 
 /* ---- the table of commands: table.c ---- */
 
@@ -209,6 +207,8 @@ struct redis_client {
 
     uint64_t id;            /* on this node: redis_client_id() */
     enum redis_port port;
+    bool over_http;
+    struct redis_gateway_options gateway; /* if so */
     unsigned protocol;      /* 2 or 3 */
     unsigned database;
     uint64_t since_ms;
@@ -423,6 +423,7 @@ struct redis {
     struct redis_retrying retrying;
     struct redis_senders senders;
     struct given_ups given_ups[REDIS_DATABASES];
+    struct named_given_ups *named_given_ups; /* of other keyspaces: void.c */
     struct redis_void voids[REDIS_VOIDS_MAX];
     struct redis_database databases[REDIS_DATABASES];
     LIST_HEAD(, acl_job) acl_jobs;
@@ -565,33 +566,11 @@ void redis_on_retry(uv_timer_t *t);
 /* What commands waited for is there. */
 void redis_retry_soon(struct redis *d);
 
-/* ---- database.c: numbers and keyspaces ---- */
+/* ---- void.c ---- */
 
-/* A key's slot in a database, as far as this node's map tells. */
-uint16_t redis_slot(const struct loop *l, unsigned database, struct slice key);
-/* The group that has all keys of the database; 0: they are spread, or it has
- * none yet. */
-uint32_t redis_home(const struct loop *l, unsigned database);
-/* May its keys be in several groups? Are MSET, DEL and MGET atomic in it? */
-bool redis_is_spread(const struct loop *l, unsigned database);
-bool redis_is_atomic(const struct loop *l, unsigned database);
-/* Its maxmemory-policy; `*bytes`: its maxmemory. */
-const char *redis_maxmemory(const struct redis_client *c, uint64_t *bytes);
-/* The slot by which an operation is routed. */
-uint16_t redis_route(const struct loop *l, unsigned database,
-                     const struct operation *o);
-/* Are keys of the database in this group; if `told`, such as this client is
- * told of? (redis_tells(): only database 0 is a cluster's.) */
-bool redis_has(const struct redis_client *c, unsigned database,
-               const struct map_group *g, bool told);
-/* May something be written there? UNAVAILABLE: soon, it is being made;
- * WRONG_VERSION: not before all nodes are upgraded. */
-enum status redis_database_ready(struct redis_client *c, unsigned database);
-/* The same for a write of who has logged in; DENIED: he may not make it. */
-enum status redis_database_for(struct redis_cmd *cmd,
-                               const struct operation *o);
-void redis_database_made(struct redis *d, uint64_t database,
-                         const struct operation_reply *r);
+/* Has the database writes whose outcome is unknown? */
+bool redis_has_given_up(struct redis *d, unsigned database);
+void redis_given_ups_release(struct redis *d);
 
 /* ---- for commands: cmd.c ---- */
 

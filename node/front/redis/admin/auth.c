@@ -61,7 +61,8 @@ uint64_t redis_keyspace_id(const struct redis_client *c)
 {
     char name[REDIS_KEYSPACE_SIZE];
 
-    return authorize_keyspace(c->door->l, redis_keyspace(c->database, name));
+    return authorize_keyspace(c->door->l,
+                              redis_keyspace_in(c->door->l, c->database, name));
 }
 
 /* ---- before a command ---- */

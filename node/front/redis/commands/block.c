@@ -90,7 +90,8 @@ static void send_await(struct redis_block *b, const struct await *a,
     const struct request q = {
         .from = {origin_conn(c->generation, c->place, DOOR_REDIS),
                  redis_cmd_id(b->cmd), tag},
-        .keyspace = redis_keyspace(b->cmd->database, keyspace),
+        .keyspace =
+            redis_keyspace_in(door_of(b)->l, b->cmd->database, keyspace),
         .operation = await_encode(a, room),
         .deadline = instant_add(now, MS(AWAIT_MS))};
 
@@ -104,7 +105,8 @@ static bool lacks_database(const struct redis_block *b)
     char name[REDIS_KEYSPACE_SIZE];
 
     return authorize_keyspace(door_of(b)->l,
-                              redis_keyspace(b->cmd->database, name)) ==
+                              redis_keyspace_in(door_of(b)->l, b->cmd->database,
+                                                name)) ==
            RIGHTS_NO_KEYSPACE;
 }
 
@@ -586,6 +588,9 @@ static struct redis_block *block_new(struct redis_cmd *cmd,
     b->plan = *plan;
     b->ends = plan->timeout_ms ? instant_add(cmd->begun, MS(plan->timeout_ms))
                                : INSTANT_NEVER;
+    if (cmd->client->over_http)
+        b->ends = instant_min(b->ends, (instant){cmd->client->since_ms +
+                                                 REDIS_GATEWAY_BLOCK_MS});
     b->words = xcalloc(cmd->n_args, sizeof *b->words);
     for (uint32_t i = 0; i < cmd->n_args; i++)
         b->words[i] = redis_kept_arg(cmd, i);

@@ -126,6 +126,7 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
 {
     struct key_walk *w = cmd->state;
     struct key_walk_part *p = &w->v[part];
+    unsigned cover = w->databases > 1 ? p->database : 0;
 
     if (r->status == STATUS_INVALID && p->group) {
         *page = (struct scan_page){0};
@@ -137,8 +138,8 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
         return false;
     if (!p->group || !page->index) /* 0: the database does not exist */
         return true;
-    w->there |= 1u << p->database;
-    scan_cover_page(&w->covers[p->database], &p->owner, page->ownership);
+    w->there |= 1u << cover;
+    scan_cover_page(&w->covers[cover], &p->owner, page->ownership);
     return true;
 }
 

@@ -98,6 +98,8 @@ static void start(struct redis_cmd *cmd, const struct redis_args *a,
 
     if (redis_fail_without_messages(cmd))
         return;
+    if (cmd->database >= REDIS_DATABASES)
+        fault = "ERR messages can be published only in databases 0 to 15";
     if (fault) {
         redis_fail(cmd, fault);
         return;

@@ -167,7 +167,8 @@ static void note_slow(const struct redis_client *c, unsigned database,
         error_code(error_text(reply), code);
     r->error = slice_str(code);
     r->keyspace =
-        database ? redis_keyspace(database, keyspace) : slice_str("default");
+        database ? redis_keyspace_in(c->door->l, database, keyspace)
+                 : slice_str("default");
     r->user = pass_name(&c->pass);
     r->address = slice_str(c->pass.from);
     r->client_name = slice_str(c->name ? c->name : "");

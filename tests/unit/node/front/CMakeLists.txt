@@ -19,6 +19,7 @@ coat_unit_tests(
   audit backpressure health throttle
   http/metrics http/process http/routes
   native/translate
+  http/redis/reply http/redis/request
   redis/answer redis/dedup redis/keys redis/retry redis/retry_order redis/void
   redis/admin/acl_rules
   redis/commands/block_args redis/commands/cursor

@@ -1,0 +1,248 @@
+/* handler.c - see handler.h.
+ *
+ * Each request has its own in-process connection to the Redis frontend, so no
+ * connection state can reach another request. Replies are read only while the
+ * HTTP client has room for them. */
+#include "node/front/http/redis/handler.h"
+
+#include <stdlib.h>
+#include <sys/queue.h>
+
+#include "node/core/budget.h"
+#include "node/front/http/redis/request.h"
+#include "node/front/redis/admin/gateway.h"
+#include "rpc/net/stream.h"
+
+enum {
+    READ_BYTES = 32 << 10,
+    BUFFERED_MAX = 64 << 10, /* a longer response is streamed */
+    SMALL_BYTES = 4 << 10,   /* such a body is never refused for memory */
+    HEARTBEAT_TICKS = 150,
+};
+
+/* One request. It is freed when its stream has closed. */
+struct job {
+    struct jobs *all;
+    struct exchange *x;
+    struct stream *stream;
+    struct upstash_reply reply;
+    struct buf commands, replies, body;
+    bool read_only, streaming;
+    LIST_ENTRY(job) link;
+};
+
+/* Of one loop. */
+struct jobs {
+    LIST_HEAD(, job) list;
+    size_t unsent; /* bytes of their commands */
+    unsigned ticks;
+    uint8_t space[READ_BYTES];
+};
+
+static bool is_events(const struct job *j)
+{
+    return j->reply.format.kind == UPSTASH_EVENTS && !j->reply.error.size;
+}
+
+/* Its exchange has ended. After this it does not use `all`. */
+static void finish(void *job)
+{
+    struct job *j = job;
+
+    LIST_REMOVE(j, link);
+    j->all->unsent -= j->commands.size;
+    j->x = NULL;
+    j->stream->ops->close(j->stream);
+}
+
+static struct http_response response_of(const struct job *j)
+{
+    unsigned code = upstash_reply_code(&j->reply, j->read_only);
+
+    return (struct http_response){
+        .code = code,
+        .type = is_events(j)           ? "text/event-stream"
+                : j->reply.format.resp ? "application/octet-stream"
+                                       : EXCHANGE_JSON,
+        .fields = code == 405   ? "Allow: POST, PUT\r\n"
+                  : code == 401 ? "WWW-Authenticate: Bearer\r\n"
+                                : NULL,
+        .body = buf_slice(&j->body)};
+}
+
+static void send_body(struct job *j)
+{
+    if (!j->streaming) {
+        if (j->reply.done) {
+            exchange_respond(j->x, response_of(j));
+            finish(j);
+            return;
+        }
+        if (j->body.size <= (is_events(j) ? 0 : BUFFERED_MAX))
+            return;
+        exchange_begin(j->x, response_of(j));
+        j->streaming = true;
+    }
+    if (j->body.size)
+        exchange_write(j->x, buf_slice(&j->body));
+    buf_clear(&j->body);
+    if (j->reply.done) {
+        exchange_end(j->x);
+        finish(j);
+    } else if (!exchange_has_room(j->x)) {
+        j->stream->ops->read_stop(j->stream);
+    }
+}
+
+static void lose(struct job *j)
+{
+    if (upstash_reply_lost(&j->reply, &j->body)) {
+        send_body(j);
+        return;
+    }
+    if (j->streaming)
+        exchange_abort(j->x);
+    else
+        exchange_error(j->x, 504, "UNKNOWN", UPSTASH_LOST, true);
+    finish(j);
+}
+
+static void resume(void *job)
+{
+    struct job *j = job;
+
+    if (j->stream->ops->read_start(j->stream) != STATUS_OK)
+        lose(j);
+}
+
+/* ---- the stream ---- */
+
+static uint8_t *on_space(struct stream *s, size_t *size)
+{
+    struct job *j = s->user;
+
+    *size = sizeof j->all->space;
+    return j->all->space;
+}
+
+static void on_bytes(struct stream *s, uint8_t *data, size_t size)
+{
+    struct job *j = s->user;
+    size_t used;
+
+    buf_append(&j->replies, data, size);
+    used = upstash_reply_feed(&j->reply, buf_slice(&j->replies), &j->body);
+    if (used)
+        buf_consume(&j->replies, used);
+    if (j->reply.malformed)
+        lose(j);
+    else
+        send_body(j);
+}
+
+static void on_end(struct stream *s, enum status why, const char *detail)
+{
+    (void)why;
+    (void)detail;
+    lose(s->user);
+}
+
+/* After a failure, on_end follows the replies that did arrive. */
+static void on_wrote(struct stream *s, enum status result)
+{
+    struct job *j = s->user;
+
+    (void)result;
+    if (j->x)
+        j->all->unsent -= j->commands.size;
+    buf_release(&j->commands);
+}
+
+static void on_closed(struct stream *s)
+{
+    struct job *j = s->user;
+
+    upstash_reply_release(&j->reply);
+    buf_release(&j->commands);
+    buf_release(&j->replies);
+    buf_release(&j->body);
+    free(j);
+}
+
+/* ---- requests ---- */
+
+static void *make(struct loop *l)
+{
+    (void)l;
+    return xcalloc(1, sizeof(struct jobs));
+}
+
+/* Comments keep proxies and clients from closing an idle subscription. */
+static void tick(void *state)
+{
+    struct jobs *all = state;
+    struct job *j;
+
+    if (++all->ticks % HEARTBEAT_TICKS)
+        return;
+    LIST_FOREACH(j, &all->list, link)
+        if (is_events(j) && j->streaming && !j->reply.in_result &&
+            exchange_has_room(j->x))
+            exchange_write(j->x, slice_str(":\n\n"));
+}
+
+static void start(struct jobs *all, struct exchange *x, struct stream *s,
+                  const struct upstash_request *q)
+{
+    static const struct exchange_events of_exchange = {finish, resume};
+    static const struct stream_events of_stream = {
+        .on_space = on_space, .on_bytes = on_bytes, .on_end = on_end,
+        .on_wrote = on_wrote, .on_closed = on_closed};
+    struct job *j = xmalloc(sizeof *j);
+
+    *j = (struct job){.all = all, .x = x, .stream = s, .commands = q->resp,
+                      .reply.format = q->format, .read_only = q->read_only};
+    LIST_INSERT_HEAD(&all->list, j, link);
+    all->unsent += j->commands.size;
+    s->events = &of_stream;
+    s->user = j;
+    exchange_defer(x, &of_exchange, j);
+    if (s->ops->write(s, buf_slice(&j->commands)) == STATUS_OK)
+        resume(j);
+    else
+        lose(j);
+}
+
+void upstash_handle(struct exchange *x, const struct http_request *r)
+{
+    static const struct exchange_module module = {.make = make, .tick = tick,
+                                                  .stop = free};
+    struct jobs *all = exchange_loop_state(x, &module);
+    struct redis_gateway_options o;
+    struct upstash_request q;
+    struct stream *s;
+    enum status st;
+
+    if (r->body.size > SMALL_BYTES &&
+        all->unsent > budget(BUDGET_REDIS_ARGUMENTS)) {
+        exchange_error(x, 503, "BUSY", "TRYAGAIN not executed: too many "
+                       "commands are waiting on this node", false);
+        return;
+    }
+    if (!upstash_request_parse(r, &q)) {
+        exchange_error(x, q.code, "INVALID", q.error, false);
+        return;
+    }
+    o = (struct redis_gateway_options){
+        .read_only = q.read_only,
+        .events = q.format.kind == UPSTASH_EVENTS,
+        .transaction = q.format.kind == UPSTASH_TRANSACTION ? q.resp.size : 0};
+    st = redis_gateway_connect(exchange_loop(x), exchange_pass(x),
+                               slice_str(q.keyspace), o, &s);
+    if (st == STATUS_OK) {
+        start(all, x, s, &q);
+        return;
+    }
+    buf_release(&q.resp);
+    exchange_fail(x, st, NULL);
+}
