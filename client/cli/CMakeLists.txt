@@ -7,9 +7,9 @@ pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 add_library(coat_cli STATIC
   cli.c cmd_help.c operands.c parse.c password.c progress.c report.c shell.c
   suggest.c words.c
-  admin/activity.c admin/node_load.c admin/slow_rows.c
+  admin/activity.c admin/slow_rows.c
   admin/alarms.c admin/ask.c admin/change_map.c admin/copy_progress.c
-  admin/current_map.c admin/group_slots.c admin/meta_request.c admin/plan.c
+  admin/current_map.c admin/meta_request.c admin/plan.c
   admin/slot_locks.c admin/survey.c admin/wait_options.c admin/waiting.c
   auth/cert.c auth/cert_file.c auth/cmd_cert.c auth/cmd_cert_show.c
   auth/cmd_role.c auth/cmd_user.c auth/user_list.c auth/users.c
@@ -36,7 +36,7 @@ add_library(coat_cli STATIC
   kv/cmd_lock.c kv/cmd_lock_keeper.c kv/cmd_many.c kv/cmd_run.c kv/cmd_scan.c
   kv/cmd_txn.c kv/cmd_watch.c kv/histogram.c kv/key_hint.c kv/keys.c
   kv/range_options.c kv/write_options.c)
-target_link_libraries(coat_cli PUBLIC coat_secret)
+target_link_libraries(coat_cli PUBLIC coat_secret coat_view)
 target_link_libraries(coat_cli PUBLIC coat_client PkgConfig::SMARTCOLS
   PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::ZLIB m)
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "proto/base/bytes.h"
+#include "client/view/json.h"
 
 struct libscols_table;
 
@@ -30,20 +30,12 @@ void report_row(struct report *r, const char *const *cells);
 void report_print(struct report *r, FILE *out);
 void report_release(struct report *r);
 
-/* JSON: 64-bit numbers become strings, as many readers keep only 53 bits. */
-json_t *json_u64(uint64_t v);
-/* Sets name to a text, or if the bytes are not UTF-8, name_base64. */
-void json_set_bytes(json_t *object, const char *name, struct slice bytes);
-/* Any bytes as a text, in base64. */
-json_t *json_base64(struct slice bytes);
 /* Prints with an end of line and gives the reference back. */
 void json_print(json_t *j, FILE *out);
 
 /* The same on one line. */
 void json_print_line(json_t *j, FILE *out);
 
-/* ID as 32 hexadecimal digits into text[33]. */
-void id_format(const uint8_t *id, char *text);
 /* "1.2 GiB", "17 B" into text[16]. */
 void size_format(uint64_t bytes, char *text);
 /* "3 d 4 h", "12 s" into text[32]: how long about. */

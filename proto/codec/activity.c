@@ -132,7 +132,10 @@ enum status activity_request_decode(struct slice bytes, uint32_t *slow_max)
 
 /* ---- ActivityReply ---- */
 
-enum { STATUS = 1, DURATIONS = 12, SYNCS = 13, KEYSPACES = 14, SLOW = 15 };
+enum {
+    STATUS = 1, DURATIONS = 12, SYNCS = 13, KEYSPACES = 14, SLOW = 15,
+    READS = 16, WRITES = 17,
+};
 
 static const struct field activity_fields[] = {
     NUMBER(2, struct activity, node),
@@ -145,6 +148,8 @@ static const struct field activity_fields[] = {
     NUMBER(9, struct activity, requests),
     NUMBER(10, struct activity, errors),
     NUMBER(11, struct activity, slow_requests),
+    NUMBER(18, struct activity, disk_free_bytes),
+    NUMBER(19, struct activity, certificate_expires_ms),
 }, keyspace_fields[] = {
     TEXT(1, struct keyspace_requests, name),
     NUMBER(2, struct keyspace_requests, requests),
@@ -175,16 +180,23 @@ void activity_release(struct activity *m)
     *m = (struct activity){0};
 }
 
+static void put_buckets(struct buf *out, uint32_t field,
+                        const struct latency_buckets *d)
+{
+    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
+        put_number(out, field, d->buckets[i]);
+}
+
 void activity_encode(const struct activity *m, struct buf *out)
 {
     struct buf row = {0};
 
     put_number(out, STATUS, STATUS_OK);
     put_fields(out, activity_fields, ARRAY_LEN(activity_fields), m);
-    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
-        put_number(out, DURATIONS, m->durations.buckets[i]);
-    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
-        put_number(out, SYNCS, m->syncs.buckets[i]);
+    put_buckets(out, DURATIONS, &m->durations);
+    put_buckets(out, SYNCS, &m->syncs);
+    put_buckets(out, READS, &m->reads);
+    put_buckets(out, WRITES, &m->writes);
     for (unsigned i = 0; i < m->n_keyspaces; i++) {
         buf_clear(&row);
         put_fields(&row, keyspace_fields, ARRAY_LEN(keyspace_fields),
@@ -212,7 +224,7 @@ static bool take_keyspace(struct slice bytes, struct activity *m)
 enum status activity_decode(struct slice bytes, struct activity *m)
 {
     struct reader r = reader_of(bytes);
-    unsigned durations = 0, syncs = 0;
+    unsigned durations = 0, syncs = 0, reads = 0, writes = 0;
     uint64_t status = STATUS_BAD_MESSAGE;
     struct wire_field f;
 
@@ -224,6 +236,10 @@ enum status activity_decode(struct slice bytes, struct activity *m)
             wire_take_u64(&r, &f, &m->durations.buckets[durations++]);
         else if (f.number == SYNCS && syncs <= LATENCY_BUCKETS_ENDS)
             wire_take_u64(&r, &f, &m->syncs.buckets[syncs++]);
+        else if (f.number == READS && reads <= LATENCY_BUCKETS_ENDS)
+            wire_take_u64(&r, &f, &m->reads.buckets[reads++]);
+        else if (f.number == WRITES && writes <= LATENCY_BUCKETS_ENDS)
+            wire_take_u64(&r, &f, &m->writes.buckets[writes++]);
         else if (f.number == KEYSPACES && wire_is(&r, &f, WIRE_BYTES))
             r.failed = !take_keyspace(f.bytes, m);
         else if (f.number == SLOW && wire_is(&r, &f, WIRE_BYTES))

@@ -36,7 +36,8 @@ struct activity {
     uint64_t cpu_us, resident_bytes;
     uint64_t leaders, connections;
     uint64_t requests, errors, slow_requests;
-    struct latency_buckets durations, syncs;
+    uint64_t disk_free_bytes, certificate_expires_ms; /* 0: not known */
+    struct latency_buckets durations, syncs, reads, writes;
     struct keyspace_requests *keyspaces;
     struct slice *slow; /* encoded SlowRequests, newest first */
     unsigned n_keyspaces, n_slow;

@@ -35,48 +35,9 @@ static void read_node(struct node_activity *n, struct ask *a, duration timeout)
         (n->status == STATUS_DENIED && may_ask_status(a, timeout))) {
         n->status = STATUS_WRONG_VERSION;
         why = earlier_release;
-    } else if (n->status == STATUS_OK) {
-        n->status = activity_decode(buf_slice(&n->reply), &n->activity);
-        why = "its reply cannot be read";
     }
-    if (n->status == STATUS_OK && n->activity.node != n->node) {
-        n->status = STATUS_UNAVAILABLE;
-        why = "it is not serving, or another node has its address";
-    }
-    if (n->status == STATUS_OK)
-        return;
-    snprintf(n->trouble, sizeof n->trouble, "%s", why);
-    activity_release(&n->activity);
-}
-
-static int newest_first(const void *x, const void *y)
-{
-    const struct slow_row *a = x, *b = y;
-
-    if (a->request.ended_ms != b->request.ended_ms)
-        return a->request.ended_ms > b->request.ended_ms ? -1 : 1;
-    if (a->node != b->node)
-        return a->node < b->node ? -1 : 1;
-    return a->request.id > b->request.id ? -1 : a->request.id < b->request.id;
-}
-
-/* Keeps at most `max` rows, so that memory does not grow with the nodes. */
-static void merge_slow(struct cluster_activity *all,
-                       const struct node_activity *n, uint32_t max)
-{
-    unsigned more = MIN_OF(n->activity.n_slow, max);
-
-    if (!more)
-        return;
-    all->slow = xrealloc(all->slow, (all->n_slow + more) * sizeof *all->slow);
-    for (unsigned i = 0; i < more; i++) {
-        struct slow_row *row = &all->slow[all->n_slow];
-        row->node = n->node;
-        all->n_slow += slow_request_decode(n->activity.slow[i],
-                                           &row->request) == STATUS_OK;
-    }
-    qsort(all->slow, all->n_slow, sizeof *all->slow, newest_first);
-    all->n_slow = MIN_OF(all->n_slow, max);
+    if (n->status != STATUS_OK)
+        snprintf(n->trouble, sizeof n->trouble, "%s", why);
 }
 
 void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
@@ -99,23 +60,11 @@ void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
         n->node = s->nodes[i].in_map->id;
         memcpy(n->address, s->nodes[i].text, sizeof n->address);
         read_node(n, &asks[i], timeout);
-        out->n_answered += n->status == STATUS_OK;
-        merge_slow(out, n, slow_max);
+        cluster_activity_read(out, n, slow_max);
     }
     ask_release(asks, s->n_nodes);
     buf_release(&question);
     free(asks);
-}
-
-void cluster_activity_release(struct cluster_activity *a)
-{
-    for (unsigned i = 0; i < a->n_nodes; i++) {
-        activity_release(&a->nodes[i].activity);
-        buf_release(&a->nodes[i].reply);
-    }
-    free(a->nodes);
-    free(a->slow);
-    *a = (struct cluster_activity){0};
 }
 
 int cluster_activity_check(struct cli *cli, const char *what,

@@ -63,29 +63,3 @@ void alarms_print(const struct survey *s, FILE *out)
     print_some(s, true, out);
     print_some(s, false, out);
 }
-
-void alarms_set_json(json_t *node, const struct node_status *s)
-{
-    const struct node_health *h = &s->health;
-    json_t *list = s->has_health ? json_array() : json_null();
-
-    json_object_set_new(node, "ready",
-                        s->has_health ? json_boolean(!h->unready.size)
-                                      : json_null());
-    if (h->unready.size)
-        json_set_bytes(node, "unready", h->unready);
-    json_object_set_new(node, "serving",
-                        h->has_serving ? json_boolean(!h->not_serving.size)
-                                       : json_null());
-    if (h->not_serving.size)
-        json_set_bytes(node, "not_serving", h->not_serving);
-    for (unsigned i = 0; i < h->n_alarms; i++) {
-        json_t *j = json_object();
-        json_set_bytes(j, "name", h->alarms[i].name);
-        json_set_bytes(j, "severity", h->alarms[i].severity);
-        json_set_bytes(j, "detail", h->alarms[i].detail);
-        json_set_bytes(j, "advice", h->alarms[i].advice);
-        json_array_append_new(list, j);
-    }
-    json_object_set_new(node, "alarms", list);
-}

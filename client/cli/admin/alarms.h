@@ -8,13 +8,10 @@
 #include <jansson.h>
 
 #include "client/cli/admin/survey.h"
+#include "client/view/status.h"
 
 /* After an empty line, critical ones first: each alarm with the nodes that have
  * it, then its advice. Nothing if none is on. */
 void alarms_print(const struct survey *s, FILE *out);
-
-/* Set "ready", "unready", "serving", "not_serving" and "alarms" of a node's
- * object; null where its program does not tell. */
-void alarms_set_json(json_t *node, const struct node_status *s);
 
 #endif

@@ -53,29 +53,6 @@ int plan_ask(struct cli *cli, const char *what, struct plan_reply *out)
     return code;
 }
 
-static bool is_made(const struct plan_line *l)
-{
-    return l->kind == PLAN_LINE_NOW && l->replica;
-}
-
-/* How much has come of a replica that is made; or how much a coming one will
- * copy: nodes know that better than the plan, which goes by what is flushed. */
-static void measure(const struct survey *s, struct plan_line *l)
-{
-    const struct map_group *g = map_group_find(s->map, l->group);
-    const struct replica_status *r =
-        is_made(l) ? survey_replica(s, l->node, l->group) : NULL;
-
-    if (r && r->replica == l->replica && r->install_of) {
-        l->bytes = r->install_of;
-        l->come = r->install_bytes;
-    } else if (g && l->kind == PLAN_LINE_NEXT && l->bytes) {
-        l->bytes = MAX_OF(
-            l->bytes,
-            survey_group(s, (unsigned)(g - s->map->groups)).bytes);
-    }
-}
-
 void plan_measure(struct cli *cli, struct plan_reply *m)
 {
     struct cli quiet = *cli;
@@ -84,7 +61,7 @@ void plan_measure(struct cli *cli, struct plan_reply *m)
     unsigned copied = 0;
 
     for (unsigned i = 0; i < m->n; i++)
-        copied += is_made(&m->lines[i]) || m->lines[i].bytes;
+        copied += plan_is_copying(&m->lines[i]) || m->lines[i].bytes;
     nowhere = copied ? fopen("/dev/null", "w") : NULL;
     if (!nowhere)
         return;
@@ -93,20 +70,13 @@ void plan_measure(struct cli *cli, struct plan_reply *m)
     if (!survey_map(&quiet, &s) && s.map) {
         survey_nodes(&quiet, &s);
         for (unsigned i = 0; i < m->n; i++)
-            measure(&s, &m->lines[i]);
+            plan_measure_line(&s, &m->lines[i]);
     }
     survey_release(&s);
     fclose(nowhere);
 }
 
 /* ---- showing ---- */
-
-static const char *when(enum plan_line_kind kind)
-{
-    return kind == PLAN_LINE_NOW       ? "now"
-           : kind == PLAN_LINE_WAITING ? "waiting"
-                                       : "next";
-}
 
 void plan_progress(const struct plan_line *l, char text[PLAN_PROGRESS_SIZE])
 {
@@ -119,67 +89,13 @@ void plan_progress(const struct plan_line *l, char text[PLAN_PROGRESS_SIZE])
                  bytes);
 }
 
-void plan_progress_json(const struct plan_line *l, json_t *row)
-{
-    if (!l->pass)
-        return;
-    json_object_set_new(row, "pass", json_integer(l->pass));
-    json_object_set_new(row, "bytes_copied", json_u64(l->copied));
-}
-
-/* What is still to be copied. */
-static uint64_t bytes_ahead(const struct plan_reply *m)
-{
-    uint64_t bytes = 0;
-
-    for (unsigned i = 0; i < m->n; i++)
-        if (m->lines[i].kind == PLAN_LINE_NEXT)
-            bytes += m->lines[i].bytes;
-    return bytes;
-}
-
-static void print_json(struct cli *cli, const struct plan_reply *m)
-{
-    json_t *j = json_object(), *lines = json_array();
-
-    for (unsigned i = 0; i < m->n; i++) {
-        const struct plan_line *l = &m->lines[i];
-        json_t *row = json_object();
-        json_object_set_new(row, "when", json_string(when(l->kind)));
-        json_object_set_new(row, "text", json_string(l->text));
-        if (l->node)
-            json_object_set_new(row, "node", json_integer(l->node));
-        if (l->group || l->replica)
-            json_object_set_new(row, "group", json_integer(l->group));
-        if (l->replica)
-            json_object_set_new(row, "replica", json_u64(l->replica));
-        if (l->in_ms)
-            json_object_set_new(row, "in_ms",
-                                json_integer((json_int_t)l->in_ms));
-        if (l->bytes)
-            json_object_set_new(row, "bytes", json_u64(l->bytes));
-        if (l->bytes && is_made(l))
-            json_object_set_new(row, "bytes_come", json_u64(l->come));
-        if (l->move)
-            json_object_set_new(row, "move", json_integer((json_int_t)l->move));
-        plan_progress_json(l, row);
-        json_array_append_new(lines, row);
-    }
-    json_object_set_new(j, "epoch", json_u64(m->epoch));
-    json_object_set_new(j, "paused", json_boolean(m->paused));
-    json_object_set_new(j, "complete", json_boolean(!m->cut));
-    json_object_set_new(j, "bytes_to_copy", json_u64(bytes_ahead(m)));
-    json_object_set_new(j, "lines", lines);
-    json_print(j, cli->out);
-}
-
 static void print_line(struct cli *cli, const struct plan_line *l)
 {
     char of[16], progress[PLAN_PROGRESS_SIZE];
 
     plan_progress(l, progress);
-    fprintf(cli->out, "%-8s %s%s", when(l->kind), l->text, progress);
-    if (l->bytes && is_made(l)) {
+    fprintf(cli->out, "%-8s %s%s", plan_when(l->kind), l->text, progress);
+    if (l->bytes && plan_is_copying(l)) {
         size_format(l->bytes, of);
         fprintf(cli->out, " (%.0f%% of %s)",
                 (double)l->come * 100 / (double)l->bytes, of);
@@ -191,10 +107,10 @@ static void print_sum(struct cli *cli, const struct plan_reply *m)
 {
     char bytes[16];
 
-    size_format(bytes_ahead(m), bytes);
+    size_format(plan_bytes_ahead(m), bytes);
     fprintf(cli->out, "%s%u step%s", m->cut ? "more than " : "", m->n,
             m->n == 1 ? "" : "s");
-    if (bytes_ahead(m))
+    if (plan_bytes_ahead(m))
         fprintf(cli->out, ", %s to copy", bytes);
     fprintf(cli->out, "; nothing was changed\n");
 }
@@ -202,7 +118,7 @@ static void print_sum(struct cli *cli, const struct plan_reply *m)
 void plan_print(struct cli *cli, const struct plan_reply *m, bool dry_run)
 {
     if (cli->output == OUTPUT_JSON) {
-        print_json(cli, m);
+        json_print(plan_json(m), cli->out);
         return;
     }
     for (unsigned i = 0; i < m->n; i++)

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "client/cli/admin/survey.h"
+#include "client/view/plan.h"
 #include "proto/codec/plan_reply.h"
 
 /* Ask the cluster for its plan; 0, or the exit code after saying what is wrong.
@@ -24,8 +25,6 @@ void plan_measure(struct cli *cli, struct plan_reply *m);
 /* ", pass 2, 1.5 MiB copied", of a move of slots that copies; else empty. */
 enum { PLAN_PROGRESS_SIZE = 64 };
 void plan_progress(const struct plan_line *l, char text[PLAN_PROGRESS_SIZE]);
-/* The same as fields of `row`. */
-void plan_progress_json(const struct plan_line *l, json_t *row);
 
 /* As lines or JSON. `dry_run`: as steps that something would lead to. */
 void plan_print(struct cli *cli, const struct plan_reply *m, bool dry_run);

@@ -12,6 +12,5 @@ void micros_format(double us, char text[MICROS_TEXT_SIZE]);
 
 /* `narrow`: only when, where, how long, and the request. */
 void slow_rows_print(const struct cluster_activity *a, bool narrow, FILE *out);
-json_t *slow_rows_json(const struct cluster_activity *a);
 
 #endif

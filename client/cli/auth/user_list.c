@@ -5,6 +5,7 @@
 
 #include "client/cli/admin/current_map.h"
 #include "client/cli/report.h"
+#include "client/view/users.h"
 
 enum { CELLS = 5, NAME_SIZE = ACCESS_NAME_MAX + 1 };
 
@@ -84,73 +85,50 @@ static void put_prefix(struct buf *cell, struct slice prefix)
     buf_u8(cell, '*');
 }
 
-static json_t *rule_item(struct buf *cell, const struct cluster_map *map,
-                         const struct access_rule *rule)
-{
-    static const char *const rights[] = {"", "read", "write", "read-write"};
-    const struct map_keyspace *k = map_keyspace_find(map, rule->keyspace);
-    const char *name = rule->everywhere                   ? "*"
-                       : k && k->state == KEYSPACE_ACTIVE ? k->name
-                                                          : "(dropped)";
-    json_t *j = json_pack("{ssss}", "right", rights[rule->rights], "keyspace",
-                          name);
-    char text[100];
-
-    json_set_bytes(j, "prefix", rule->prefix);
-    snprintf(text, sizeof text, "%s %s/", rights[rule->rights], name);
-    word(cell, text);
-    put_prefix(cell, rule->prefix);
-    return j;
-}
-
 /* Only what counts of them. */
-static json_t *rule_items(struct buf *cell, const struct cluster_map *map,
-                          const struct access_rules *rules, unsigned counting)
+static void rule_items(struct buf *cell, const struct cluster_map *map,
+                       const struct access_rules *rules, unsigned counting)
 {
     struct reader r = reader_of(rules->bytes);
-    json_t *all = json_array();
     struct access_rule rule;
+    char text[100];
 
     while (access_rule_next(&r, &rule)) {
         rule.rights &= counting & RIGHTS_OF_KEYS;
-        if (rule.rights)
-            json_array_append_new(all, rule_item(cell, map, &rule));
+        if (!rule.rights)
+            continue;
+        snprintf(text, sizeof text, "%s %s/", rule_right_name(&rule),
+                 rule_keyspace_name(map, &rule));
+        word(cell, text);
+        put_prefix(cell, rule.prefix);
     }
-    return all;
 }
 
 /* ---- users ---- */
 
+static void words(struct buf *cell, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        word(cell, json_string_value(json_array_get(list, i)));
+}
+
 static void user_row(struct listing *l, const struct access_user *u)
 {
-    json_t *j = json_object(), *roles = json_array(), *tokens = json_array();
-    bool admin = access_user_rights(&l->users.access, u) & RIGHT_ADMIN;
-    unsigned passwords = 0;
+    json_t *j = user_json(&l->users.access, l->users.survey.map, u);
     char text[NAME_SIZE + 8];
 
-    json_object_set_new(j, "name", item(&l->cells[0], u->name));
+    buf_append(&l->cells[0], u->name.data, u->name.size);
     word(&l->cells[1], u->disabled ? "disabled" : "enabled");
-    for (unsigned i = 0; i < u->n_roles; i++)
-        json_array_append_new(roles, item(&l->cells[2], u->roles[i]));
+    words(&l->cells[2], json_object_get(j, "roles"));
     for (unsigned i = 0; i < u->n_secrets; i++) {
         struct slice label = u->secrets[i].label;
         snprintf(text, sizeof text, "token %.*s", (int)label.size,
                  (const char *)label.data);
         word(&l->cells[3], label.size ? text : "password");
-        passwords += !label.size;
-        if (label.size)
-            json_array_append_new(tokens, json_string(text + 6));
     }
-    if (admin && u->own & RIGHT_ADMIN)
+    if (access_user_rights(&l->users.access, u) & u->own & RIGHT_ADMIN)
         word(&l->cells[4], "admin");
-    json_object_set_new(j, "enabled", json_boolean(!u->disabled));
-    json_object_set_new(j, "admin", json_boolean(admin));
-    json_object_set_new(j, "roles", roles);
-    json_object_set_new(j, "passwords", json_integer(passwords));
-    json_object_set_new(j, "tokens", tokens);
-    json_object_set_new(j, "rules",
-                        rule_items(&l->cells[4], l->users.survey.map, &u->rules,
-                                   u->own));
+    rule_items(&l->cells[4], l->users.survey.map, &u->rules, u->own);
     end_row(l, j);
 }
 
@@ -219,26 +197,15 @@ int user_list_tokens(struct cli *cli, const char *user)
 static void role_row(struct listing *l, const struct access_role *role,
                      bool ready)
 {
-    static const char *const names[] = {"operate", "keyspaces", "admin"};
-    json_t *j = json_object(), *rights = json_array();
-    unsigned users = 0;
+    json_t *j = role_json(&l->users.access, l->users.survey.map, role, ready);
     char text[16];
 
-    json_object_set_new(j, "name", item(&l->cells[0], role->name));
-    for (unsigned i = 0; i < l->users.access.n_users; i++)
-        users += access_user_has_role(&l->users.access.users[i], role->name);
-    snprintf(text, sizeof text, "%u", users);
+    buf_append(&l->cells[0], role->name.data, role->name.size);
+    snprintf(text, sizeof text, "%d",
+             (int)json_integer_value(json_object_get(j, "users")));
     word(&l->cells[1], text);
-    for (unsigned i = 0; i < ARRAY_LEN(names); i++)
-        if (role->rights & (unsigned)RIGHT_OPERATE << i)
-            json_array_append_new(rights,
-                                  item(&l->cells[2], slice_str(names[i])));
-    json_object_set_new(j, "ready_made", json_boolean(ready));
-    json_object_set_new(j, "users", json_integer(users));
-    json_object_set_new(j, "rights", rights);
-    json_object_set_new(j, "rules",
-                        rule_items(&l->cells[2], l->users.survey.map,
-                                   &role->rules, RIGHTS_OF_KEYS));
+    words(&l->cells[2], json_object_get(j, "rights"));
+    rule_items(&l->cells[2], l->users.survey.map, &role->rules, RIGHTS_OF_KEYS);
     end_row(l, j);
 }
 

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "client/cli/admin/change_map.h"
-#include "client/cli/admin/group_slots.h"
 #include "client/cli/admin/waiting.h"
 #include "client/cli/cluster/cmd_group.h"
 #include "client/cli/report.h"
+#include "client/view/group_slots.h"
 #include "proto/map/map_group.h"
 
 struct wish {

@@ -34,26 +34,6 @@ static const struct argp argp = {
     "only if the node has slow-keys set.",
 };
 
-static void print_json(struct cli *cli, const struct cluster_activity *a)
-{
-    json_t *j = json_object(), *missing = json_array();
-
-    for (unsigned i = 0; i < a->n_nodes; i++) {
-        const struct node_activity *n = &a->nodes[i];
-        json_t *one;
-        if (n->status == STATUS_OK)
-            continue;
-        one = json_object();
-        json_object_set_new(one, "node", json_integer(n->node));
-        json_set_bytes(one, "address", slice_str(n->address));
-        json_set_bytes(one, "error", slice_str(n->trouble));
-        json_array_append_new(missing, one);
-    }
-    json_object_set_new(j, "requests", slow_rows_json(a));
-    json_object_set_new(j, "missing_nodes", missing);
-    json_print(j, cli->out);
-}
-
 static void print_table(struct cli *cli, const struct cluster_activity *a)
 {
     slow_rows_print(a, false, cli->out);
@@ -82,7 +62,7 @@ int cmd_slow(struct cli *cli, int argc, char **argv)
         code = cluster_activity_check(cli, "slow", &a);
     }
     if (!code && cli->output == OUTPUT_JSON)
-        print_json(cli, &a);
+        json_print(slow_json(&a), cli->out);
     else if (!code)
         print_table(cli, &a);
     cluster_activity_release(&a);

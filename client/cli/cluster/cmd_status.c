@@ -1,7 +1,6 @@
 /* cmd_status.c - the command status: nodes and groups as they are now. */
 #include <argp.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,11 +9,10 @@
 #include "client/cli/admin/survey.h"
 #include "client/cli/cli.h"
 #include "client/cli/report.h"
+#include "client/view/status.h"
 #include "proto/alarm.h"
-#include "proto/map/map_recover.h"
 
 enum { KEY_MEMORY = 300 };
-enum { LOCK_SHOWN_MS = 1000 }; /* an ordinary round takes milliseconds */
 
 static const struct argp_option status_options[] = {
     {"memory", KEY_MEMORY, NULL, 0,
@@ -53,33 +51,14 @@ static const char *text_of(struct slice s, char *to, size_t size)
     return to;
 }
 
-/* What is resident and not counted: the program, buffers, what the allocator
- * keeps. Parts count what they have taken, which may not be resident yet. */
-static uint64_t other_bytes(const struct node_status *s)
-{
-    const struct node_memory *m = &s->memory;
-    uint64_t counted = m->unflushed + m->block_cache + m->row_caches +
-                       m->entry_cache + m->watches + m->sessions;
-
-    return s->resident_bytes - MIN_OF(counted, s->resident_bytes);
-}
-
 /* ---- tables ---- */
-
-/* Does another node than the map's answer at its address? */
-static bool is_impostor(const struct survey_node *n)
-{
-    return n->answered && n->in_map &&
-           !slice_equal(n->status.directory,
-                        slice_of(n->in_map->directory, ID_BYTES));
-}
 
 /* What the node says of itself, unless the map knows better. */
 static struct slice state_of(const struct survey_node *n)
 {
     if (!n->in_map || !slice_equal(n->status.state, slice_str("serving")))
         return n->status.state;
-    return slice_str(is_impostor(n)                      ? "foreign"
+    return slice_str(status_is_foreign(n)                ? "foreign"
                      : n->in_map->state == NODE_DRAINING ? "drained"
                      : n->in_map->state == NODE_LEAVING  ? "leaving"
                                                          : "serving");
@@ -133,7 +112,7 @@ static void memory_row(struct report *r, const struct survey_node *n)
     const struct node_memory *m = &s->memory;
     const uint64_t bytes[] = {s->resident_bytes, m->unflushed, m->block_cache,
                               m->row_caches, m->entry_cache, m->watches,
-                              m->sessions, other_bytes(s)};
+                              m->sessions, status_other_bytes(s)};
     char id[16], sizes[ARRAY_LEN(bytes)][16];
     const char *cells[1 + ARRAY_LEN(bytes)] = {id};
     size_t known = !n->answered ? 0 : s->has_memory ? ARRAY_LEN(bytes) : 1;
@@ -237,61 +216,11 @@ static void print_groups(struct cli *cli, const struct survey *s)
 
 /* ---- what is not normal ---- */
 
-static PRINTF(2, 3) void note(json_t *notes, const char *format, ...)
-{
-    char text[600];
-    va_list ap;
-
-    va_start(ap, format);
-    vsnprintf(text, sizeof text, format, ap);
-    va_end(ap);
-    json_array_append_new(notes, json_string(text));
-}
-
-static void note_node(json_t *notes, const struct survey_node *n)
-{
-    const struct map_node *m = n->in_map;
-
-    if (is_impostor(n))
-        note(notes, "node %u: %s answers at its address: see `coatcheck node "
-             "replace --help`", m->id,
-             n->status.cluster.size ? "another node" : "a node without data");
-    if (m->lost)
-        note(notes, "node %u: it was declared lost", m->id);
-    else if (m->state == NODE_DRAINING)
-        note(notes, "node %u: it is drained and leads no group until "
-             "`coatcheck node undrain %u` or its next start", m->id, m->id);
-    else if (m->state == NODE_LEAVING)
-        note(notes, "node %u: it is being removed: see `coatcheck plan`",
-             m->id);
-}
-
-/* States of the cluster, which no node reports as its own. */
-static json_t *cluster_notes(const struct survey *s)
-{
-    json_t *notes = json_array();
-
-    if (!s->map)
-        return notes;
-    if (s->map->restoring)
-        note(notes, "the cluster serves no clients: it is waiting for "
-                    "`coatcheck restore`");
-    if (map_is_recovering(s->map))
-        note(notes, "a recovery is not finished: run `coatcheck recover` "
-                    "again");
-    if (s->map->paused)
-        note(notes, "the cluster is paused: no replica is moved or replaced "
-                    "until `coatcheck resume`");
-    for (unsigned i = 0; i < s->n_nodes; i++)
-        note_node(notes, &s->nodes[i]);
-    return notes;
-}
-
 /* A line per note of the cluster, per node that does not answer, and per note
  * of one that does. */
 static void print_troubles(struct cli *cli, const struct survey *s)
 {
-    json_t *notes = cluster_notes(s);
+    json_t *notes = status_notes(s);
     const char *gap = "\n";
 
     for (size_t i = 0; i < json_array_size(notes); i++, gap = "")
@@ -374,194 +303,12 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
     alarms_print(s, cli->out);
 }
 
-/* ---- JSON ---- */
-
-static json_t *replica_json(const struct replica_status *r)
-{
-    json_t *j = json_object();
-
-    json_object_set_new(j, "group", json_integer(r->group));
-    json_object_set_new(j, "replica", json_u64(r->replica));
-    json_set_bytes(j, "role", r->role);
-    json_object_set_new(j, "term", json_u64(r->term));
-    json_object_set_new(j, "leader", json_integer(r->leader));
-    json_object_set_new(j, "first_index", json_u64(r->first_index));
-    json_object_set_new(j, "last_index", json_u64(r->last_index));
-    json_object_set_new(j, "commit_index", json_u64(r->commit_index));
-    json_object_set_new(j, "applied_index", json_u64(r->applied_index));
-    json_object_set_new(j, "durable_index", json_u64(r->durable_index));
-    json_object_set_new(j, "flushed_index", json_u64(r->flushed_index));
-    json_object_set_new(j, "store_bytes", json_u64(r->store_bytes));
-    json_object_set_new(j, "keys_estimate", json_u64(r->keys_estimate));
-    json_object_set_new(j, "lag_max",
-                        r->lag_known ? json_u64(r->lag_max) : json_null());
-    if (r->install_of) {
-        json_object_set_new(j, "install_bytes", json_u64(r->install_bytes));
-        json_object_set_new(j, "install_of", json_u64(r->install_of));
-    }
-    return j;
-}
-
-static void node_lists(json_t *j, const struct node_status *s)
-{
-    json_t *replicas = json_array(), *peers = json_array(),
-           *notes = json_array();
-
-    for (unsigned i = 0; i < s->n_replicas; i++)
-        json_array_append_new(replicas, replica_json(&s->replicas[i]));
-    for (unsigned i = 0; i < s->n_peers_up; i++)
-        json_array_append_new(peers, json_integer(s->peers_up[i]));
-    for (unsigned i = 0; i < s->n_notes; i++)
-        json_array_append_new(notes,
-                              json_stringn((const char *)s->notes[i].data,
-                                           s->notes[i].size));
-    json_object_set_new(j, "peers_up", peers);
-    json_object_set_new(j, "notes", notes);
-    json_object_set_new(j, "replicas", replicas);
-}
-
-static json_t *memory_json(const struct node_status *s)
-{
-    const struct node_memory *m = &s->memory;
-    json_t *j = json_object();
-
-    json_object_set_new(j, "unflushed_bytes", json_u64(m->unflushed));
-    json_object_set_new(j, "block_cache_bytes", json_u64(m->block_cache));
-    json_object_set_new(j, "row_caches_bytes", json_u64(m->row_caches));
-    json_object_set_new(j, "entry_cache_bytes", json_u64(m->entry_cache));
-    json_object_set_new(j, "watches_bytes", json_u64(m->watches));
-    json_object_set_new(j, "sessions_bytes", json_u64(m->sessions));
-    json_object_set_new(j, "other_bytes", json_u64(other_bytes(s)));
-    return j;
-}
-
-static json_t *node_json(const struct survey_node *n)
-{
-    const struct node_status *s = &n->status;
-    json_t *j = json_object();
-    char id[33];
-
-    json_object_set_new(j, "node", json_integer(n->answered ? s->node
-                                   : n->in_map ? n->in_map->id : 0));
-    json_object_set_new(j, "address", json_string(n->text));
-    json_object_set_new(j, "reachable", json_boolean(n->answered));
-    if (!n->answered) {
-        json_object_set_new(j, "error", json_string(n->trouble));
-        return j;
-    }
-    id_format(s->directory.data, id);
-    json_object_set_new(j, "directory", json_string(id));
-    json_set_bytes(j, "state", s->state);
-    json_object_set_new(j, "drained", json_boolean(n->in_map &&
-                                      n->in_map->state == NODE_DRAINING));
-    json_set_bytes(j, "version", s->version);
-    json_set_bytes(j, "client_address", s->client_address);
-    json_set_bytes(j, "peer_address", s->peer_address);
-    json_object_set_new(j, "uptime_ms", json_u64(s->uptime_ms));
-    json_object_set_new(j, "boot_count", json_u64(s->boot_count));
-    json_object_set_new(j, "map_epoch", json_u64(s->map_epoch));
-    json_object_set_new(j, "resident_bytes", json_u64(s->resident_bytes));
-    json_object_set_new(j, "memory",
-                        s->has_memory ? memory_json(s) : json_null());
-    json_object_set_new(j, "wal_bytes", json_u64(s->wal_bytes));
-    json_object_set_new(j, "wal_syncs", json_u64(s->wal_syncs));
-    json_object_set_new(j, "requests", json_u64(s->requests));
-    alarms_set_json(j, s);
-    node_lists(j, s);
-    return j;
-}
-
-static json_t *groups_json(const struct survey *s)
-{
-    json_t *list = json_array();
-
-    for (unsigned i = 0; s->map && i < s->map->n_groups; i++) {
-        struct survey_group v = survey_group(s, i);
-        const struct map_group *g = &s->map->groups[i];
-        json_t *j = json_object();
-        json_object_set_new(j, "group", json_integer(g->id));
-        json_object_set_new(j, "slots",
-                            json_integer(map_slots_of(s->map, g->id)));
-        json_object_set_new(j, "leader", json_integer(v.leader));
-        json_object_set_new(j, "replicas", json_integer(g->n_replicas));
-        json_object_set_new(j, "replicas_up", json_integer(v.replicas_up));
-        json_object_set_new(j, "term", json_u64(v.term));
-        json_object_set_new(j, "commit_index", json_u64(v.commit));
-        json_object_set_new(j, "applied_min", json_u64(v.applied_min));
-        json_object_set_new(j, "lag",
-                            v.lag_known ? json_u64(v.lag) : json_null());
-        json_object_set_new(j, "bytes", json_u64(v.bytes));
-        json_object_set_new(j, "keys_estimate", json_u64(v.keys));
-        json_array_append_new(list, j);
-    }
-    return list;
-}
-
-static void print_json(struct cli *cli, const struct survey *s, bool healthy)
-{
-    json_t *j = json_object(), *nodes = json_array();
-    char id[33];
-
-    if (s->map) {
-        id_format(s->map->cluster, id);
-        json_object_set_new(j, "cluster", json_string(id));
-        json_object_set_new(j, "epoch", json_u64(s->map->epoch));
-    } else {
-        json_object_set_new(j, "cluster", json_null());
-    }
-    json_object_set_new(j, "healthy", json_boolean(healthy));
-    for (unsigned i = 0; i < s->n_nodes; i++)
-        json_array_append_new(nodes, node_json(&s->nodes[i]));
-    json_object_set_new(j, "notes", cluster_notes(s));
-    json_object_set_new(j, "nodes", nodes);
-    json_object_set_new(j, "groups", groups_json(s));
-    json_object_set_new(j, "locks", slot_locks_json(s, LOCK_SHOWN_MS));
-    json_print(j, cli->out);
-}
-
 /* ---- the command ---- */
-
-/* Does no replica lack more than what is on its way while clients write? Each
- * figure is of one node at one moment: nodes answer at different ones. A
- * leader remembers how far a replica was before its node was restarted, so the
- * replica has to know of a leader, too. */
-static bool is_in_step(const struct survey *s, const struct map_group *g,
-                       const struct survey_group *v)
-{
-    enum { IN_STEP_ENTRIES = 256 };
-
-    for (unsigned i = 0; i < g->n_replicas; i++) {
-        const struct replica_status *r =
-            survey_replica(s, g->replicas[i].node, g->id);
-        if (!r || !r->leader ||
-            r->last_index > r->applied_index + IN_STEP_ENTRIES)
-            return false;
-    }
-    return v->lag_known && v->lag <= IN_STEP_ENTRIES;
-}
-
-static bool is_healthy(const struct survey *s)
-{
-    if (!s->map)
-        return false;
-    for (unsigned i = 0; i < s->n_nodes; i++)
-        if (!s->nodes[i].answered || s->nodes[i].status.health.unready.size ||
-            is_impostor(&s->nodes[i]))
-            return false;
-    for (unsigned i = 0; i < s->map->n_groups; i++) {
-        const struct map_group *g = &s->map->groups[i];
-        struct survey_group v = survey_group(s, i);
-        if (!v.leader || v.replicas_up < g->n_replicas ||
-            !is_in_step(s, g, &v))
-            return false;
-    }
-    return true;
-}
 
 int cmd_status(struct cli *cli, int argc, char **argv)
 {
     struct survey s;
-    bool healthy, memory = false;
+    bool memory = false;
     int code;
 
     if (cli_parse(cli, &status_argp, argc, argv, &memory))
@@ -576,12 +323,9 @@ int cmd_status(struct cli *cli, int argc, char **argv)
         if (s.nodes[i].answered && /* before it advises `cluster init` */
             survey_await_callers(s.nodes[i].status.uptime_ms))
             survey_nodes(cli, &s);
-    for (unsigned i = 0; i < s.n_nodes; i++)
-        if (is_impostor(&s.nodes[i])) /* its replicas are not the map's */
-            s.nodes[i].status.n_replicas = 0;
-    healthy = is_healthy(&s);
+    status_ignore_foreign(&s);
     if (cli->output == OUTPUT_JSON)
-        print_json(cli, &s, healthy);
+        json_print(status_json(&s, true), cli->out);
     else
         print_tables(cli, &s, memory);
     survey_release(&s);

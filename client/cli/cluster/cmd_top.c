@@ -7,10 +7,10 @@
 #include <time.h>
 #include <uv.h>
 
-#include "client/cli/admin/node_load.h"
 #include "client/cli/admin/slow_rows.h"
 #include "client/cli/parse.h"
 #include "client/cli/words.h"
+#include "client/view/node_load.h"
 
 enum {
     KEY_ONCE = 300,
@@ -205,15 +205,9 @@ static void print_screen(const struct top *t,
 
 /* ---- JSON ---- */
 
-static void set_rounded(json_t *j, const char *name, double v)
-{
-    json_object_set_new(j, name, json_integer(llround(v)));
-}
-
 static json_t *node_json(const struct top *t, const struct node_activity *n)
 {
     json_t *j = json_object();
-    struct node_load l;
 
     json_object_set_new(j, "node", json_integer(n->node));
     json_set_bytes(j, "address", slice_str(n->address));
@@ -221,20 +215,7 @@ static json_t *node_json(const struct top *t, const struct node_activity *n)
         json_set_bytes(j, "error", slice_str(n->trouble));
         return j;
     }
-    if (node_load_of(&t->before, n, &l)) {
-        set_rounded(j, "requests_per_second", l.requests_per_s);
-        set_rounded(j, "errors_per_second", l.errors_per_s);
-        set_rounded(j, "slow_per_second", l.slow_per_s);
-        set_rounded(j, "p50_us", l.p50_us);
-        set_rounded(j, "p99_us", l.p99_us);
-        set_rounded(j, "syncs_per_second", l.syncs_per_s);
-        set_rounded(j, "sync_p99_us", l.sync_p99_us);
-        set_rounded(j, "cpu_percent", l.cpu_percent);
-    }
-    json_object_set_new(j, "resident_bytes",
-                        json_u64(n->activity.resident_bytes));
-    set_rounded(j, "connections", (double)n->activity.connections);
-    set_rounded(j, "leads", (double)n->activity.leaders);
+    node_load_set_json(j, &t->before, n);
     return j;
 }
 
@@ -248,7 +229,8 @@ static void print_json(const struct cli *cli, const struct top *t,
     for (unsigned i = 0; i < n; i++) {
         json_t *one = json_object();
         json_set_bytes(one, "name", v[i].name);
-        set_rounded(one, "requests_per_second", v[i].requests_per_s);
+        json_object_set_new(one, "requests_per_second",
+                            json_integer(llround(v[i].requests_per_s)));
         json_array_append_new(busy, one);
     }
     json_object_set_new(j, "time_ms", json_u64((uint64_t)time(NULL) * 1000));

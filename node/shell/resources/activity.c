@@ -9,6 +9,7 @@
 #include "node/core/vitals.h"
 #include "node/shell/loop_tour.h"
 #include "node/shell/node.h"
+#include "node/shell/security/certificates.h"
 
 uint64_t activity_resident_bytes(void)
 {
@@ -38,15 +39,31 @@ struct gathering {
     struct origin to;
     activity_done *done;
     uint32_t slow_max;
+    uint64_t disk_free, certificate_expires_ms;
     struct meter meter;
     struct shard_vitals shards;
     struct buf keyspaces; /* struct keyspace_meter_row, from all loops */
 };
 
+static void add_node(const struct node *n, struct gathering *g)
+{
+    struct certificates_state s;
+    int64_t first;
+
+    certificates_state(n, &s);
+    first = MIN_OF(s.expiry.own, s.expiry.authority);
+    if (s.http_expiry)
+        first = MIN_OF(first, s.http_expiry);
+    g->certificate_expires_ms = (uint64_t)first * 1000;
+    g->disk_free = n->disk_free;
+}
+
 static void visit(struct loop *l, struct loop_tour *t)
 {
     struct gathering *g = CONTAINER_OF(t, struct gathering, tour);
 
+    if (l->index == 0)
+        add_node(l->node, g);
     meter_merge(&g->meter, &l->meter);
     if (l->shard)
         vitals_add(l->shard, &g->shards);
@@ -58,11 +75,12 @@ static void visit(struct loop *l, struct loop_tour *t)
 
 /* ---- the result ---- */
 
+/* Waits and plans are polled for, so they do not count as load. */
 static void add_meter(const struct meter *m, struct activity *a)
 {
     for (const struct meter_door *d = m->doors; d < m->doors + DOORS_MAX; d++) {
         for (unsigned op = 0; op < OP_NEXT; op++)
-            a->requests += op == OP_AWAIT ? 0 : d->requests[op];
+            a->requests += op == OP_AWAIT || op == OP_PLAN ? 0 : d->requests[op];
         a->connections += d->traffic.opened - d->traffic.closed;
         a->slow_requests += d->slow;
     }
@@ -70,6 +88,8 @@ static void add_meter(const struct meter *m, struct activity *a)
         a->errors += m->errors[i];
     for (unsigned i = 0; i < METER_KINDS; i++)
         latency_buckets_merge(&a->durations, &m->requests[i]);
+    a->reads = m->requests[METER_READ];
+    a->writes = m->requests[METER_WRITE];
     a->syncs = m->sync;
 }
 
@@ -108,6 +128,8 @@ static void finish(struct loop *l, struct loop_tour *t)
         .uptime_us = node_now_us().us - l->node->started_ms * 1000,
         .cpu_us = cpu_us(),
         .resident_bytes = activity_resident_bytes(),
+        .disk_free_bytes = g->disk_free,
+        .certificate_expires_ms = g->certificate_expires_ms,
         .leaders = g->shards.roles[VITAL_LEADER]};
     struct buf slow = {0};
     unsigned n = slow_log_read(&l->node->slow_log, g->slow_max, &slow);

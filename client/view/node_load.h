@@ -1,9 +1,9 @@
 /* node_load.h - rates and percentiles, from two samples of a cluster's
  * activity. Pure. */
-#ifndef CLIENT_CLI_ADMIN_NODE_LOAD_H
-#define CLIENT_CLI_ADMIN_NODE_LOAD_H
+#ifndef CLIENT_VIEW_NODE_LOAD_H
+#define CLIENT_VIEW_NODE_LOAD_H
 
-#include "client/cli/admin/activity.h"
+#include "client/view/activity.h"
 
 struct node_load {
     double requests_per_s, errors_per_s, slow_per_s, syncs_per_s;
@@ -14,6 +14,22 @@ struct node_load {
 /* False: `now` has not answered, or `before` has no sample of its process. */
 bool node_load_of(const struct cluster_activity *before,
                   const struct node_activity *now, struct node_load *out);
+/* Add the figures of a node that has answered to `j`. */
+void node_load_set_json(json_t *j, const struct cluster_activity *before,
+                        const struct node_activity *n);
+
+struct percentiles {
+    double p50_us, p99_us; /* 0: there were none */
+};
+
+struct cluster_load {
+    unsigned nodes;                         /* that are in both samples */
+    double requests, reads, writes, errors; /* per second */
+    struct percentiles read, write, sync;
+};
+
+struct cluster_load cluster_load_of(const struct cluster_activity *before,
+                                    const struct cluster_activity *now);
 
 struct keyspace_load {
     struct slice name; /* borrows from `now` */

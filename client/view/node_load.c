@@ -1,6 +1,7 @@
 /* node_load.c - see node_load.h. */
-#include "client/cli/admin/node_load.h"
+#include "client/view/node_load.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 /* NULL: there is none, or the node has restarted since. */
@@ -58,6 +59,76 @@ bool node_load_of(const struct cluster_activity *before,
         .sync_p99_us = latency_buckets_quantile(&syncs, 0.99),
         .cpu_percent = per_second(increase(a->cpu_us, b->cpu_us), a, b) / 1e4};
     return true;
+}
+
+static void set_rounded(json_t *j, const char *name, double v)
+{
+    json_object_set_new(j, name, json_integer(llround(v)));
+}
+
+void node_load_set_json(json_t *j, const struct cluster_activity *before,
+                        const struct node_activity *n)
+{
+    struct node_load l;
+
+    if (node_load_of(before, n, &l)) {
+        set_rounded(j, "requests_per_second", l.requests_per_s);
+        set_rounded(j, "errors_per_second", l.errors_per_s);
+        set_rounded(j, "slow_per_second", l.slow_per_s);
+        set_rounded(j, "p50_us", l.p50_us);
+        set_rounded(j, "p99_us", l.p99_us);
+        set_rounded(j, "syncs_per_second", l.syncs_per_s);
+        set_rounded(j, "sync_p99_us", l.sync_p99_us);
+        set_rounded(j, "cpu_percent", l.cpu_percent);
+    }
+    json_object_set_new(j, "resident_bytes",
+                        json_u64(n->activity.resident_bytes));
+    set_rounded(j, "connections", (double)n->activity.connections);
+    set_rounded(j, "leads", (double)n->activity.leaders);
+}
+
+/* ---- all nodes ---- */
+
+/* Returns how many were added. */
+static uint64_t add_between(struct latency_buckets *sum,
+                            const struct latency_buckets *from,
+                            const struct latency_buckets *to)
+{
+    struct latency_buckets d = between(from, to);
+
+    latency_buckets_merge(sum, &d);
+    return latency_buckets_count(&d);
+}
+
+static struct percentiles percentiles_of(const struct latency_buckets *d)
+{
+    return (struct percentiles){latency_buckets_quantile(d, 0.5),
+                                latency_buckets_quantile(d, 0.99)};
+}
+
+struct cluster_load cluster_load_of(const struct cluster_activity *before,
+                                    const struct cluster_activity *now)
+{
+    struct latency_buckets reads = {0}, writes = {0}, syncs = {0};
+    struct cluster_load l = {0};
+
+    for (unsigned i = 0; i < now->n_nodes; i++) {
+        const struct activity *a = earlier(before, &now->nodes[i]);
+        const struct activity *b = &now->nodes[i].activity;
+        if (!a)
+            continue;
+        l.nodes++;
+        l.requests += per_second(increase(a->requests, b->requests), a, b);
+        l.errors += per_second(increase(a->errors, b->errors), a, b);
+        l.reads += per_second(add_between(&reads, &a->reads, &b->reads), a, b);
+        l.writes +=
+            per_second(add_between(&writes, &a->writes, &b->writes), a, b);
+        add_between(&syncs, &a->syncs, &b->syncs);
+    }
+    l.read = percentiles_of(&reads);
+    l.write = percentiles_of(&writes);
+    l.sync = percentiles_of(&syncs);
+    return l;
 }
 
 /* ---- keyspaces ---- */

@@ -1,8 +1,8 @@
 /* group_slots.h - how many slots still have to move because of some groups. */
-#ifndef CLIENT_CLI_ADMIN_GROUP_SLOTS_H
-#define CLIENT_CLI_ADMIN_GROUP_SLOTS_H
+#ifndef CLIENT_VIEW_GROUP_SLOTS_H
+#define CLIENT_VIEW_GROUP_SLOTS_H
 
-#include "client/cli/admin/survey.h"
+#include "client/view/survey.h"
 
 /* These: one, or all from an id on. */
 struct group_choice {

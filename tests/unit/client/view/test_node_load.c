@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "client/cli/admin/node_load.h"
+#include "client/view/node_load.h"
 
 /* Would break: `top` shows totals as rates, or nonsense after a restart. */
 static void rates_cover_the_time_between_the_samples(void **state UNUSED)

@@ -1,5 +1,5 @@
 /* group_slots.c - see group_slots.h. */
-#include "client/cli/admin/group_slots.h"
+#include "client/view/group_slots.h"
 
 #include <stdlib.h>
 

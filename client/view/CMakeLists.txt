@@ -1,0 +1,6 @@
+# What the command line and the daemon's console both show of a cluster.
+pkg_check_modules(VIEW_JSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
+
+add_library(coat_view STATIC activity.c group_slots.c json.c locks.c
+  node_load.c plan.c status.c survey.c users.c)
+target_link_libraries(coat_view PUBLIC coat_proto PkgConfig::VIEW_JSON m)

@@ -1,0 +1,23 @@
+/* plan.h - the progress of a cluster's plan, and the plan in JSON. */
+#ifndef CLIENT_VIEW_PLAN_H
+#define CLIENT_VIEW_PLAN_H
+
+#include "client/view/json.h"
+#include "client/view/survey.h"
+#include "proto/codec/plan_reply.h"
+
+/* Is a replica being created? */
+bool plan_is_copying(const struct plan_line *l);
+/* How much has come of a replica that is made; or how much a coming one will
+ * copy: nodes know that better than the plan, which goes by what is flushed. */
+void plan_measure_line(const struct survey *s, struct plan_line *l);
+/* "now", "waiting" or "next". */
+const char *plan_when(enum plan_line_kind kind);
+/* What is still to be copied. */
+uint64_t plan_bytes_ahead(const struct plan_reply *m);
+/* Add the progress of a move of slots to `row`, if it is copying. */
+void plan_progress_json(const struct plan_line *l, json_t *row);
+/* The document of `coatcheck -o json plan`. */
+json_t *plan_json(const struct plan_reply *m);
+
+#endif

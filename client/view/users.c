@@ -1,0 +1,81 @@
+/* users.c - see users.h. */
+#include "client/view/users.h"
+
+const char *rule_right_name(const struct access_rule *rule)
+{
+    static const char *const names[] = {"", "read", "write", "read-write"};
+
+    return names[rule->rights & RIGHTS_OF_KEYS];
+}
+
+const char *rule_keyspace_name(const struct cluster_map *map,
+                               const struct access_rule *rule)
+{
+    const struct map_keyspace *k = map_keyspace_find(map, rule->keyspace);
+
+    return rule->everywhere                   ? "*"
+           : k && k->state == KEYSPACE_ACTIVE ? k->name
+                                              : "(dropped)";
+}
+
+static json_t *name_json(struct slice name)
+{
+    return json_stringn((const char *)name.data, name.size);
+}
+
+/* Only the rights in `mask` count. */
+static json_t *rules_json(const struct cluster_map *map,
+                          const struct access_rules *rules, unsigned mask)
+{
+    struct reader r = reader_of(rules->bytes);
+    json_t *all = json_array(), *j;
+    struct access_rule rule;
+
+    while (access_rule_next(&r, &rule)) {
+        rule.rights &= mask & RIGHTS_OF_KEYS;
+        if (!rule.rights)
+            continue;
+        j = json_pack("{ssss}", "right", rule_right_name(&rule), "keyspace",
+                      rule_keyspace_name(map, &rule));
+        json_set_bytes(j, "prefix", rule.prefix);
+        json_array_append_new(all, j);
+    }
+    return all;
+}
+
+json_t *user_json(const struct access *a, const struct cluster_map *map,
+                  const struct access_user *u)
+{
+    json_t *roles = json_array(), *tokens = json_array();
+    bool admin = access_user_rights(a, u) & RIGHT_ADMIN;
+    int passwords = 0;
+
+    for (unsigned i = 0; i < u->n_roles; i++)
+        json_array_append_new(roles, name_json(u->roles[i]));
+    for (unsigned i = 0; i < u->n_secrets; i++)
+        if (u->secrets[i].label.size)
+            json_array_append_new(tokens, name_json(u->secrets[i].label));
+        else
+            passwords++;
+    return json_pack("{so sb sb so si so so}", "name", name_json(u->name),
+                     "enabled", !u->disabled, "admin", admin, "roles", roles,
+                     "passwords", passwords, "tokens", tokens, "rules",
+                     rules_json(map, &u->rules, u->own));
+}
+
+json_t *role_json(const struct access *a, const struct cluster_map *map,
+                  const struct access_role *role, bool ready_made)
+{
+    static const char *const names[] = {"operate", "keyspaces", "admin"};
+    json_t *rights = json_array();
+    int users = 0;
+
+    for (unsigned i = 0; i < a->n_users; i++)
+        users += access_user_has_role(&a->users[i], role->name);
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+        if (role->rights & (unsigned)RIGHT_OPERATE << i)
+            json_array_append_new(rights, json_string(names[i]));
+    return json_pack("{so sb si so so}", "name", name_json(role->name),
+                     "ready_made", ready_made, "users", users, "rights", rights,
+                     "rules", rules_json(map, &role->rules, RIGHTS_OF_KEYS));
+}
