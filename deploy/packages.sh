@@ -8,12 +8,12 @@ BUILD_PACKAGES=(
     libyaml-dev libjansson-dev libsmartcols-dev libedit-dev
     libisal-dev libxxhash-dev zlib1g-dev libssl-dev libcrypt-dev
     uthash-dev libbsd-dev libjemalloc-dev libsystemd-dev
-    liblua5.1-0-dev lua-cjson-dev lua-bitop-dev
+    liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjs-chart.js
 )
 # Those of them that the library and the command line do without.
 SERVER_PACKAGES=(
     g++ librocksdb-dev libyaml-dev libjemalloc-dev libsystemd-dev
-    liblua5.1-0-dev lua-cjson-dev lua-bitop-dev
+    liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjs-chart.js
 )
 TEST_PACKAGES=(
     libcmocka-dev clang clang-format libclang-rt-dev python3 git strace

@@ -103,6 +103,7 @@ add_library(coat_front STATIC
   front/redis/tracking/tracking.c
   front/redis/pubsub/slow_peers.c)
 target_link_libraries(coat_front PUBLIC coat_shell)
+include(front/http/console/console.cmake)
 
 add_executable(coatcheckd main.c config.c config_file.c settings.c)
 target_compile_definitions(coatcheckd PRIVATE

@@ -17,7 +17,8 @@ static struct cluster_map *as_if_ready(const struct cluster_map *map)
     return m;
 }
 
-static uint64_t bytes_of(const struct survey *s, uint32_t group, unsigned slots)
+uint64_t group_slots_bytes(const struct survey *s, uint32_t group,
+                           unsigned slots)
 {
     const struct map_group *g = s ? map_group_find(s->map, group) : NULL;
     unsigned owned = g ? map_slots_of(s->map, group) : 0;
@@ -53,7 +54,7 @@ unsigned group_flows(const struct cluster_map *map, const struct survey *s,
                                            group_is_chosen(c, wanted[i])))
             flow_of(out, &n, map->owner[i], wanted[i])->slots++;
     for (unsigned i = 0; i < n; i++)
-        (*out)[i].bytes = bytes_of(s, (*out)[i].from, (*out)[i].slots);
+        (*out)[i].bytes = group_slots_bytes(s, (*out)[i].from, (*out)[i].slots);
     map_free(m);
     return n;
 }

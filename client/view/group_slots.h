@@ -30,4 +30,8 @@ unsigned group_flows(const struct cluster_map *map, const struct survey *s,
 unsigned group_slots_left(const struct cluster_map *map,
                           const struct group_choice *c);
 
+/* An estimate of the bytes in so many of a group's slots. */
+uint64_t group_slots_bytes(const struct survey *s, uint32_t group,
+                           unsigned slots);
+
 #endif

@@ -122,6 +122,9 @@ and its service.")
   # It is linked in (raft/CMakeLists.txt).
   install(FILES /usr/share/doc/libraft-dev/copyright RENAME copyright.libraft
     DESTINATION share/doc/coatcheck-server)
+  # It is embedded in the daemon, for the console.
+  install(FILES /usr/share/doc/libjs-chart.js/copyright RENAME copyright.chartjs
+    DESTINATION share/doc/coatcheck-server)
 endif()
 
 # ---- CPack ----

@@ -80,7 +80,8 @@ static void add_meter(const struct meter *m, struct activity *a)
 {
     for (const struct meter_door *d = m->doors; d < m->doors + DOORS_MAX; d++) {
         for (unsigned op = 0; op < OP_NEXT; op++)
-            a->requests += op == OP_AWAIT || op == OP_PLAN ? 0 : d->requests[op];
+            if (op != OP_AWAIT && op != OP_PLAN)
+                a->requests += d->requests[op];
         a->connections += d->traffic.opened - d->traffic.closed;
         a->slow_requests += d->slow;
     }

@@ -51,7 +51,9 @@ void meter_reply(struct meter *m, const struct effect *e, uint32_t self,
     enum op op = e->reply.op;
     uint32_t took = us - e->reply.to.at;
 
-    if (op != OP_AWAIT && (op != OP_WATCH || r->status != STATUS_CANCELLED))
+    /* An open console polls for the plan, also while there is no leader. */
+    if (op != OP_AWAIT && op != OP_PLAN &&
+        (op != OP_WATCH || r->status != STATUS_CANCELLED))
         count_end(m, r->status);
     if (!e->reply.to.at)
         return;

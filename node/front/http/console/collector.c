@@ -1,0 +1,157 @@
+/* collector.c - see collector.h. */
+#include "node/front/http/console/collector.h"
+
+#include <stdlib.h>
+
+#include "client/view/status.h"
+#include "node/front/http/console/cluster_json.h"
+#include "node/front/http/console/history.h"
+#include "node/front/http/console/sampler.h"
+#include "node/shell/node.h"
+
+enum {
+    INTERVAL_MS = 1000,
+    /* A page that polls once a second should not get the same sample twice. */
+    FRESH_MS = 800,
+    /* Samples for the history alone. Every node takes them, so they are less
+     * frequent in a large cluster. */
+    IDLE_MS = 5000,
+    IDLE_MS_PER_NODE = 500,
+    WAITING_MAX = 1024,
+};
+
+struct collector {
+    struct sampler sampler;
+    struct history history;
+    struct blob *texts[DOCUMENTS]; /* of the latest sample; NULL: not made */
+    struct collector_request *waiting[WAITING_MAX];
+    unsigned n_waiting;
+};
+
+struct blob *document_text(json_t *j)
+{
+    char *text = json_dumps(j, JSON_COMPACT | JSON_REAL_PRECISION(6));
+    struct blob *b;
+
+    if (!text)
+        abort();
+    b = blob_new(strlen(text) + 1);
+    memcpy(b->data, text, b->size);
+    b->data[b->size - 1] = '\n';
+    free(text);
+    json_decref(j);
+    return b;
+}
+
+static struct blob *text_for(struct collector *c,
+                             const struct collector_request *q)
+{
+    const struct sampler *s = &c->sampler;
+    enum document d = q->document;
+
+    if (d == DOCUMENT_SERIES)
+        return document_text(history_json(&c->history, q->after_ms));
+    if (!c->texts[d])
+        c->texts[d] = document_text(
+            d == DOCUMENT_STATUS ? status_json(&s->now.survey, true)
+            : d == DOCUMENT_SLOW ? slow_json(&s->now.activity)
+                                 : cluster_json(&s->before, &s->now));
+    return blob_ref(c->texts[d]);
+}
+
+static void forget_texts(struct collector *c)
+{
+    for (unsigned i = 0; i < DOCUMENTS; i++) {
+        blob_unref(c->texts[i]);
+        c->texts[i] = NULL;
+    }
+}
+
+static void answer(struct collector *c, struct collector_request *q,
+                   enum status st)
+{
+    struct loop *l = c->sampler.l;
+
+    q->status = l->closing ? STATUS_UNAVAILABLE : st;
+    q->text = q->status == STATUS_OK ? text_for(c, q) : NULL;
+    post_to(l, q->from, &q->post);
+}
+
+static void answer_all(struct collector *c)
+{
+    while (c->n_waiting)
+        answer(c, c->waiting[--c->n_waiting], STATUS_OK);
+    post_flush(c->sampler.l);
+}
+
+static void on_sampled(struct sampler *s)
+{
+    struct collector *c = CONTAINER_OF(s, struct collector, sampler);
+    const struct history_point p = {
+        s->now.wall_ms, cluster_load_of(&s->before.activity, &s->now.activity)};
+
+    if (p.load.nodes)
+        history_add(&c->history, &p);
+    forget_texts(c);
+    if (s->now.full)
+        answer_all(c);
+}
+
+static uint64_t age_ms(const struct sampler *s)
+{
+    return s->round ? node_now().ms - s->now.began_ms : UINT64_MAX;
+}
+
+static void sample_if_due(struct collector *c)
+{
+    struct sampler *s = &c->sampler;
+    unsigned idle_ms =
+        MAX_OF((unsigned)IDLE_MS, s->now.survey.n_nodes * IDLE_MS_PER_NODE);
+
+    if (s->busy || age_ms(s) < INTERVAL_MS)
+        return;
+    if (c->n_waiting)
+        sampler_begin(s, true);
+    else if (s->l->node->o.http_console && s->l->shard && age_ms(s) >= idle_ms)
+        sampler_begin(s, false);
+}
+
+void collector_ask(struct collector *c, struct collector_request *q)
+{
+    const struct sampler *s = &c->sampler;
+
+    if (s->l->closing || q->document == DOCUMENT_SERIES ||
+        (!s->busy && s->now.full && age_ms(s) < FRESH_MS)) {
+        answer(c, q, STATUS_OK);
+    } else if (c->n_waiting == WAITING_MAX) {
+        answer(c, q, STATUS_BUSY);
+    } else {
+        c->waiting[c->n_waiting++] = q;
+        sample_if_due(c);
+    }
+}
+
+void collector_tick(struct collector *c)
+{
+    sampler_tick(&c->sampler);
+    if (c->sampler.l->closing)
+        answer_all(c);
+    else
+        sample_if_due(c);
+}
+
+struct collector *collector_new(struct loop *main)
+{
+    struct collector *c = xcalloc(1, sizeof *c);
+
+    c->sampler.l = main;
+    c->sampler.done = on_sampled;
+    return c;
+}
+
+void collector_free(struct collector *c)
+{
+    sampler_release(&c->sampler);
+    forget_texts(c);
+    free(c);
+}

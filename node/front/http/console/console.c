@@ -1,0 +1,206 @@
+/* console.c - see console.h. */
+#include "node/front/http/console/console.h"
+
+#include <stdlib.h>
+
+#include "node/front/authorize.h"
+#include "node/front/http/console/collector.h"
+#include "node/front/http/console/map_json.h"
+#include "proto/slot.h"
+
+enum { TIME_DIGITS_MAX = 18 };
+
+/* `right` 0: any login. False: the exchange has ended with an error. */
+static bool allows(struct exchange *x, unsigned right, const char *what)
+{
+    const char *why = NULL;
+    enum status st = authorize_allows(exchange_pass(x), right, what, &why);
+
+    if (st != STATUS_OK)
+        exchange_fail(x, st, why);
+    return st == STATUS_OK;
+}
+
+/* ---- from the collector ---- */
+
+struct pending {
+    struct collector_request request;
+    struct exchange *x; /* NULL: cancelled */
+};
+
+static void on_cancel(void *user)
+{
+    struct pending *p = user;
+
+    p->x = NULL;
+}
+
+/* The viewer may have lost the right in the meantime. */
+static void deliver(struct exchange *x, const struct collector_request *q)
+{
+    if (q->status == STATUS_BUSY)
+        exchange_fail(x, q->status, "too many status requests are in progress");
+    else if (q->status != STATUS_OK)
+        exchange_fail(x, q->status, "this node is stopping");
+    else if (allows(x, RIGHT_OPERATE, "STATUS"))
+        exchange_json(x, 200, blob_slice(q->text));
+}
+
+static void run_answer(struct loop *l UNUSED, struct post *post)
+{
+    struct pending *p = CONTAINER_OF(post, struct pending, request.post);
+
+    if (p->x)
+        deliver(p->x, &p->request);
+    blob_unref(p->request.text);
+    free(p);
+}
+
+static void run_ask(struct loop *main, struct post *post)
+{
+    post->run = run_answer;
+    collector_ask(http_of(main)->collector,
+                  CONTAINER_OF(post, struct collector_request, post));
+}
+
+static void ask(struct exchange *x, enum document document, uint64_t after_ms)
+{
+    static const struct exchange_events events = {.cancel = on_cancel};
+    struct loop *l = exchange_loop(x);
+    struct pending *p;
+
+    if (!allows(x, RIGHT_OPERATE, "STATUS"))
+        return;
+    if (post_behind(l->node)) {
+        exchange_fail(x, STATUS_BUSY, NULL);
+        return;
+    }
+    p = xmalloc(sizeof *p);
+    p->x = x;
+    p->request = (struct collector_request){
+        .post = {.run = run_ask, .bytes = sizeof *p},
+        .from = l, .document = document, .after_ms = after_ms};
+    exchange_defer(x, &events, p);
+    post_to(l, &l->node->loops[0], &p->request.post);
+    post_flush(l);
+}
+
+void console_status(struct exchange *x, const struct http_request *r UNUSED)
+{
+    ask(x, DOCUMENT_STATUS, 0);
+}
+
+void console_cluster(struct exchange *x, const struct http_request *r UNUSED)
+{
+    ask(x, DOCUMENT_CLUSTER, 0);
+}
+
+void console_slow(struct exchange *x, const struct http_request *r UNUSED)
+{
+    ask(x, DOCUMENT_SLOW, 0);
+}
+
+void console_series(struct exchange *x, const struct http_request *r)
+{
+    struct slice text;
+    uint64_t after = 0;
+
+    if (!http_parameter(r, "after", &text))
+        text = slice_str("0");
+    for (size_t i = 0; i < text.size; i++) {
+        if (i == TIME_DIGITS_MAX || text.data[i] < '0' || text.data[i] > '9') {
+            exchange_fail(x, STATUS_INVALID,
+                          "after must be a Unix time in milliseconds");
+            return;
+        }
+        after = after * 10 + (unsigned)(text.data[i] - '0');
+    }
+    ask(x, DOCUMENT_SERIES, after);
+}
+
+/* ---- from this loop's copies of the map and the users ---- */
+
+static void respond(struct exchange *x, json_t *j)
+{
+    struct blob *text = document_text(j);
+
+    exchange_json(x, 200, blob_slice(text));
+    blob_unref(text);
+}
+
+/* NULL: the exchange has ended with an error. */
+static const struct cluster_map *map_for(struct exchange *x)
+{
+    const struct loop *l = exchange_loop(x);
+
+    if (!allows(x, 0, "MAP"))
+        return NULL;
+    if (l->shard)
+        return shard_map(l->shard);
+    exchange_fail(x, STATUS_NOT_INITIALISED, NULL);
+    return NULL;
+}
+
+static void locate(struct exchange *x, const struct cluster_map *map,
+                   struct slice keyspace, struct slice key)
+{
+    const struct map_keyspace *k = map_keyspace_named(map, keyspace);
+    int slot;
+
+    if (!k) {
+        exchange_fail(x, STATUS_NOT_FOUND, "there is no such keyspace");
+        return;
+    }
+    slot = slot_in(k->id, key);
+    respond(x,
+            json_pack("{si si}", "slot", slot, "group", (int)map->owner[slot]));
+}
+
+void console_slots(struct exchange *x, const struct http_request *r)
+{
+    const struct cluster_map *map = map_for(x);
+    struct buf key = {0}, keyspace = {0};
+    struct slice text;
+
+    if (!map)
+        return;
+    if (!http_parameter(r, "key", &text))
+        respond(x, map_json_slots(map));
+    else if (!http_decode(text, true, &key) ||
+             (http_parameter(r, "keyspace", &text) &&
+              !http_decode(text, true, &keyspace)))
+        exchange_fail(x, STATUS_INVALID, "the query has a malformed % escape");
+    else if (!key.size)
+        exchange_fail(x, STATUS_INVALID, "the key is empty");
+    else
+        locate(x, map, buf_slice(&keyspace), buf_slice(&key));
+    buf_release(&key);
+    buf_release(&keyspace);
+}
+
+void console_users(struct exchange *x, const struct http_request *r UNUSED)
+{
+    const struct operation reading = {.op = OP_ACCESS_READ};
+    const struct cluster_map *map = map_for(x);
+    const char *why = NULL;
+    enum status st;
+    enum lack lack;
+
+    if (!map)
+        return;
+    lack = rights_lack_for(exchange_pass(x)->who, RIGHTS_NO_KEYSPACE, &reading);
+    if (lack) {
+        st = authorize_deny(exchange_pass(x), lack, "ACCESS_READ", &why);
+        exchange_fail(x, st, why);
+        return;
+    }
+    respond(x, map_json_users(map, rights_access(exchange_loop(x)->rights)));
+}
+
+void console_keyspaces(struct exchange *x, const struct http_request *r UNUSED)
+{
+    const struct cluster_map *map = map_for(x);
+
+    if (map)
+        respond(x, map_json_keyspaces(map, exchange_pass(x)->who));
+}

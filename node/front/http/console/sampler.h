@@ -1,0 +1,32 @@
+/* sampler.h - asks all nodes for their status and activity, and for the plan.
+ *
+ * It is an in-process client of the native frontend, which relays its requests.
+ * It has the node's own rights. Main loop only. */
+#ifndef NODE_FRONT_HTTP_CONSOLE_SAMPLER_H
+#define NODE_FRONT_HTTP_CONSOLE_SAMPLER_H
+
+#include "node/front/http/console/sample.h"
+
+enum {
+    SAMPLER_TIMEOUT_MS = 1000,
+    SAMPLER_SILENT_MS = 100, /* for a node that missed the previous sample */
+    SAMPLER_CONN_NODES = 8,  /* a connection may relay only so many requests */
+};
+
+struct sampler {
+    struct loop *l;
+    void (*done)(struct sampler *s); /* `now` is complete */
+    /* The rest begins zeroed. */
+    bool busy;
+    uint32_t round;
+    struct sample before, now;
+    struct conn *conns[NODE_COUNT_MAX / SAMPLER_CONN_NODES + 1];
+};
+
+/* It must not be busy. `done` is called later, exactly once. */
+void sampler_begin(struct sampler *s, bool full);
+void sampler_tick(struct sampler *s);
+/* After the loop has ended. */
+void sampler_release(struct sampler *s);
+
+#endif
