@@ -87,6 +87,9 @@ MAY_INCLUDE = {
                     "node/store/", "node/script/", "node/shell/"],
     "node/script/": ["proto/", "node/machine/", "node/script/"],
     "node/": ["proto/", "rpc/", "raft/", "node/"],
+    "client/view/": ["proto/", "rpc/net/address.h", "client/view/"],
+    "node/front/http/console/": [*_FOR_FRONTENDS, "node/front/http/",
+                                 "client/view/"],
     "client/": ["proto/", "rpc/", "client/"],
     "tests/sim/": ["proto/", "raft/", "node/machine/", "node/core/",
                    "rpc/types.h", "rpc/frame.h", "node/store/layout.h",
@@ -189,6 +192,11 @@ UNTESTED = {
     f"node/shell/{name}.c": "only I/O: see tests/system/test_bootstrap.py"
     for name in ("bootstrap/admin_request", "bootstrap/bootstrap",
                  "security/initial_admin")
+} | {
+    f"client/view/{name}.c": "tested by the commands that print it: see "
+                             "tests/unit/client/cli and tests/system"
+    for name in ("activity", "group_slots", "json", "locks", "plan", "status",
+                 "survey", "users")
 }
 UNTESTED.update({
     f"node/front/{name}.c": "see tests/system/test_http_redis.py"

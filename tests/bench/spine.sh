@@ -4,7 +4,8 @@
 #
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
-#                             backup|idle|secure|transactions|versus|all]
+#                             backup|idle|console|secure|transactions|
+#                             versus|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -20,6 +21,7 @@
 #   scale      what an operation costs with 64 groups, as a ratio to three
 #   moves      how fast slots go to another group, and what clients feel of it
 #   backup     keys a second into a backup, and back into a new cluster
+#   console    the CPU that an open console costs
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
 #   transactions  work across groups, as a ratio to the same within a group
@@ -34,7 +36,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    data_types | transactions | \
+    console | data_types | transactions | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
@@ -63,7 +65,7 @@ fi
 list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
-        large snapshot scale moves backup idle secure transactions)
+        large snapshot scale moves backup idle console secure transactions)
 for one in "${list[@]}"; do
     python3 -B "$here/$one.py" --build "$build" "$@"
 done

@@ -46,10 +46,31 @@ static void rates_cover_the_time_between_the_samples(void **state UNUSED)
     assert_null(node_load_keyspaces(&before, &now, &n));
 }
 
+/* Would break: charts average percentiles, or count a restarted node. */
+static void the_cluster_merges_the_histograms_of_its_nodes(void **state UNUSED)
+{
+    struct node_activity was[] = {
+        {.node = 1}, {.node = 2}, {.node = 3, .activity.uptime_us = 9}};
+    struct node_activity is[] = {
+        {.node = 1, .activity = {.uptime_us = 1000000, .reads.buckets[0] = 90}},
+        {.node = 2, .activity = {.uptime_us = 2000000, .reads.buckets[5] = 10}},
+        {.node = 3, .activity = {.uptime_us = 1, .writes.buckets[0] = 5}}};
+    const struct cluster_activity before = {.nodes = was, .n_nodes = 3};
+    const struct cluster_activity now = {.nodes = is, .n_nodes = 3};
+    struct cluster_load l = cluster_load_of(&before, &now);
+
+    assert_int_equal(l.nodes, 2);
+    assert_int_equal((int)l.reads, 95);
+    assert_int_equal((int)l.writes, 0);
+    assert_in_range((unsigned)l.read.p50_us, 1, 65);
+    assert_in_range((unsigned)l.read.p99_us, 1048, 2097);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rates_cover_the_time_between_the_samples),
+        cmocka_unit_test(the_cluster_merges_the_histograms_of_its_nodes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,6 +20,7 @@ coat_unit_tests(
   http/metrics http/process http/routes
   native/translate
   http/redis/reply http/redis/request
+  http/console/history
   redis/answer redis/dedup redis/keys redis/retry redis/retry_order redis/void
   redis/admin/acl_rules
   redis/commands/block_args redis/commands/cursor
