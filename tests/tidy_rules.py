@@ -195,8 +195,8 @@ UNTESTED = {
 } | {
     f"client/view/{name}.c": "tested by the commands that print it: see "
                              "tests/unit/client/cli and tests/system"
-    for name in ("activity", "group_slots", "json", "locks", "plan", "status",
-                 "survey", "users")
+    for name in ("activity", "group_slots", "json", "locks", "plan", "survey",
+                 "users")
 }
 UNTESTED.update({
     f"node/front/{name}.c": "see tests/system/test_http_redis.py"

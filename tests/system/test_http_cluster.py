@@ -150,7 +150,7 @@ def a_node_shows_the_cluster_while_others_freeze_and_die():
 @test(full=True)
 def viewers_share_samples_and_find_the_load_of_other_nodes():
     """Breaks if there is no history before the first viewer, or if each viewer
-    or each event loop takes its own samples."""
+    takes its own samples."""
     options = (*API, "--slow-ms", "0", "--threads", "2")
     with Cluster(groups=2, options=options) as c:
         node = c.nodes[1]

@@ -4,6 +4,7 @@
  * records that they are running. */
 #include <stdlib.h>
 
+#include "node/front/http/console/collector.h"
 #include "node/front/http/server.h"
 #include "node/front/logins.h"
 #include "rpc/listener.h"
@@ -235,6 +236,8 @@ static void tick(struct loop *l)
     for (unsigned i = 0; i < s->n_modules; i++)
         if (s->modules[i].module->tick)
             s->modules[i].module->tick(s->modules[i].state);
+    if (s->collector)
+        collector_tick(s->collector);
 }
 
 /* ---- shutdown ---- */
@@ -365,6 +368,8 @@ static bool start_listening(struct loop *l, char *error)
     atomic_store(&s->ticked_ms, node_now().ms);
     if (l->index || !n->o.http_listen.host[0])
         return true; /* no HTTP door is wanted */
+    if (n->o.http_api)
+        s->collector = collector_new(l);
     process_init(&s->process,
                  (node_wall_ms() - (node_now().ms - n->started_ms)) * 1000);
     s->listener = listener_new(l->uv, &o, on_accept, s, error);
@@ -385,6 +390,12 @@ static void look(const struct loop *l, struct door_look *sum)
         sum->turned_away += s->displaced + listener_refused(s->listener);
 }
 
+static void release(struct loop *l)
+{
+    if (server_of(l)->collector)
+        collector_free(server_of(l)->collector);
+}
+
 const struct door http_door = {
     .name = "http",
     .look = look,
@@ -397,4 +408,5 @@ const struct door http_door = {
     .tick = tick,
     .stop = stop,
     .owes = owes,
+    .release = release,
 };

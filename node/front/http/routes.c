@@ -3,6 +3,8 @@
 
 #include "node/front/http/access.h"
 #include "node/front/http/redis/handler.h"
+#include "node/front/http/console/console.h"
+#include "node/front/http/console/files.h"
 #include "node/front/http/server.h"
 
 enum {
@@ -15,6 +17,7 @@ enum {
 
 /* The first row that matches the path is used. */
 static const struct route routes[] = {
+    {"/v1/status", GET | HEAD, ROUTE_API, BODY_SMALL, console_status},
     {"/v1/*", 0, ROUTE_API, BODY_SMALL, NULL},
 
     {"/redis", POST | PUT, ROUTE_REDIS, BODY_JSON, upstash_handle},
@@ -26,8 +29,21 @@ static const struct route routes[] = {
 
     {"/console/api/session", GET | HEAD | POST | DELETE, ROUTE_CONSOLE_SESSION,
      BODY_SMALL, authenticate_session},
+    {"/console/api/cluster", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_cluster},
+    {"/console/api/keyspaces", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_keyspaces},
+    {"/console/api/series", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_series},
+    {"/console/api/slots", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_slots},
+    {"/console/api/slow", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_slow},
+    {"/console/api/users", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_users},
     {"/console/api/*", 0, ROUTE_CONSOLE_API, BODY_SMALL, NULL},
-    {"/console/*", 0, ROUTE_CONSOLE_FILE, BODY_SMALL, NULL},
+    {"/console/*", GET | HEAD, ROUTE_CONSOLE_FILE, BODY_SMALL,
+     console_serve_file},
 };
 
 static const struct {

@@ -88,6 +88,7 @@ struct http_server {
     size_t body_bytes;
     bool gathering, stopping;
     struct process process;
+    struct collector *collector; /* NULL without http-api */
     struct console_sessions sessions;
     struct {
         const struct exchange_module *module;

@@ -405,7 +405,8 @@ static struct client *welcome(struct native *d, struct stream *stream,
     struct client *c = client_add(d);
 
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
-    conn_count_in(c->conn, &d->l->meter.doors[DOOR_NATIVE].traffic);
+    if (!memory_is_stream(stream)) /* it is no client of the node */
+        conn_count_in(c->conn, &d->l->meter.doors[DOOR_NATIVE].traffic);
     c->taking = (struct room_taking){.moved = d->l->ticks};
     c->local = way != PASS_BY_NETWORK;
     d->n_local += c->local;

@@ -17,15 +17,13 @@ enum {
      * frequent in a large cluster. */
     IDLE_MS = 5000,
     IDLE_MS_PER_NODE = 500,
-    WAITING_MAX = 1024,
 };
 
 struct collector {
     struct sampler sampler;
     struct history history;
     struct blob *texts[DOCUMENTS]; /* of the latest sample; NULL: not made */
-    struct collector_request *waiting[WAITING_MAX];
-    unsigned n_waiting;
+    LIST_HEAD(, collector_request) waiting; /* at most one per connection */
 };
 
 struct blob *document_text(json_t *j)
@@ -67,21 +65,25 @@ static void forget_texts(struct collector *c)
     }
 }
 
-static void answer(struct collector *c, struct collector_request *q,
-                   enum status st)
+static void answer(struct collector *c, struct collector_request *q)
 {
-    struct loop *l = c->sampler.l;
+    struct blob *text = c->sampler.l->closing ? NULL : text_for(c, q);
 
-    q->status = l->closing ? STATUS_UNAVAILABLE : st;
-    q->text = q->status == STATUS_OK ? text_for(c, q) : NULL;
-    post_to(l, q->from, &q->post);
+    q->done(q, text);
+    blob_unref(text);
+}
+
+void collector_cancel(struct collector_request *q)
+{
+    LIST_REMOVE(q, in_waiting);
 }
 
 static void answer_all(struct collector *c)
 {
-    while (c->n_waiting)
-        answer(c, c->waiting[--c->n_waiting], STATUS_OK);
-    post_flush(c->sampler.l);
+    for (struct collector_request *q; (q = LIST_FIRST(&c->waiting));) {
+        LIST_REMOVE(q, in_waiting);
+        answer(c, q);
+    }
 }
 
 static void on_sampled(struct sampler *s)
@@ -110,7 +112,7 @@ static void sample_if_due(struct collector *c)
 
     if (s->busy || age_ms(s) < INTERVAL_MS)
         return;
-    if (c->n_waiting)
+    if (!LIST_EMPTY(&c->waiting))
         sampler_begin(s, true);
     else if (s->l->node->o.http_console && s->l->shard && age_ms(s) >= idle_ms)
         sampler_begin(s, false);
@@ -122,11 +124,9 @@ void collector_ask(struct collector *c, struct collector_request *q)
 
     if (s->l->closing || q->document == DOCUMENT_SERIES ||
         (!s->busy && s->now.full && age_ms(s) < FRESH_MS)) {
-        answer(c, q, STATUS_OK);
-    } else if (c->n_waiting == WAITING_MAX) {
-        answer(c, q, STATUS_BUSY);
+        answer(c, q);
     } else {
-        c->waiting[c->n_waiting++] = q;
+        LIST_INSERT_HEAD(&c->waiting, q, in_waiting);
         sample_if_due(c);
     }
 }

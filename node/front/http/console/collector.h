@@ -6,10 +6,9 @@
 #define NODE_FRONT_HTTP_CONSOLE_COLLECTOR_H
 
 #include <jansson.h>
+#include <sys/queue.h>
 
-#include "node/shell/post.h"
 #include "proto/base/blob.h"
-#include "proto/base/status.h"
 
 enum document {
     DOCUMENT_STATUS,
@@ -19,23 +18,25 @@ enum document {
     DOCUMENTS
 };
 
+struct loop;
+
 struct collector_request {
-    struct post post; /* is posted to `from` with the answer, exactly once */
-    struct loop *from;
     enum document document;
     uint64_t after_ms; /* of DOCUMENT_SERIES */
-    /* The answer: */
-    enum status status; /* OK, BUSY, or UNAVAILABLE if the node is stopping */
-    struct blob *text;  /* if OK; the receiver releases it */
+    /* May be called at once. Borrows `text`; NULL: the node is stopping. */
+    void (*done)(struct collector_request *q, const struct blob *text);
+    LIST_ENTRY(collector_request) in_waiting;
 };
 
 struct collector *collector_new(struct loop *main);
 void collector_ask(struct collector *c, struct collector_request *q);
+/* Withdraw a request that is not done. */
+void collector_cancel(struct collector_request *q);
 void collector_tick(struct collector *c); /* every 100 ms */
 /* After the loop has ended. */
 void collector_free(struct collector *c);
 
-/* Serializes a document, and releases it. Any thread. */
+/* Serializes a document, and releases it. */
 struct blob *document_text(json_t *j);
 
 #endif

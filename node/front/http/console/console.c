@@ -6,6 +6,7 @@
 #include "node/front/authorize.h"
 #include "node/front/http/console/collector.h"
 #include "node/front/http/console/map_json.h"
+#include "node/front/http/server.h"
 #include "proto/slot.h"
 
 enum { TIME_DIGITS_MAX = 18 };
@@ -25,64 +26,42 @@ static bool allows(struct exchange *x, unsigned right, const char *what)
 
 struct pending {
     struct collector_request request;
-    struct exchange *x; /* NULL: cancelled */
+    struct exchange *x;
 };
 
 static void on_cancel(void *user)
 {
     struct pending *p = user;
 
-    p->x = NULL;
-}
-
-/* The viewer may have lost the right in the meantime. */
-static void deliver(struct exchange *x, const struct collector_request *q)
-{
-    if (q->status == STATUS_BUSY)
-        exchange_fail(x, q->status, "too many status requests are in progress");
-    else if (q->status != STATUS_OK)
-        exchange_fail(x, q->status, "this node is stopping");
-    else if (allows(x, RIGHT_OPERATE, "STATUS"))
-        exchange_json(x, 200, blob_slice(q->text));
-}
-
-static void run_answer(struct loop *l UNUSED, struct post *post)
-{
-    struct pending *p = CONTAINER_OF(post, struct pending, request.post);
-
-    if (p->x)
-        deliver(p->x, &p->request);
-    blob_unref(p->request.text);
+    collector_cancel(&p->request);
     free(p);
 }
 
-static void run_ask(struct loop *main, struct post *post)
+/* The viewer may have lost the right in the meantime. */
+static void on_document(struct collector_request *q, const struct blob *text)
 {
-    post->run = run_answer;
-    collector_ask(http_of(main)->collector,
-                  CONTAINER_OF(post, struct collector_request, post));
+    struct pending *p = CONTAINER_OF(q, struct pending, request);
+
+    if (!text)
+        exchange_fail(p->x, STATUS_UNAVAILABLE, "this node is stopping");
+    else if (allows(p->x, RIGHT_OPERATE, "STATUS"))
+        exchange_json(p->x, 200, blob_slice(text));
+    free(p);
 }
 
 static void ask(struct exchange *x, enum document document, uint64_t after_ms)
 {
     static const struct exchange_events events = {.cancel = on_cancel};
-    struct loop *l = exchange_loop(x);
     struct pending *p;
 
     if (!allows(x, RIGHT_OPERATE, "STATUS"))
         return;
-    if (post_behind(l->node)) {
-        exchange_fail(x, STATUS_BUSY, NULL);
-        return;
-    }
     p = xmalloc(sizeof *p);
     p->x = x;
     p->request = (struct collector_request){
-        .post = {.run = run_ask, .bytes = sizeof *p},
-        .from = l, .document = document, .after_ms = after_ms};
+        .document = document, .after_ms = after_ms, .done = on_document};
     exchange_defer(x, &events, p);
-    post_to(l, &l->node->loops[0], &p->request.post);
-    post_flush(l);
+    collector_ask(server_of(exchange_loop(x))->collector, &p->request);
 }
 
 void console_status(struct exchange *x, const struct http_request *r UNUSED)
