@@ -3,10 +3,12 @@ import json
 import pathlib
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 from cluster import Cluster, expect, wait_until
 from harness import test
 from http_client import API, Http, basic
+from resp import Resp
 
 SOURCES = pathlib.Path(__file__).resolve().parents[2] / "node/console"
 FOR_OPERATORS = ("/v1/status", "cluster", "series", "slow")
@@ -156,9 +158,9 @@ def viewers_share_samples_and_find_the_load_of_other_nodes():
         node = c.nodes[1]
 
         def has_load(d):
-            with Http(c.nodes[2]) as h:
-                h.request("PUT", "/v1/kv/a", b"1")
-                h.request("GET", "/v1/kv/a")
+            with closing(Resp(c.nodes[2].redis_port)) as r:
+                expect(r.ask("SET", "a", "1") == "OK" and r.ask("GET", "a"),
+                       "a write and a read")
             return any(p["read_p99_us"] and p["write_p50_us"] and p["requests"]
                        and p["sync_p99_us"] for p in d["points"])
         last = until(node, has_load, "load", "series")["points"][-1]["time_ms"]
@@ -177,7 +179,7 @@ def viewers_share_samples_and_find_the_load_of_other_nodes():
 @test(full=True)
 def the_console_follows_a_move_of_slots():
     """Breaks if ranges have gaps, or a move has no progress."""
-    with Cluster(nodes=1, groups=2, options=API) as c, Http(c.nodes[1]) as h:
+    with Cluster(nodes=1, groups=2, options=API) as c:
         node = c.nodes[1]
         owners = [group for first, last, group in get(node, "slots")["ranges"]
                   for _ in range(first, last + 1)]
@@ -185,8 +187,9 @@ def the_console_follows_a_move_of_slots():
         expect(get(node, "slots?key=%7Bhello%7Dx") ==
                {"slot": 866, "group": owners[866]}, "the slot of a key")
         get(node, "slots?key=a&keyspace=missing", 404)
-        for i in range(200):
-            h.request("PUT", f"/v1/kv/{i}", b"v" * 50000)
+        with closing(Resp(node.redis_port)) as r:
+            for i in range(200):
+                expect(r.ask("SET", str(i), b"v" * 50000) == "OK", "SET")
         run(c, "move-rate", "64K")
         run(c, "move", "slots", "group=1", "--to", "2")
         move = until(node, lambda d: d["moves"] and
