@@ -13,7 +13,7 @@ add_custom_target(coat_status_header DEPENDS ${status_h})
 # The library's own objects, for the tests, the CLI and both libraries.
 add_library(coat_client STATIC
   answer.c batch.c client.c election.c environment.c keyspace.c lock.c operate.c
-  options.c run.c session.c status.c transact.c wait.c
+  embedded.c options.c run.c session.c status.c transact.c wait.c
   engine/across.c
   engine/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
   engine/fallback.c engine/handshake.c

@@ -338,8 +338,10 @@ static void look_up(struct dialer *d)
 /* A socket in the file system is there at once, or not at all. */
 static void try_path(struct dialer *d)
 {
-    const char *why = NULL;
-    struct stream *s = pipe_connect(d->loop, d->options.address.host, &why);
+    const struct dialer_options *o = &d->options;
+    const char *why = "refused";
+    struct stream *s = o->open ? o->open(o->open_user)
+                               : pipe_connect(d->loop, o->address.host, &why);
 
     if (!s) {
         fail(d, why);
@@ -361,7 +363,7 @@ static void begin_try(struct dialer *d)
         return;
     move(d, DIALER_RESOLVING);
     d->begun = (instant){uv_now(d->loop)};
-    if (address_is_path(a)) {
+    if (d->options.open || address_is_path(a)) {
         try_path(d);
         return;
     }

@@ -48,6 +48,10 @@ struct dialer_options {
     struct tls_dialling tls;
     struct dial_queue *line; /* it is WAITING until it has a place there; NULL:
                                it takes no turns. Borrowed until dialer_free */
+    /* If set, it makes each connection (NULL: failed), and `address` is only a
+     * name. */
+    struct stream *(*open)(void *user);
+    void *open_user;
 };
 
 /* `address` with 2 s to connect, pauses of 50 ms to 2 s. */

@@ -132,6 +132,8 @@ struct coat_client {
     struct settings settings;
     struct login login;
     struct conn_set *set;
+    struct stream *(*open)(void *user); /* embedded.h; NULL: it dials */
+    void *open_user;
     struct tls_hub *tls; /* NULL: plain */
     struct tls_renewal renewal;
     struct rng rng;

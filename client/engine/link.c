@@ -445,6 +445,8 @@ struct link *peer_link(struct coat_client *c, struct peer *p, unsigned index)
         return l;
     o = dialer_options_default(&p->address, rng_next(&c->rng));
     o.connect_timeout = c->settings.connect_timeout;
+    o.open = c->open;
+    o.open_user = c->open_user;
     o.tls.hub = c->tls;
     o.line = c->tls ? &p->line : NULL;
     l = xcalloc(1, sizeof *l);

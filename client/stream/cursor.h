@@ -14,7 +14,11 @@
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
 
-enum cursor_kind { CURSOR_SCAN = 'S', CURSOR_WATCH = 'W' };
+enum cursor_kind {
+    CURSOR_SCAN = 'S',
+    CURSOR_WATCH = 'W',
+    CURSOR_WATCH_PACKED = 'P',
+};
 
 /* A NUL-terminated text; the caller frees it. */
 char *cursor_text(enum cursor_kind kind, uint32_t identity,
@@ -27,5 +31,10 @@ MUST_CHECK enum status cursor_parse(const char *text, enum cursor_kind kind,
 
 /* An identity is the crc over its parts, each with its size before it. */
 uint32_t cursor_identity(uint32_t so_far, struct slice part);
+
+/* The rows of a watch's cursor (watch_tools.c) as a short text, and back. */
+char *cursor_pack(uint32_t identity, struct slice rows);
+MUST_CHECK enum status cursor_unpack(const char *text, uint32_t identity,
+                                     struct buf *rows);
 
 #endif

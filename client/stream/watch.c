@@ -12,6 +12,8 @@
 
 enum {
     QUEUE_BYTES_MAX = 16 << 20, /* then strands wait until it is empty */
+    PAUSED_BYTES_MAX = 256 << 10,
+    CURSOR_ROWS_MAX = 4 * GROUP_COUNT_MAX,
     TICK_MS = 10,
     QUIET_TICKS = 1000 / TICK_MS, /* besides three progress marks */
     REFUSED_MS = 30000, /* of a watch that has stood before */
@@ -103,7 +105,10 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
     if (!o->cursor)
         return STATUS_OK;
     rv = cursor_parse(o->cursor, CURSOR_WATCH, w->identity, &w->cursor);
-    if (rv == STATUS_OK && w->cursor.size % WATCH_CURSOR_ROW)
+    if (rv != STATUS_OK)
+        rv = cursor_unpack(o->cursor, w->identity, &w->cursor);
+    if (w->cursor.size % WATCH_CURSOR_ROW ||
+        w->cursor.size / WATCH_CURSOR_ROW > CURSOR_ROWS_MAX)
         rv = STATUS_BAD_CURSOR;
     return rv;
 }
@@ -315,7 +320,7 @@ void watch_on_part(void *strand, struct slice payload)
     x->heard = x->placed = true;
     if (w->failed)
         return;
-    if (w->queued_bytes > QUEUE_BYTES_MAX) {
+    if (w->queued_bytes > (w->paused ? PAUSED_BYTES_MAX : QUEUE_BYTES_MAX)) {
         /* Nobody takes them: ask again when the queue is empty. */
         flow_end(w->flow.client, x->asked);
         x->asked = 0;
@@ -470,7 +475,7 @@ void watch_pump(struct coat_watch *w)
     if (!w->on_end || w->pumping)
         return;
     w->pumping = true;
-    while (!w->gone && watch_pull(w, &e))
+    while (!w->gone && !w->paused && watch_pull(w, &e))
         w->on_event(&e, w->user);
     if (!w->gone && w->failed) {
         w->on_end((enum coat_status)w->failed, w->detail, w->user);
@@ -510,7 +515,7 @@ static void strand_tick(struct strand *x)
         x->asked = 0;
         strand_later(x);
     }
-    if (!x->asked && !x->queued && !w->failed &&
+    if (!x->asked && !x->queued && !w->failed && !w->paused &&
         instant_reached(engine_now(c), x->ask_at) &&
         watch_moves_goes_on(w->places, w->n_strands, &x->place) &&
         strand_has_group(x))

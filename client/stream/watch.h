@@ -91,7 +91,7 @@ struct coat_watch {
     struct queued *first, **last;
     size_t queued_bytes;
 
-    bool pumping, gone;
+    bool pumping, paused, gone;
     enum status failed;
     char detail[COAT_ERROR_MAX];
 };
@@ -108,6 +108,9 @@ void watch_pump(struct coat_watch *w);
 
 /* The version of which only a part was handed out, 0: none, and how many. */
 uint64_t strand_rest(const struct strand *x, uint32_t *count);
+
+/* Append the rows of its cursor. */
+void watch_cursor_rows(const struct coat_watch *w, struct buf *body);
 
 /* ---- between the files ---- */
 

@@ -56,14 +56,14 @@ static void put_row(struct buf *body, uint32_t group, uint32_t count,
  * Groups that are not heard of yet are left out: from now on. If there are none
  * a row of group 0 says so. A place that a mark has made has a second row: u32
  * group | u32 ROW_MADE | u64 made | u64 last. */
-char *coat_watch_cursor(const struct coat_watch *w)
+void watch_cursor_rows(const struct coat_watch *w, struct buf *body)
 {
-    struct buf body = {0};
     bool all = w->whole;
-    char *text;
 
-    if (!w->strands) /* no map yet: where it began */
-        return cursor_text(CURSOR_WATCH, w->identity, buf_slice(&w->cursor));
+    if (!w->strands) { /* no map yet: where it began */
+        buf_append(body, w->cursor.data, w->cursor.size);
+        return;
+    }
     for (unsigned i = 0; i < w->n_strands; i++) {
         const struct strand *x = w->strands[i];
         uint32_t count;
@@ -71,15 +71,23 @@ char *coat_watch_cursor(const struct coat_watch *w)
         all &= x->place.known;
         if (!x->place.known || x->place.over)
             continue;
-        put_row(&body, x->place.group,
+        put_row(body, x->place.group,
                 x->place.empty && !rest ? WATCH_ROW_EMPTY : count,
                 x->place.version, rest);
         if (x->place.made)
-            put_row(&body, x->place.group, WATCH_ROW_MADE, x->place.made,
+            put_row(body, x->place.group, WATCH_ROW_MADE, x->place.made,
                     x->place.last);
     }
     if (all && !w->one)
-        put_row(&body, 0, 0, 0, 0);
+        put_row(body, 0, 0, 0, 0);
+}
+
+char *coat_watch_cursor(const struct coat_watch *w)
+{
+    struct buf body = {0};
+    char *text;
+
+    watch_cursor_rows(w, &body);
     text = cursor_text(CURSOR_WATCH, w->identity, buf_slice(&body));
     buf_release(&body);
     return text;

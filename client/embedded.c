@@ -1,0 +1,55 @@
+/* embedded.c - see embedded.h. */
+#include "client/embedded.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+#include "client/stream/cursor.h"
+#include "client/stream/scan.h"
+#include "client/stream/watch.h"
+
+struct coat_client *embedded_client_new(struct uv_loop_s *loop,
+                                        struct coat_options options,
+                                        struct stream *(*open)(void *user),
+                                        void *user)
+{
+    char error[COAT_ERROR_MAX];
+    struct coat_client *c;
+
+    /* With a path as its endpoint, a client ignores the map's addresses. */
+    options.endpoints = "unix:/in-process";
+    c = coat_client_new(loop, &options, error, sizeof error);
+    assert(c);
+    c->open = open;
+    c->open_user = user;
+    snprintf(c->peers->text, sizeof c->peers->text, "the cluster");
+    return c;
+}
+
+void embedded_watch_pause(struct coat_watch *watch)
+{
+    watch->paused = true;
+}
+
+void embedded_watch_resume(struct coat_watch *watch)
+{
+    watch->paused = false;
+    watch_pump(watch);
+}
+
+void embedded_scan_resume(struct coat_scan *scan)
+{
+    coat_scan_resume(scan);
+    scan->flow.on_tick(&scan->flow);
+}
+
+char *embedded_watch_cursor(const struct coat_watch *watch)
+{
+    struct buf rows = {0};
+    char *text;
+
+    watch_cursor_rows(watch, &rows);
+    text = cursor_pack(watch->identity, buf_slice(&rows));
+    buf_release(&rows);
+    return text;
+}

@@ -1,0 +1,30 @@
+/* embedded.h - the library inside the daemon, for its HTTP frontend. None of
+ * this is exported from libcoatcheck. */
+#ifndef CLIENT_EMBEDDED_H
+#define CLIENT_EMBEDDED_H
+
+#include "client/coatcheck.h"
+
+struct stream;
+
+/* A client that opens no socket: each of its connections comes from `open`,
+ * which returns NULL on failure. The node behind it forwards requests and
+ * relays watches. `options` must be valid, and its endpoints are ignored. */
+struct coat_client *embedded_client_new(struct uv_loop_s *loop,
+                                        struct coat_options options,
+                                        struct stream *(*open)(void *user),
+                                        void *user);
+
+/* Deliver no events, and stop fetching them, until the watch is resumed. It
+ * can still end meanwhile. */
+void embedded_watch_pause(struct coat_watch *watch);
+/* These two call the callbacks at once, so the watch or scan may have ended on
+ * return. */
+void embedded_watch_resume(struct coat_watch *watch);
+void embedded_scan_resume(struct coat_scan *scan);
+
+/* As coat_watch_cursor(), but several times shorter. Released libraries cannot
+ * read it. */
+char *embedded_watch_cursor(const struct coat_watch *watch);
+
+#endif
