@@ -21,7 +21,7 @@ TEST_PACKAGES=(
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl
     python3-celery python3-django-redis ruby-sidekiq python3-rq
     php-cli php-redis php-illuminate-queue php-illuminate-redis
-    php-illuminate-events
+    php-illuminate-events python3-yaml python3-jsonschema
     prometheus-redis-exporter php-symfony-messenger php-symfony-redis-messenger
     clang-tidy shellcheck pyflakes3 chromium fonts-inter
     autoconf automake libtool liblz4-dev libcyaml-dev dpkg-dev zsh fish

@@ -105,6 +105,16 @@ add_library(coat_front STATIC
 target_link_libraries(coat_front PUBLIC coat_shell)
 include(front/http/console/console.cmake)
 
+# The REST API for keys is built on the client library.
+target_sources(coat_front PRIVATE
+  front/http/kv/format.c front/http/kv/key.c front/http/kv/openapi.c
+  front/http/kv/pool.c front/http/kv/query.c front/http/kv/scan.c
+  front/http/kv/watch.c)
+target_link_libraries(coat_front PRIVATE coat_client)
+set(openapi ${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml)
+set_source_files_properties(front/http/kv/openapi.c PROPERTIES
+  OBJECT_DEPENDS ${openapi} COMPILE_DEFINITIONS OPENAPI_FILE="${openapi}")
+
 add_executable(coatcheckd main.c config.c config_file.c settings.c)
 target_compile_definitions(coatcheckd PRIVATE
   COAT_LIBRAFT="${RAFT_VERSION}" COAT_ROCKSDB="${ROCKSDB_VERSION}")

@@ -82,6 +82,8 @@ MAY_INCLUDE = {
        for name in ("http", "native", "redis")},
     "node/front/http/redis/": [*_FOR_FRONTENDS, "node/front/http/",
                                "node/front/redis/admin/gateway.h"],
+    "node/front/http/kv/": [*_FOR_FRONTENDS, "node/front/http/",
+                            "client/coatcheck.h", "client/embedded.h"],
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",
                     "node/store/", "node/script/", "node/shell/"],
@@ -201,6 +203,7 @@ UNTESTED = {
 UNTESTED.update({
     f"node/front/{name}.c": "see tests/system/test_http_redis.py"
     for name in ("http/redis/handler", "redis/admin/gateway")})
+UNTESTED["client/embedded.c"] = "see tests/system/test_http_keys.py"
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {

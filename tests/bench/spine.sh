@@ -5,7 +5,7 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             versus|all]
+#                             rest|versus|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -15,6 +15,7 @@
 #   members    what clients feel while nodes are replaced, come, go and restart
 #   restart    how long a cluster takes to serve again with 1 GiB of log
 #   redis      redis-benchmark against the Redis door
+#   rest       GET over HTTP, as a ratio to GET on the Redis port
 #   data_types what hashes, sets, sorted sets and lists cost, in plain sets
 #   large      how long small writes wait beside values of 16 MiB
 #   snapshot   how fast a replica that was away for long gets its store
@@ -36,7 +37,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    console | data_types | transactions | \
+    console | data_types | transactions | rest | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
@@ -65,7 +66,7 @@ fi
 list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
-        large snapshot scale moves backup idle console secure transactions)
+        large snapshot scale moves backup idle console secure transactions rest)
 for one in "${list[@]}"; do
     python3 -B "$here/$one.py" --build "$build" "$@"
 done

@@ -183,7 +183,11 @@ static const struct {
     {STATUS_NO_KEYSPACE, 404},     {STATUS_TOO_LARGE, 413},
     {STATUS_VALUE_TOO_LARGE, 413}, {STATUS_BUSY, 503},
     {STATUS_TIMEOUT, 503},         {STATUS_TIMEOUT, 408},
-    {STATUS_UNKNOWN, 504},
+    {STATUS_UNKNOWN, 504},         {STATUS_TOO_MANY, 503},
+    {STATUS_WRONG_TYPE, 409},      {STATUS_NOT_A_NUMBER, 409},
+    {STATUS_OVERFLOW, 409},        {STATUS_COMPACTED, 410},
+    {STATUS_NOT_MET, 412},         {STATUS_QUOTA, 507},
+    {STATUS_DISK_FULL, 507},
 };
 
 void exchange_fail(struct exchange *x, enum status st, const char *message)

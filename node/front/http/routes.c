@@ -5,6 +5,7 @@
 #include "node/front/http/redis/handler.h"
 #include "node/front/http/console/console.h"
 #include "node/front/http/console/files.h"
+#include "node/front/http/kv/kv.h"
 #include "node/front/http/server.h"
 
 enum {
@@ -18,6 +19,11 @@ enum {
 /* The first row that matches the path is used. */
 static const struct route routes[] = {
     {"/v1/status", GET | HEAD, ROUTE_API, BODY_SMALL, console_status},
+    {"/v1/kv/*", GET | HEAD | PUT | POST | DELETE, ROUTE_API, BODY_VALUE,
+     kv_key},
+    {"/v1/kv", GET, ROUTE_API, BODY_SMALL, kv_scan},
+    {"/v1/watch", GET, ROUTE_API, BODY_SMALL, kv_watch},
+    {"/v1/openapi.yaml", GET, ROUTE_API, BODY_SMALL, kv_openapi},
     {"/v1/*", 0, ROUTE_API, BODY_SMALL, NULL},
 
     {"/redis", POST | PUT, ROUTE_REDIS, BODY_JSON, upstash_handle},

@@ -74,12 +74,38 @@ static void parts_of_an_identity_do_not_run_together(void **state)
     assert_int_not_equal(a, b);
 }
 
+static void packed_rows_are_short_and_come_back(void **state)
+{
+    struct buf rows = {0}, out = {0};
+    char *text;
+
+    (void)state;
+    for (uint32_t group = 1; group <= 1024; group++) {
+        buf_u32(&rows, group % 1024);
+        buf_u32(&rows, group == 5 ? UINT32_MAX : 0);
+        buf_u64(&rows, UINT64_C(1) << 40);
+        buf_u64(&rows, group == 9 ? UINT64_MAX : 0);
+    }
+    text = cursor_pack(77, buf_slice(&rows));
+    assert_true(strlen(text) < 10000);
+    assert_int_equal(cursor_unpack(text, 78, &out), STATUS_BAD_CURSOR);
+    assert_int_equal(cursor_unpack(text, 77, &out), STATUS_OK);
+    assert_true(slice_equal(buf_slice(&rows), buf_slice(&out)));
+    free(text);
+    text = cursor_text(CURSOR_WATCH_PACKED, 77, slice_str("\x02\x80"));
+    assert_int_equal(cursor_unpack(text, 77, &out), STATUS_BAD_CURSOR);
+    free(text);
+    buf_release(&rows);
+    buf_release(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_body_comes_back),
         cmocka_unit_test(what_is_foreign_or_damaged_is_refused),
         cmocka_unit_test(parts_of_an_identity_do_not_run_together),
+        cmocka_unit_test(packed_rows_are_short_and_come_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@ coat_unit_tests(
   LIBS coat_daemon_test)
 coat_unit_tests(
   audit backpressure health throttle
-  http/metrics http/process http/routes
+  http/metrics http/process http/query http/routes
   native/translate
   http/redis/reply http/redis/request
   http/console/history

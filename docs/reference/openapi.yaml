@@ -1,0 +1,397 @@
+openapi: 3.1.0
+info:
+  title: Coatcheck HTTP API
+  version: "1"
+  description: Served on `http-listen` when `http-api` is set.
+servers: [{url: /}]
+security: [{bearer: []}, {basic: []}, {}]
+
+paths:
+  /v1/kv/{path}:
+    parameters:
+      - name: path
+        in: path
+        required: true
+        description: The key; any bytes, percent-encoded.
+        schema: {type: string}
+      - name: key
+        in: query
+        description: The key, if the path is `/v1/kv/`. For keys such as `..`.
+        schema: {type: string}
+      - $ref: "#/components/parameters/keyspace"
+      - $ref: "#/components/parameters/timeout_ms"
+      - name: If-Match
+        in: header
+        description: A version in double quotes, or `*` for any version.
+        schema: {type: string}
+      - name: If-None-Match
+        in: header
+        description: Versions for a read; `*` to write only a missing key.
+        schema: {type: string}
+    get:
+      operationId: getKey
+      summary: Read a value
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/Version"}
+        "404": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    head:
+      operationId: headKey
+      summary: Read a value's version, size and expiry
+      responses:
+        "200": {$ref: "#/components/responses/Value"}
+        "304": {$ref: "#/components/responses/Version"}
+        default: {description: An error.}
+    put:
+      operationId: putKey
+      summary: Store a value of up to 16 MiB
+      parameters:
+        - $ref: "#/components/parameters/ttl_ms"
+        - $ref: "#/components/parameters/keep_ttl"
+      requestBody:
+        content: {application/octet-stream: {}}
+      responses:
+        "204": {$ref: "#/components/responses/Version"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: incrementKey
+      summary: Add to a counter; a missing key counts as 0
+      parameters:
+        - name: incr
+          in: query
+          required: true
+          schema: {type: integer, format: int64}
+        - $ref: "#/components/parameters/ttl_ms"
+        - $ref: "#/components/parameters/keep_ttl"
+      responses:
+        "200":
+          description: The new value.
+          headers:
+            ETag: {$ref: "#/components/headers/ETag"}
+          content:
+            text/plain:
+              schema: {type: string, pattern: "^-?[0-9]+$"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteKey
+      summary: Delete a key of any type
+      responses:
+        "204": {description: Deleted.}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/kv:
+    get:
+      operationId: scan
+      summary: List keys in order
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/timeout_ms"
+        - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/begin"
+        - $ref: "#/components/parameters/end"
+        - $ref: "#/components/parameters/keys_only"
+        - $ref: "#/components/parameters/cursor"
+        - {name: match, in: query, description: A glob., schema: {type: string}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}}
+        - {name: reverse, in: query, schema: {type: boolean}}
+      responses:
+        "200":
+          description: One Entry per line, then ScanEnd or Error.
+          content:
+            application/x-ndjson:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/Entry"
+                  - $ref: "#/components/schemas/ScanEnd"
+                  - $ref: "#/components/schemas/Error"
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/watch:
+    get:
+      operationId: watch
+      summary: Follow the changes of a key, a prefix or a range
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/timeout_ms"
+        - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/begin"
+        - $ref: "#/components/parameters/end"
+        - $ref: "#/components/parameters/keys_only"
+        - $ref: "#/components/parameters/cursor"
+        - {name: key, in: query, schema: {type: string}}
+        - name: Last-Event-ID
+          in: header
+          description: Resume after this event. Overrides `cursor`.
+          schema: {type: string}
+      responses:
+        "200":
+          description: >-
+            The data is an Entry for the events put, delete and expire, an Error
+            for failure, and empty for ready and progress.
+          content:
+            text/event-stream:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/Entry"
+                  - $ref: "#/components/schemas/Error"
+                  - {type: object, maxProperties: 0}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/status:
+    get:
+      operationId: status
+      summary: Report on the cluster; requires the right operate
+      responses:
+        "200":
+          description: The output of `coatcheck -o json status`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [nodes]
+                properties:
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      required: [node, reachable]
+                      properties:
+                        node: {type: integer}
+                        reachable: {type: boolean}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/openapi.yaml:
+    get:
+      operationId: openapi
+      summary: Describe the API
+      responses:
+        "200":
+          description: This file.
+          content: {application/yaml: {}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /redis:
+    post:
+      operationId: redis
+      summary: Run a Redis command
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/db"
+        - $ref: "#/components/parameters/encoding"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Command"}
+      responses:
+        "200": {$ref: "#/components/responses/Result"}
+        default: {$ref: "#/components/responses/RedisError"}
+
+  /redis/pipeline:
+    post:
+      operationId: redisPipeline
+      summary: Run Redis commands in order
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/db"
+        - $ref: "#/components/parameters/encoding"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Commands"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        default: {$ref: "#/components/responses/RedisError"}
+
+  /redis/multi-exec:
+    post:
+      operationId: redisTransaction
+      summary: Run Redis commands as one transaction
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/db"
+        - $ref: "#/components/parameters/encoding"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Commands"}
+      responses:
+        "200": {$ref: "#/components/responses/Results"}
+        default: {$ref: "#/components/responses/RedisError"}
+
+components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer}
+    basic: {type: http, scheme: basic}
+
+  parameters:
+    keyspace:
+      name: keyspace
+      in: query
+      description: The keyspace's name.
+      schema: {type: string, default: default}
+    timeout_ms:
+      name: timeout_ms
+      in: query
+      description: Of a request, a page of a scan, or the start of a watch.
+      schema: {type: integer, minimum: 1, maximum: 60000, default: 10000}
+    ttl_ms:
+      name: ttl_ms
+      in: query
+      description: The key expires after this time.
+      schema: {type: integer, minimum: 1, maximum: 1000000000000000}
+    keep_ttl:
+      name: keep_ttl
+      in: query
+      description: Keep the key's expiry if it has one.
+      schema: {type: boolean}
+    prefix:
+      name: prefix
+      in: query
+      description: Only keys that begin with this.
+      schema: {type: string}
+    begin:
+      name: begin
+      in: query
+      description: No keys before this one.
+      schema: {type: string}
+    end:
+      name: end
+      in: query
+      description: Only keys before this one.
+      schema: {type: string}
+    keys_only:
+      name: keys_only
+      in: query
+      description: Omit the values.
+      schema: {type: boolean}
+    cursor:
+      name: cursor
+      in: query
+      description: Continue an earlier request for the same keys.
+      schema: {type: string}
+    db:
+      name: db
+      in: query
+      description: A Redis database, instead of `keyspace`.
+      schema: {type: integer, minimum: 0}
+    encoding:
+      name: Upstash-Encoding
+      in: header
+      description: Encode the strings in results, except for a result of OK.
+      schema: {type: string, enum: [base64]}
+
+  headers:
+    ETag:
+      description: The key's version.
+      required: true
+      schema: {type: string, pattern: '^"[0-9]+"$'}
+
+  responses:
+    Value:
+      description: The value.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+        Coatcheck-Expires-At-Ms:
+          description: When the key expires, since 1970.
+          schema: {type: string, pattern: "^[0-9]+$"}
+        Coatcheck-Ttl-Ms:
+          description: The time until the key expires.
+          schema: {type: string, pattern: "^[0-9]+$"}
+      content: {application/octet-stream: {}}
+    Version:
+      description: The key's version, without its value.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+    Error:
+      description: An error.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    Result:
+      description: The command's result.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Result"}
+    Results:
+      description: A result or an error for each command.
+      content:
+        application/json:
+          schema:
+            type: array
+            items:
+              oneOf:
+                - $ref: "#/components/schemas/Result"
+                - $ref: "#/components/schemas/RedisError"
+    RedisError:
+      description: An error.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/RedisError"}
+
+  schemas:
+    Entry:
+      type: object
+      required: [version]
+      oneOf: [{required: [key]}, {required: [key_base64]}]
+      additionalProperties: false
+      properties:
+        key: {type: string}
+        key_base64: {type: string, contentEncoding: base64}
+        version: {type: string, pattern: "^[0-9]+$"}
+        type: {type: string, enum: [string, hash, set, zset, list, stream]}
+        value: {type: string}
+        value_base64: {type: string, contentEncoding: base64}
+        size: {type: integer, description: Only in scans.}
+        expires_at_ms: {type: [integer, "null"], description: Only in scans.}
+        evicted: {const: true, description: Only in delete events.}
+    ScanEnd:
+      type: object
+      required: [done, count, cursor]
+      additionalProperties: false
+      properties:
+        done: {const: true}
+        count: {type: integer}
+        cursor: {type: [string, "null"], description: Null if no key is left.}
+    Error:
+      type: object
+      required: [error]
+      properties:
+        error:
+          type: object
+          required: [code, message, maybe_executed]
+          properties:
+            code: {type: string, pattern: "^[A-Z_]+$"}
+            message: {type: string}
+            maybe_executed: {type: boolean}
+        cursor: {type: string, description: Where an interrupted scan resumes.}
+    Command:
+      type: array
+      minItems: 1
+      items:
+        oneOf:
+          - type: [string, number, boolean]
+          - type: object
+            required: [base64]
+            properties:
+              base64: {type: string, contentEncoding: base64}
+    Commands:
+      type: array
+      items: {$ref: "#/components/schemas/Command"}
+    Result:
+      type: object
+      required: [result]
+      properties:
+        result: {type: [string, number, array, "null"]}
+    RedisError:
+      type: object
+      required: [error]
+      properties:
+        error: {type: string}

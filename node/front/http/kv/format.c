@@ -1,0 +1,68 @@
+/* format.c - see format.h. */
+#include "node/front/http/kv/format.h"
+
+void kv_format_number(struct buf *out, const char *before, uint64_t number)
+{
+    char digits[20];
+    size_t at = sizeof digits;
+
+    do {
+        digits[--at] = (char)('0' + number % 10);
+        number /= 10;
+    } while (number);
+    json_text_raw(out, before);
+    buf_append(out, digits + at, sizeof digits - at);
+}
+
+void kv_format_string(struct buf *out, const char *before, const char *text)
+{
+    json_text_raw(out, before);
+    json_text_string(out, slice_str(text));
+}
+
+/* Other control characters would take six bytes each. */
+static bool is_text(struct slice s)
+{
+    for (size_t i = 0; i < s.size; i++) {
+        uint8_t c = s.data[i];
+        if (c < ' ' && c != '\t' && c != '\n' && c != '\r')
+            return false;
+    }
+    return json_text_is_utf8(s);
+}
+
+void kv_format_bytes(struct buf *out, const char *name, struct coat_bytes b)
+{
+    struct slice s = slice_of(b.data, b.size);
+
+    buf_u8(out, '"');
+    json_text_raw(out, name);
+    if (is_text(s)) {
+        json_text_raw(out, "\":");
+        json_text_string(out, s);
+    } else {
+        json_text_raw(out, "_base64\":");
+        json_text_base64(out, s);
+    }
+}
+
+void kv_format_key(struct buf *out, struct coat_bytes key, uint64_t version)
+{
+    buf_u8(out, '{');
+    kv_format_bytes(out, "key", key);
+    kv_format_number(out, ",\"version\":\"", version);
+    buf_u8(out, '"');
+}
+
+void kv_format_error(struct buf *out, enum coat_status st, const char *detail)
+{
+    kv_format_string(out, "{\"error\":{\"code\":", coat_status_name(st));
+    kv_format_string(out, ",\"message\":",
+                     detail[0] ? detail : coat_status_text(st));
+    json_text_raw(out, ",\"maybe_executed\":false}");
+}
+
+void kv_fail(struct exchange *x, enum coat_status st, const char *detail)
+{
+    exchange_fail(x, (enum status)st, detail[0] ? detail : NULL);
+}

@@ -1,0 +1,30 @@
+/* format.h - what the responses for keys, scans and watches have in common. */
+#ifndef NODE_FRONT_HTTP_KV_FORMAT_H
+#define NODE_FRONT_HTTP_KV_FORMAT_H
+
+#include "client/coatcheck.h"
+#include "node/front/http/exchange.h"
+#include "node/front/http/json_text.h"
+
+/* For every response with users' data. The server adds nosniff. */
+#define KV_SANDBOX "Content-Security-Policy: sandbox; default-src 'none'\r\n"
+
+static inline struct coat_bytes kv_bytes(struct slice s)
+{
+    return COAT_BYTES(s.data, s.size);
+}
+
+/* Append `before`, then the value. */
+void kv_format_number(struct buf *out, const char *before, uint64_t number);
+void kv_format_string(struct buf *out, const char *before, const char *text);
+/* Append "NAME":"text", or "NAME_base64":"..." for binary data. */
+void kv_format_bytes(struct buf *out, const char *name, struct coat_bytes b);
+/* Append the opening brace, the key and its version. */
+void kv_format_key(struct buf *out, struct coat_bytes key, uint64_t version);
+/* Append the error of a stream, without the closing brace. */
+void kv_format_error(struct buf *out, enum coat_status st, const char *detail);
+
+/* Respond with an error of the client library. `detail` may be empty. */
+void kv_fail(struct exchange *x, enum coat_status st, const char *detail);
+
+#endif

@@ -1,0 +1,171 @@
+/* key.c - reads, writes, deletes and increments one key. */
+#include <limits.h>
+#include <stdlib.h>
+
+#include "node/front/http/kv/format.h"
+#include "node/front/http/kv/kv.h"
+#include "node/front/http/kv/pool.h"
+#include "node/front/http/kv/query.h"
+
+struct key_request {
+    struct exchange *x; /* NULL: the HTTP client has gone */
+    struct kv_client *client;
+    enum kv_operation operation;
+    struct kv_tags match, none_match;
+};
+
+static const char *fields_of(struct buf *out, const struct coat_reply *reply,
+                             enum kv_operation operation)
+{
+    buf_clear(out);
+    json_text_raw(out, KV_SANDBOX);
+    if (reply->version && operation != KV_DELETE) {
+        kv_format_number(out, "ETag: \"", reply->version);
+        json_text_raw(out, "\"\r\n");
+    }
+    if (reply->deadline && operation == KV_GET) {
+        uint64_t now = MIN_OF(reply->clock, reply->deadline);
+        kv_format_number(out, "Coatcheck-Expires-At-Ms: ", reply->deadline);
+        if (now)
+            kv_format_number(out, "\r\nCoatcheck-Ttl-Ms: ",
+                             reply->deadline - now);
+        json_text_raw(out, "\r\n");
+    }
+    buf_u8(out, 0);
+    return (const char *)out->data;
+}
+
+static void respond(const struct key_request *k, const struct coat_reply *reply)
+{
+    struct http_response r = {.code = 200};
+    bool get = k->operation == KV_GET;
+
+    if (reply->status) {
+        kv_fail(k->x, reply->status, reply->detail);
+        return;
+    }
+    if (get && k->match.count && !kv_tags_match(&k->match, reply->version)) {
+        kv_fail(k->x, COAT_NOT_MET, "");
+        return;
+    }
+    r.fields = fields_of(&k->client->fields, reply, k->operation);
+    r.type = get ? "application/octet-stream" : NULL;
+    if (get && kv_tags_match(&k->none_match, reply->version))
+        r.code = 304;
+    else if (get || k->operation == KV_POST)
+        r.body = slice_of(reply->value.data, reply->value.size);
+    else
+        r.code = 204;
+    exchange_respond(k->x, r);
+}
+
+static void on_reply(const struct coat_reply *reply, void *user)
+{
+    struct key_request *k = user;
+
+    if (k->x)
+        respond(k, reply);
+    kv_pool_release(k->client);
+    free(k);
+}
+
+static void on_cancel(void *user)
+{
+    struct key_request *k = user;
+
+    k->x = NULL;
+}
+
+/* Returns why the headers are refused, or NULL. */
+static const char *take_headers(struct key_request *k,
+                                const struct http_request *r)
+{
+    struct slice value;
+
+    if (!kv_tags_parse(r, "if-match", false, &k->match) ||
+        !kv_tags_parse(r, "if-none-match", true, &k->none_match))
+        return "If-Match and If-None-Match take * or up to 8 versions, each in "
+               "double quotes";
+    if (k->operation == KV_GET)
+        return NULL;
+    if (k->none_match.count ||
+        k->match.count + k->match.any + k->none_match.any > 1)
+        return "a write takes one condition: If-Match with * or one version, "
+               "or If-None-Match: *";
+    /* Ignoring it would replace the value with a part of it. */
+    if (http_field(r, "content-range", &value))
+        return "Content-Range is not supported: send the whole value";
+    return NULL;
+}
+
+static enum coat_status submit(struct key_request *k, const struct kv_query *q,
+                               struct slice body)
+{
+    struct coat_client *c = k->client->library;
+    struct coat_bytes key = kv_bytes(q->text[KV_KEY]);
+    struct coat_call how = {.timeout = (unsigned)q->number[KV_TIMEOUT_MS]};
+    struct coat_write with = {
+        .flags = (k->match.any ? COAT_IF_PRESENT : 0) |
+                 (k->match.count ? COAT_IF_VERSION : 0) |
+                 (k->none_match.any ? COAT_IF_ABSENT : 0),
+        .if_version = k->match.versions[0],
+        .ttl = (uint64_t)q->number[KV_TTL_MS],
+    };
+
+    /* Concurrent requests have no order. On a shared lane, a write that is
+     * retried would delay others to its key, or fail once they overtake it. */
+    how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
+    switch (k->operation) {
+    case KV_PUT:
+        with.flags |= q->number[KV_KEEP_TTL] ? COAT_KEEP_TTL : 0;
+        return coat_set_with(c, key, kv_bytes(body), &with, &how, on_reply, k);
+    case KV_POST:
+        with.flags |= q->number[KV_KEEP_TTL] && with.ttl ? COAT_EXPIRE_NX : 0;
+        return coat_incr(c, key, q->number[KV_INCR], &with, &how, on_reply, k);
+    case KV_DELETE:
+        return coat_delete_with(c, key, &with, &how, on_reply, k);
+    default:
+        return coat_get(c, key, &how, on_reply, k);
+    }
+}
+
+/* False: the request was answered with an error. */
+static bool start(struct key_request *k, const struct http_request *r,
+                  struct kv_query *q)
+{
+    const char *why =
+        kv_query_parse(r, k->operation, q) ? take_headers(k, r) : q->error;
+    enum coat_status st;
+
+    if (why) {
+        kv_fail(k->x, COAT_INVALID, why);
+        return false;
+    }
+    k->client = kv_pool_acquire(k->x, kv_query_string(q, KV_KEYSPACE));
+    if (!k->client)
+        return false;
+    st = submit(k, q, r->body);
+    if (st) {
+        kv_fail(k->x, st, coat_client_refusal(k->client->library));
+        kv_pool_release(k->client);
+    }
+    return !st;
+}
+
+void kv_key(struct exchange *x, const struct http_request *r)
+{
+    static const struct exchange_events events = {.cancel = on_cancel};
+    static const enum kv_operation operations[] = {
+        [HTTP_GET] = KV_GET,   [HTTP_HEAD] = KV_GET,      [HTTP_PUT] = KV_PUT,
+        [HTTP_POST] = KV_POST, [HTTP_DELETE] = KV_DELETE,
+    };
+    struct key_request *k = xmalloc(sizeof *k);
+    struct kv_query q;
+
+    *k = (struct key_request){.x = x, .operation = operations[r->method]};
+    if (start(k, r, &q))
+        exchange_defer(x, &events, k);
+    else
+        free(k);
+    buf_release(&q.storage);
+}

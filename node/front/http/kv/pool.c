@@ -1,0 +1,191 @@
+/* pool.c - see pool.h. */
+#include "node/front/http/kv/pool.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/authorize.h"
+#include "node/front/doors.h"
+
+enum {
+    BY_HOST_MAX = 64, /* from this many clients on, hosts share new ones */
+    POOLED_MAX = 256,
+    REQUESTS_MAX = 4096, /* what the native frontend takes on one connection */
+    IDLE_TICKS = 300,
+};
+
+static const char shared_address[] = "http:0";
+
+struct pooled {
+    struct kv_client client;
+    struct pool *pool;
+    struct pass login; /* a copy; its address has port 0 */
+    size_t host_size;  /* of that address, with the colon */
+    char keyspace[KEYSPACE_NAME_MAX + 1];
+    unsigned users, idle_ticks;
+    TAILQ_ENTRY(pooled) link;
+};
+
+struct pool {
+    struct loop *l;
+    TAILQ_HEAD(pooled_list, pooled) clients; /* most recently used first */
+    unsigned count;
+};
+
+static void on_closed(void *user)
+{
+    struct pooled *c = user;
+
+    buf_release(&c->client.fields);
+    free(c);
+}
+
+static void discard(struct pooled *c)
+{
+    TAILQ_REMOVE(&c->pool->clients, c, link);
+    c->pool->count--;
+    c->pool = NULL;
+    coat_client_close(c->client.library, on_closed, c);
+}
+
+static void *make(struct loop *l)
+{
+    struct pool *pool = xcalloc(1, sizeof *pool);
+
+    pool->l = l;
+    TAILQ_INIT(&pool->clients);
+    return pool;
+}
+
+/* A client that was disconnected may have a login that no longer works. */
+static void tick(void *state)
+{
+    struct pool *pool = state;
+    struct pooled *next;
+
+    for (struct pooled *c = TAILQ_FIRST(&pool->clients); c; c = next) {
+        struct coat_counters counters;
+        next = TAILQ_NEXT(c, link);
+        coat_client_counters(c->client.library, &counters);
+        if (!c->users && (++c->idle_ticks > IDLE_TICKS || counters.disconnects))
+            discard(c);
+    }
+}
+
+static void stop(void *state)
+{
+    struct pool *pool = state;
+    struct pooled *next;
+
+    for (struct pooled *c = TAILQ_FIRST(&pool->clients); c; c = next) {
+        next = TAILQ_NEXT(c, link);
+        discard(c);
+    }
+    free(pool);
+}
+
+static const struct exchange_module module = {
+    .make = make, .tick = tick, .stop = stop};
+
+static struct stream *open_stream(void *user)
+{
+    struct pooled *c = user;
+
+    return c->pool ? doors_connect(c->pool->l, DOOR_NATIVE, &c->login) : NULL;
+}
+
+/* Compares all that pass_inherit() copies, except for the address. */
+static bool same_login(const struct pass *a, const struct pass *b)
+{
+    return !strcmp(a->user, b->user) &&
+           (!a->user[0] || a->created == b->created) &&
+           a->by_token == b->by_token &&
+           (!a->by_token || !memcmp(a->token, b->token, sizeof a->token)) &&
+           a->unchecked == b->unchecked &&
+           !strcmp(a->certified, b->certified) &&
+           !memcmp(&a->arrival, &b->arrival, sizeof a->arrival);
+}
+
+static struct pooled *find(struct pool *pool, const struct pass *login,
+                           const char *address, const char *keyspace)
+{
+    struct pooled *c;
+
+    TAILQ_FOREACH(c, &pool->clients, link)
+        if (!strncmp(c->login.from, address, c->host_size) &&
+            !strcmp(c->keyspace, keyspace) && same_login(&c->login, login))
+            return c;
+    return NULL;
+}
+
+static bool evict(struct pool *pool)
+{
+    struct pooled *c;
+
+    TAILQ_FOREACH_REVERSE(c, &pool->clients, pooled_list, link) {
+        if (!c->users) {
+            discard(c);
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct pooled *add(struct pool *pool, const struct pass *login,
+                          const char *address, const char *keyspace)
+{
+    struct coat_options options = COAT_OPTIONS;
+    const char *colon = strrchr(address, ':');
+    struct pooled *c;
+
+    if (pool->count == POOLED_MAX && !evict(pool))
+        return NULL;
+    c = xcalloc(1, sizeof *c);
+    c->pool = pool;
+    c->login = *login;
+    c->host_size = colon ? (size_t)(colon - address) + 1 : strlen(address);
+    snprintf(c->login.from, sizeof c->login.from, "%.*s0", (int)c->host_size,
+             address);
+    snprintf(c->keyspace, sizeof c->keyspace, "%s", keyspace);
+    options.keyspace = keyspace;
+    options.requests_max = REQUESTS_MAX;
+    c->client.library =
+        embedded_client_new(pool->l->uv, options, open_stream, c);
+    TAILQ_INSERT_HEAD(&pool->clients, c, link);
+    pool->count++;
+    return c;
+}
+
+struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace)
+{
+    struct pool *pool = exchange_loop_state(x, &module);
+    const struct pass *login = exchange_pass(x);
+    const char *address = login->from;
+    struct pooled *c = find(pool, login, address, keyspace);
+
+    if (!pool->l->shard) {
+        exchange_fail(x, STATUS_NOT_INITIALISED, NULL);
+        return NULL;
+    }
+    if (!c && pool->count >= BY_HOST_MAX) {
+        address = shared_address;
+        c = find(pool, login, address, keyspace);
+    }
+    if (!c)
+        c = add(pool, login, address, keyspace);
+    if (!c) {
+        exchange_fail(x, STATUS_BUSY,
+                      "too many logins and keyspaces are in use at once");
+        return NULL;
+    }
+    TAILQ_REMOVE(&pool->clients, c, link);
+    TAILQ_INSERT_HEAD(&pool->clients, c, link);
+    c->users++;
+    c->idle_ticks = 0;
+    return &c->client;
+}
+
+void kv_pool_release(struct kv_client *client)
+{
+    CONTAINER_OF(client, struct pooled, client)->users--;
+}

@@ -1,0 +1,226 @@
+/* query.c - see query.h. */
+#include "node/front/http/kv/query.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/codec/codec.h"
+#include "rpc/text/resp.h"
+
+enum {
+    ONE_KEY = KV_GET | KV_PUT | KV_DELETE | KV_POST,
+    RANGE = KV_SCAN | KV_WATCH,
+    TIMEOUT_DEFAULT_MS = 10000,
+    NAME_SHOWN_MAX = 40,
+};
+
+/* Keeps expiry times exact as JSON numbers. */
+#define TTL_MAX_MS INT64_C(1000000000000000)
+
+static const struct parameter {
+    const char *name;
+    unsigned operations;
+    enum { BYTES, TEXT, INTEGER, BOOLEAN } type;
+    int64_t min, max;
+} parameters[KV_PARAMETERS] = {
+    [KV_KEYSPACE] = {"keyspace", ONE_KEY | RANGE, TEXT, 0, 0},
+    [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | RANGE, INTEGER, 1, 60000},
+    [KV_KEY] = {"key", ONE_KEY | KV_WATCH, BYTES, 0, 0},
+    [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST, INTEGER, 1, TTL_MAX_MS},
+    [KV_KEEP_TTL] = {"keep_ttl", KV_PUT | KV_POST, BOOLEAN, 0, 0},
+    [KV_INCR] = {"incr", KV_POST, INTEGER, INT64_MIN, INT64_MAX},
+    [KV_PREFIX] = {"prefix", RANGE, BYTES, 0, 0},
+    [KV_BEGIN] = {"begin", RANGE, BYTES, 0, 0},
+    [KV_END] = {"end", RANGE, BYTES, 0, 0},
+    [KV_MATCH] = {"match", KV_SCAN, BYTES, 0, 0},
+    [KV_LIMIT] = {"limit", KV_SCAN, INTEGER, 1, INT64_MAX},
+    [KV_REVERSE] = {"reverse", KV_SCAN, BOOLEAN, 0, 0},
+    [KV_KEYS_ONLY] = {"keys_only", RANGE, BOOLEAN, 0, 0},
+    [KV_CURSOR] = {"cursor", RANGE, TEXT, 0, 0},
+};
+
+/* Take the part of `rest` before the next `separator`. */
+static struct slice cut(struct slice *rest, char separator)
+{
+    const uint8_t *at = memchr(rest->data, separator, rest->size);
+    struct slice part = {rest->data,
+                         at ? (size_t)(at - rest->data) : rest->size};
+    size_t taken = part.size + (at != NULL);
+
+    *rest = slice_of(rest->data + taken, rest->size - taken);
+    return part;
+}
+
+/* ---- parameters ---- */
+
+/* Append to the error. */
+__attribute__((format(printf, 2, 3))) static bool
+refuse(struct kv_query *q, const char *format, ...)
+{
+    size_t used = strlen(q->error);
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(q->error + used, sizeof q->error - used, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static bool take_value(struct kv_query *q, unsigned i, struct slice encoded,
+                       bool in_query)
+{
+    const struct parameter *p = &parameters[i];
+    size_t start = q->storage.size;
+    int64_t *number = &q->number[i];
+    struct slice v;
+
+    if (q->text[i].data)
+        return refuse(q, "%s is given twice", p->name);
+    if (!http_decode(encoded, in_query, &q->storage))
+        return refuse(q, "%s has a %% without two hexadecimal digits", p->name);
+    v = q->text[i] = slice_of(q->storage.data + start, q->storage.size - start);
+    buf_u8(&q->storage, 0);
+    if (p->type == TEXT && (!v.size || memchr(v.data, 0, v.size)))
+        return refuse(q, "%s is empty or has a NUL byte", p->name);
+    if (p->type == INTEGER &&
+        (!resp_to_integer(v, number) || *number < p->min || *number > p->max))
+        return refuse(q, "%s must be an integer from %" PRId64 " to %" PRId64,
+                      p->name, p->min, p->max);
+    if (p->type != BOOLEAN)
+        return true;
+    *number = http_is(v, "1") || http_is(v, "true");
+    return *number || http_is(v, "0") || http_is(v, "false") ||
+           refuse(q, "%s must be true, false, 1 or 0", p->name);
+}
+
+static bool take_pair(struct kv_query *q, enum kv_operation operation,
+                      struct slice pair)
+{
+    struct slice name = cut(&pair, '=');
+    const char *comma = "";
+
+    for (unsigned i = 0; i < KV_PARAMETERS; i++)
+        if (parameters[i].operations & operation &&
+            slice_equal(name, slice_str(parameters[i].name)))
+            return take_value(q, i, pair, true);
+    refuse(q, "unknown parameter '%.*s'; this request takes: ",
+           (int)MIN_OF(name.size, (size_t)NAME_SHOWN_MAX), name.data);
+    for (unsigned i = 0; i < KV_PARAMETERS; i++) {
+        if (!(parameters[i].operations & operation))
+            continue;
+        refuse(q, "%s%s", comma, parameters[i].name);
+        comma = ", ";
+    }
+    return false;
+}
+
+static bool check(const struct http_request *r, enum kv_operation operation,
+                  struct kv_query *q)
+{
+    if (!q->text[KV_KEYSPACE].data)
+        q->text[KV_KEYSPACE] = slice_str("default");
+    else if (keyspace_check(q->text[KV_KEYSPACE]))
+        return refuse(q, "keyspace must be at most 64 characters from "
+                         "A-Z a-z 0-9 . _ -");
+    if (operation == KV_POST && !q->text[KV_INCR].data)
+        return refuse(q, "POST requires ?incr=N; use PUT to store a value");
+    if (operation != KV_PUT && r->body.size)
+        return refuse(q, "only PUT takes a body");
+    if (operation == KV_PUT && q->number[KV_TTL_MS] && q->number[KV_KEEP_TTL])
+        return refuse(q, "PUT takes ttl_ms or keep_ttl, not both");
+    if (operation == KV_WATCH && q->text[KV_KEY].data && !q->text[KV_KEY].size)
+        return refuse(q, "key is empty");
+    return true;
+}
+
+bool kv_query_parse(const struct http_request *r, enum kv_operation operation,
+                    struct kv_query *q)
+{
+    struct slice rest = r->query, key = r->raw_path, id = {0};
+
+    *q = (struct kv_query){.number[KV_TIMEOUT_MS] = TIMEOUT_DEFAULT_MS};
+    if (operation == KV_WATCH)
+        (void)http_field(r, "last-event-id", &id);
+    /* Decoding never lengthens, so the slices stay valid. */
+    buf_reserve(&q->storage, rest.size + key.size + id.size + KV_PARAMETERS);
+    while (rest.size) {
+        struct slice pair = cut(&rest, '&');
+        if (pair.size && !take_pair(q, operation, pair))
+            return false;
+    }
+    for (unsigned slashes = 0; slashes < 3; slashes++) /* of /v1/kv/ */
+        (void)cut(&key, '/');
+    if (key.size && !take_value(q, KV_KEY, key, false))
+        return false;
+    if (id.size) { /* EventSource repeats its URL with a newer position */
+        q->text[KV_CURSOR].data = NULL;
+        if (!take_value(q, KV_CURSOR, id, false))
+            return false;
+    }
+    return check(r, operation, q);
+}
+
+/* ---- entity tags ---- */
+
+static uint64_t version_of(struct slice tag)
+{
+    uint64_t v = 0;
+
+    for (size_t i = 0; i < tag.size; i++) {
+        unsigned digit = tag.data[i] - (unsigned)'0';
+        if (digit > 9 || (!v && !digit) || v > (UINT64_MAX - digit) / 10)
+            return KV_NO_VERSION;
+        v = v * 10 + digit;
+    }
+    return v ? v : KV_NO_VERSION;
+}
+
+static bool skip(struct slice *text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+
+    if (text->size < n || memcmp(text->data, prefix, n) != 0)
+        return false;
+    *text = slice_of(text->data + n, text->size - n);
+    return true;
+}
+
+static bool take_tags(struct slice list, bool weak, struct kv_tags *out)
+{
+    if (skip(&list, "*")) {
+        out->any = true;
+        return !list.size;
+    }
+    do {
+        bool can_match = !skip(&list, "W/") || weak;
+        uint64_t version;
+        if (out->count == KV_TAGS_MAX || !skip(&list, "\"") ||
+            !memchr(list.data, '"', list.size))
+            return false;
+        version = version_of(cut(&list, '"'));
+        out->versions[out->count++] = can_match ? version : KV_NO_VERSION;
+        while (skip(&list, ",") || skip(&list, " ") || skip(&list, "\t"))
+            continue;
+    } while (list.size);
+    return true;
+}
+
+bool kv_tags_parse(const struct http_request *r, const char *name, bool weak,
+                   struct kv_tags *out)
+{
+    *out = (struct kv_tags){0};
+    for (unsigned i = 0; i < r->n_fields; i++)
+        if (http_is(r->fields[i].name, name) &&
+            !take_tags(r->fields[i].value, weak, out))
+            return false;
+    return !(out->any && out->count);
+}
+
+bool kv_tags_match(const struct kv_tags *tags, uint64_t version)
+{
+    for (unsigned i = 0; i < tags->count; i++)
+        if (tags->versions[i] == version)
+            return true;
+    return tags->any;
+}

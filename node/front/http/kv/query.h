@@ -1,0 +1,53 @@
+/* query.h - parses the parameters and conditions of a request. Pure. */
+#ifndef NODE_FRONT_HTTP_KV_QUERY_H
+#define NODE_FRONT_HTTP_KV_QUERY_H
+
+#include "rpc/text/http.h"
+
+enum kv_parameter {
+    KV_KEYSPACE, KV_TIMEOUT_MS, KV_KEY, KV_TTL_MS, KV_KEEP_TTL, KV_INCR,
+    KV_PREFIX, KV_BEGIN, KV_END, KV_MATCH, KV_LIMIT, KV_REVERSE, KV_KEYS_ONLY,
+    KV_CURSOR, KV_PARAMETERS,
+};
+
+enum kv_operation {
+    KV_GET = 1, KV_PUT = 2, KV_DELETE = 4, KV_POST = 8, KV_SCAN = 16,
+    KV_WATCH = 32,
+};
+
+struct kv_query {
+    /* Decoded, and followed by a NUL. `data` is NULL if it is absent. The
+     * keyspace and the timeout have defaults. */
+    struct slice text[KV_PARAMETERS];
+    int64_t number[KV_PARAMETERS]; /* of integers and booleans */
+    struct buf storage;
+    char error[240];
+};
+
+/* Also takes KV_KEY from the path, and KV_CURSOR from Last-Event-ID. False: see
+ * `error`. Release `storage` in either case. */
+MUST_CHECK bool kv_query_parse(const struct http_request *r,
+                               enum kv_operation operation, struct kv_query *q);
+
+static inline const char *kv_query_string(const struct kv_query *q,
+                                          enum kv_parameter p)
+{
+    return (const char *)q->text[p].data;
+}
+
+enum { KV_TAGS_MAX = 8 };
+#define KV_NO_VERSION UINT64_MAX /* of a tag that matches no key */
+
+/* An If-Match or If-None-Match header; all zero if there is none. */
+struct kv_tags {
+    bool any; /* "*" */
+    unsigned count;
+    uint64_t versions[KV_TAGS_MAX];
+};
+
+/* `weak`: W/"1" matches like "1". False: malformed, or too many tags. */
+MUST_CHECK bool kv_tags_parse(const struct http_request *r, const char *name,
+                              bool weak, struct kv_tags *out);
+bool kv_tags_match(const struct kv_tags *tags, uint64_t version);
+
+#endif

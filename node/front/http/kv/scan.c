@@ -1,0 +1,177 @@
+/* scan.c - an ordered scan as JSON lines.
+ *
+ * The response begins with the first entry, so an earlier error has its own
+ * HTTP status. The last line reports the outcome. */
+#include <stdlib.h>
+
+#include "node/front/http/kv/format.h"
+#include "node/front/http/kv/kv.h"
+#include "node/front/http/kv/pool.h"
+#include "node/front/http/kv/query.h"
+#include "node/shell/node.h"
+
+enum {
+    SCANS_MAX = 64,        /* of one pooled client */
+    PAGES_BYTES = 1 << 20, /* of one page from each group */
+    PAGE_BYTES_MIN = 4096,
+};
+
+struct scan_stream {
+    struct exchange *x;
+    struct kv_client *client;
+    struct coat_scan *scan;
+    bool keys_only;
+    uint64_t limit, count;
+    char *cursor; /* after the last entry within the limit */
+    bool more;    /* there is an entry after that */
+    struct buf line;
+};
+
+static void release(struct scan_stream *s)
+{
+    s->client->scans--;
+    kv_pool_release(s->client);
+    buf_release(&s->line);
+    free(s->cursor);
+    free(s);
+}
+
+static void send_line(struct scan_stream *s)
+{
+    static const struct http_response head = {
+        .code = 200, .type = "application/x-ndjson", .fields = KV_SANDBOX};
+
+    if (!s->count)
+        exchange_begin(s->x, head);
+    json_text_raw(&s->line, "}\n");
+    exchange_write(s->x, buf_slice(&s->line));
+    buf_clear(&s->line);
+}
+
+static void on_entry(const struct coat_entry *e, void *user)
+{
+    struct scan_stream *s = user;
+    const char *type = coat_scan_type(s->scan);
+    bool string = !strcmp(type, "string");
+
+    if (s->cursor) {
+        s->more = true;
+        return;
+    }
+    kv_format_key(&s->line, e->key, e->version);
+    kv_format_string(&s->line, ",\"type\":", type);
+    if (e->deadline)
+        kv_format_number(&s->line, ",\"expires_at_ms\":", e->deadline);
+    else
+        json_text_raw(&s->line, ",\"expires_at_ms\":null");
+    if (string)
+        kv_format_number(&s->line, ",\"size\":", e->value_size);
+    if (string && !s->keys_only) {
+        buf_u8(&s->line, ',');
+        kv_format_bytes(&s->line, "value", e->value);
+    }
+    send_line(s);
+    if (++s->count == s->limit)
+        s->cursor = coat_scan_cursor(s->scan);
+    if (!exchange_has_room(s->x)) {
+        coat_scan_pause(s->scan);
+        buf_release(&s->line);
+    }
+}
+
+static void on_end(enum coat_status st, const char *detail, void *user)
+{
+    struct scan_stream *s = user;
+
+    if (st && !s->count) {
+        kv_fail(s->x, st, detail);
+        release(s);
+        return;
+    }
+    if (st)
+        kv_format_error(&s->line, st, detail);
+    else
+        kv_format_number(&s->line, "{\"done\":true,\"count\":", s->count);
+    if (!s->cursor)
+        s->cursor = coat_scan_cursor(s->scan);
+    if (st || s->more)
+        kv_format_string(&s->line, ",\"cursor\":", s->cursor);
+    else
+        json_text_raw(&s->line, ",\"cursor\":null");
+    send_line(s);
+    exchange_end(s->x);
+    release(s);
+}
+
+static void on_cancel(void *user)
+{
+    struct scan_stream *s = user;
+
+    coat_scan_cancel(s->scan);
+    release(s);
+}
+
+static void on_drain(void *user)
+{
+    struct scan_stream *s = user;
+
+    embedded_scan_resume(s->scan);
+}
+
+static struct coat_scan_options options_of(const struct scan_stream *s,
+                                           const struct kv_query *q)
+{
+    const struct cluster_map *map = shard_map(exchange_loop(s->x)->shard);
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+
+    o.keyspace = kv_query_string(q, KV_KEYSPACE);
+    o.prefix = kv_bytes(q->text[KV_PREFIX]);
+    o.begin = kv_bytes(q->text[KV_BEGIN]);
+    o.end = kv_bytes(q->text[KV_END]);
+    o.pattern = kv_bytes(q->text[KV_MATCH]);
+    o.cursor = kv_query_string(q, KV_CURSOR);
+    o.flags = (q->number[KV_REVERSE] ? COAT_REVERSE : 0) |
+              (s->keys_only ? COAT_KEYS_ONLY : 0);
+    o.limit = s->limit ? s->limit + 1 : 0; /* to learn if there are more */
+    o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
+    o.page_bytes = MAX_OF(map ? PAGES_BYTES / (unsigned)map->n_groups : 0,
+                          (unsigned)PAGE_BYTES_MIN);
+    return o;
+}
+
+static void start(struct exchange *x, const struct kv_query *q)
+{
+    static const struct exchange_events events = {on_cancel, on_drain};
+    struct kv_client *client = kv_pool_acquire(x, "");
+    struct coat_scan_options o;
+    struct scan_stream *s;
+    enum coat_status st;
+
+    if (!client)
+        return;
+    s = xmalloc(sizeof *s);
+    *s = (struct scan_stream){.x = x, .client = client,
+                              .keys_only = q->number[KV_KEYS_ONLY],
+                              .limit = (uint64_t)q->number[KV_LIMIT]};
+    if (++client->scans > SCANS_MAX) {
+        on_end(COAT_BUSY, "too many scans of this user and host", s);
+        return;
+    }
+    o = options_of(s, q);
+    st = coat_scan_start(client->library, &o, on_entry, on_end, s, &s->scan);
+    if (st)
+        on_end(st, coat_client_refusal(client->library), s);
+    else
+        exchange_defer(x, &events, s);
+}
+
+void kv_scan(struct exchange *x, const struct http_request *r)
+{
+    struct kv_query q;
+
+    if (kv_query_parse(r, KV_SCAN, &q))
+        start(x, &q);
+    else
+        kv_fail(x, COAT_INVALID, q.error);
+    buf_release(&q.storage);
+}

@@ -1,0 +1,212 @@
+/* watch.c - a watch as server-sent events.
+ *
+ * An event's id is the watch's cursor, so any node can resume after it. A new
+ * watch sends nothing until it is ready: an earlier cursor would lack some
+ * groups, and resuming from it would skip their changes. */
+#include <stdlib.h>
+
+#include "node/front/http/kv/format.h"
+#include "node/front/http/kv/kv.h"
+#include "node/front/http/kv/pool.h"
+#include "node/front/http/kv/query.h"
+#include "node/shell/node.h"
+#include "proto/op/scan.h"
+
+/* An idle watch refreshes its id, which would otherwise fall out of the history
+ * that the groups keep. It sends a heartbeat even if the id is unchanged. */
+enum { PROGRESS_MS = 1000, HEARTBEAT_PERIODS = 10 };
+
+struct watch_stream {
+    struct exchange *x;
+    struct kv_client *client;
+    struct coat_watch *watch;
+    uv_timer_t timer; /* the timeout; once `begun`, the progress period */
+    bool keys_only, resumed, begun;
+    char *id;       /* of the last event */
+    unsigned quiet; /* periods since then */
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+static void release(struct watch_stream *s)
+{
+    kv_pool_release(s->client);
+    free(s->id);
+    uv_close((uv_handle_t *)&s->timer, on_timer_closed);
+}
+
+static void begin(struct watch_stream *s)
+{
+    static const struct http_response head = {
+        .code = 200, .type = "text/event-stream",
+        .fields = KV_SANDBOX "X-Accel-Buffering: no\r\n"};
+
+    s->begun = true;
+    exchange_begin(s->x, head);
+    exchange_write(s->x, slice_str("retry: 500\n"));
+    uv_timer_start(&s->timer, on_timer, PROGRESS_MS, PROGRESS_MS);
+}
+
+/* Complete, send and release `event`, whose data lacks the closing brace. */
+static void send_event(struct watch_stream *s, struct buf *event)
+{
+    if (!s->begun)
+        begin(s);
+    free(s->id);
+    s->id = embedded_watch_cursor(s->watch);
+    s->quiet = 0;
+    json_text_raw(event, "}\nid: ");
+    json_text_raw(event, s->id);
+    json_text_raw(event, "\n\n");
+    exchange_write(s->x, buf_slice(event));
+    buf_release(event);
+    if (!exchange_has_room(s->x))
+        embedded_watch_pause(s->watch);
+}
+
+static struct buf event_named(const char *name)
+{
+    struct buf event = {0};
+
+    json_text_raw(&event, "event: ");
+    json_text_raw(&event, name);
+    json_text_raw(&event, "\ndata: ");
+    return event;
+}
+
+static void send_empty(struct watch_stream *s, const char *name)
+{
+    struct buf event = event_named(name);
+
+    buf_u8(&event, '{');
+    send_event(s, &event);
+}
+
+static void send_change(struct watch_stream *s, const struct coat_event *e)
+{
+    bool put = e->kind == COAT_EVENT_PUT;
+    struct buf event = event_named(put                            ? "put"
+                                   : e->kind == COAT_EVENT_EXPIRE ? "expire"
+                                                                  : "delete");
+
+    kv_format_key(&event, e->key, e->version);
+    if (put)
+        kv_format_string(&event, ",\"type\":", scan_type_name(e->type));
+    if (put && !e->type && !s->keys_only) {
+        buf_u8(&event, ',');
+        kv_format_bytes(&event, "value", e->value);
+    }
+    if (e->kind == COAT_EVENT_DELETE && e->type == COAT_DELETE_EVICTED)
+        json_text_raw(&event, ",\"evicted\":true");
+    send_event(s, &event);
+}
+
+static void on_event(const struct coat_event *e, void *user)
+{
+    struct watch_stream *s = user;
+
+    if (e->kind == COAT_EVENT_READY)
+        send_empty(s, "ready");
+    else if (e->kind != COAT_EVENT_PROGRESS && (s->begun || s->resumed))
+        send_change(s, e);
+}
+
+static void on_end(enum coat_status st, const char *detail, void *user)
+{
+    struct watch_stream *s = user;
+
+    if (s->begun) {
+        /* EventSource uses the name "error" for lost connections. */
+        struct buf event = event_named("failure");
+        kv_format_error(&event, st, detail);
+        send_event(s, &event);
+        exchange_end(s->x);
+    } else {
+        kv_fail(s->x, st, detail);
+    }
+    release(s);
+}
+
+static bool has_advanced(const struct watch_stream *s)
+{
+    char *id = embedded_watch_cursor(s->watch);
+    bool advanced = strcmp(id, s->id) != 0;
+
+    free(id);
+    return advanced;
+}
+
+/* A resumed watch outlasts its timeout, as EventSource gives up on a 503. */
+static void on_timer(uv_timer_t *timer)
+{
+    struct watch_stream *s = timer->data;
+
+    if (!s->begun && !s->resumed) {
+        coat_watch_stop(s->watch);
+        on_end(COAT_UNAVAILABLE, "not every group could be watched in time", s);
+    } else if (!s->begun ||
+               (exchange_has_room(s->x) &&
+                (++s->quiet >= HEARTBEAT_PERIODS || has_advanced(s)))) {
+        send_empty(s, "progress");
+    }
+}
+
+static void on_cancel(void *user)
+{
+    struct watch_stream *s = user;
+
+    coat_watch_stop(s->watch);
+    release(s);
+}
+
+static void on_drain(void *user)
+{
+    struct watch_stream *s = user;
+
+    embedded_watch_resume(s->watch);
+}
+
+static void start(struct exchange *x, const struct kv_query *q)
+{
+    static const struct exchange_events events = {on_cancel, on_drain};
+    struct kv_client *client = kv_pool_acquire(x, "");
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct watch_stream *s;
+    enum coat_status st;
+
+    if (!client)
+        return;
+    o.keyspace = kv_query_string(q, KV_KEYSPACE);
+    o.key = kv_bytes(q->text[KV_KEY]);
+    o.prefix = kv_bytes(q->text[KV_PREFIX]);
+    o.begin = kv_bytes(q->text[KV_BEGIN]);
+    o.end = kv_bytes(q->text[KV_END]);
+    o.cursor = kv_query_string(q, KV_CURSOR);
+    s = xmalloc(sizeof *s);
+    *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,
+                               .keys_only = q->number[KV_KEYS_ONLY]};
+    uv_timer_init(exchange_loop(x)->uv, &s->timer);
+    s->timer.data = s;
+    uv_timer_start(&s->timer, on_timer, (uint64_t)q->number[KV_TIMEOUT_MS], 0);
+    st = coat_watch_start(client->library, &o, on_event, on_end, s, &s->watch);
+    if (st)
+        on_end(st, coat_client_refusal(client->library), s);
+    else
+        exchange_defer(x, &events, s);
+}
+
+void kv_watch(struct exchange *x, const struct http_request *r)
+{
+    struct kv_query q;
+
+    if (kv_query_parse(r, KV_WATCH, &q))
+        start(x, &q);
+    else
+        kv_fail(x, COAT_INVALID, q.error);
+    buf_release(&q.storage);
+}
