@@ -189,7 +189,7 @@ start_node() { # N
         --listen "127.0.0.1:$(port_of "$1" 0)" \
         --peer-listen "127.0.0.1:$(port_of "$1" 1)" \
         --redis-listen "127.0.0.1:$(port_of "$1" 2)" --threads "$threads" \
-        --http-listen "127.0.0.1:$(port_of "$1" 3)" \
+        --http-listen "127.0.0.1:$(port_of "$1" 3)" --http-api --http-console \
         --redis-cluster-listen "127.0.0.1:$(port_of "$1" 4)" \
         ${join:+--join "$join"} "${tls[@]}" \
         >>"$dir/log" 2>&1 </dev/null 9>&- &

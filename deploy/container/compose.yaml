@@ -14,6 +14,8 @@ x-node: &node
     COATCHECKD_AUTO_REPLACE: "true"
     COATCHECKD_INSECURE: "true"
     COATCHECKD_METRICS_OPEN: "true"
+    COATCHECKD_HTTP_API: ${COAT_HTTP:-false}
+    COATCHECKD_HTTP_CONSOLE: ${COAT_HTTP:-false}
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
@@ -32,7 +34,7 @@ services:
     ports:
       - 127.0.0.1:7410:7410 # coatcheck and the C library
       - 127.0.0.1:7412:7412 # Redis clients
-      - 127.0.0.1:7413:7413 # probes and metrics
+      - 127.0.0.1:7413:7413 # probes, metrics; with COAT_HTTP=true, the console
   node2:
     <<: *node
     hostname: node2

@@ -102,7 +102,8 @@ void node_divide_files(struct node *n, unsigned stores)
 
     n->files =
         n->o.http_listen.host[0]
-            ? openfiles_divide_http(n->files_limit, n->n_loops, stores, clients)
+            ? openfiles_divide_http(n->files_limit, n->n_loops, stores, clients,
+                                    n->o.http_api)
             : openfiles_divide(n->files_limit, n->n_loops, stores, clients);
     store_env_limit_files(n->env, n->files.store);
 }

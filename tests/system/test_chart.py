@@ -14,6 +14,7 @@ IMAGE = "--set=image.repository=coatcheck"
 SMALL = "groups=3,settings.segment-mib=32,settings.segment-fill-mib=1"
 ACCEPTED = (
     "replicas=3",
+    "http.api=true,http.console=true,http.names={kv.example}",
     "replicas=1,auth.enabled=false,antiAffinity=none,zones.spread=none,"
     "networkPolicy.enabled=false,backup.enabled=true,ipv6=true,"
     "podSecurityContext.runAsUser=null,serviceMonitor.enabled=true",
@@ -34,6 +35,7 @@ REJECTED = {
     "replicas=0": "replicas",
     "replicas=2": "at least replicationFactor",
     "replicaCount=5": "replicaCount",
+    "http.console=true": "requires http.api",
     "backup.keep=0": "keep",
     "settings.data=/data": "settings.data: the chart sets this",
     "tls.existingSecret=a,tls.certManager.issuerRef.name=b": "not both",

@@ -77,8 +77,9 @@ def up_starts_a_cluster_and_shows_the_tour():
         again = d.good("up", "--no-tour")
         expect(again.count("is already running") == 3, f"repeated: {again}")
         expect(f"http://127.0.0.1:{d.port + 13}/metrics" in again, again)
+        expect(f"http://127.0.0.1:{d.port + 13}/console/" in again, again)
         with socket.create_connection(("127.0.0.1", d.port + 33)) as s:
-            s.sendall(b"GET /livez HTTP/1.0\r\n\r\n")
+            s.sendall(b"GET /console/api/session HTTP/1.0\r\n\r\n")
             expect(b" 200 " in s.makefile("rb").read(), "node 3 serves HTTP")
         expect(d.cli("get", "tour:important").stdout.strip() == "still here",
                "the tour's key is there")

@@ -57,6 +57,14 @@ zones:
   # The label of a pod from which the node takes its zone.
   podLabel: topology.kubernetes.io/zone
 
+http:
+  # Serve keys and Redis commands on port 7413 of the service.
+  api: false
+  # Serve the web console there. Requires `api`.
+  console: false
+  # More host names that requests may use, such as that of an ingress.
+  names: []
+
 service:
   type: ClusterIP
   annotations: {}

@@ -95,16 +95,17 @@ static void abort_request(struct exchange *x, void *arg UNUSED)
     exchange_abort(x);
 }
 
-/* The client may have gone, or may still wait for its response. */
+/* The client may have gone, or may still wait for its response. A blocking
+ * Redis command must not pop an element for a client that has gone. */
 static void on_end(struct conn *conn)
 {
     struct exchange *x = conn_user(conn);
 
     x->half_closed = x->last = true;
-    if (has_handler(x))
+    if (has_handler(x) && x->route->kind != ROUTE_REDIS)
         return;
     x->reader = (struct http_body){0};
-    exchange_abort(x);
+    abort_request(x, NULL);
 }
 
 static void on_overfull(struct conn *conn, bool one UNUSED)

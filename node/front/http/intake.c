@@ -300,7 +300,7 @@ size_t intake_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
         return take_body(x, bytes);
     if (x->phase == PHASE_DISCARDING)
         return discard_body(x, bytes);
-    /* Pausing costs system calls, so it is done only if the client pipelines. */
+    /* Pausing costs system calls, so only a pipeline is paused. */
     server_pause(x, x->phase);
     return 0;
 }

@@ -65,10 +65,12 @@ struct openfiles openfiles_divide(uint64_t limit, unsigned loops,
 }
 
 struct openfiles openfiles_divide_http(uint64_t limit, unsigned loops,
-                                       unsigned stores, unsigned clients_max)
+                                       unsigned stores, unsigned clients_max,
+                                       bool api)
 {
+    uint64_t most = api && clients_max > HTTP_MAX ? clients_max : HTTP_MAX;
     uint64_t rest = limit - MIN_OF(limit, openfiles_need(loops, stores));
-    unsigned more = (unsigned)MIN_OF(rest / 32, (uint64_t)HTTP_MAX - HTTP_MIN);
+    unsigned more = (unsigned)MIN_OF(rest / (api ? 4 : 32), most - HTTP_MIN);
     struct openfiles out =
         openfiles_divide(limit - more, loops, stores, clients_max);
 

@@ -32,9 +32,11 @@ uint64_t openfiles_need(unsigned loops, unsigned stores);
 struct openfiles openfiles_divide(uint64_t limit, unsigned loops,
                                   unsigned stores, unsigned clients_max);
 
-/* The same for a node with an HTTP door, which gets its few first. */
+/* The same for a node with an HTTP door, which gets its part first: a few
+ * for probes, or up to `clients_max` with the `api`. */
 struct openfiles openfiles_divide_http(uint64_t limit, unsigned loops,
-                                       unsigned stores, unsigned clients_max);
+                                       unsigned stores, unsigned clients_max,
+                                       bool api);
 
 /* Have the doors less than the `clients_max` that are wanted? Then say so.
  * `redis` UINT_MAX: there is no such door. */

@@ -483,6 +483,9 @@ static void http_is_off_unless_it_is_given_an_address(void **state)
     must_be(&c.node.http_listen, "127.0.0.1:4");
     assert_string_equal(c.node.http_names, "a.example,b");
     assert_true(c.node.metrics_open);
+    assert_false(c.node.http_api || c.node.http_console);
+    read_bad("http-api", "http-listen", "--data=/x", "--http-api", NULL);
+    read_bad("http-console", "http-api", "--data=/x", "--http-console", NULL);
     read_bad("metrics-open", "http-listen", "--data=/x", "--metrics-open",
              NULL);
     read_bad("http-names", "http-listen", "--data=/x", "--http-names=a", NULL);

@@ -23,6 +23,14 @@ initial-groups: {{ .Values.groups }}
 initial-replicas: {{ .Values.replicationFactor }}
 {{- end }}
 {{- end }}
+{{- if (.Values.http).api }}
+{{- $name := include "coatcheck.name" . }}
+{{- $short := print $name "." .Release.Namespace }}
+{{- $names := list $name $short (print $short ".svc") (include "coatcheck.host" .) }}
+http-api: true
+http-console: {{ .Values.http.console | default false }}
+http-names: {{ concat $names (.Values.http.names | default list) | join "," | quote }}
+{{- end }}
 {{- if .Values.auth.enabled }}
 initial-admin-password-file: /run/secrets/admin/password
 {{- end }}

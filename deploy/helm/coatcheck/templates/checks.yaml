@@ -16,6 +16,9 @@
 {{- if and (or $v.auth.existingSecret $v.serviceMonitor.existingSecret) (not $v.auth.enabled) }}
 {{- fail "auth.existingSecret and serviceMonitor.existingSecret require auth.enabled" }}
 {{- end }}
+{{- if and ($v.http).console (not ($v.http).api) }}
+{{- fail "http.console requires http.api" }}
+{{- end }}
 {{- if ne (empty $v.restore.claim) (empty $v.restore.directory) }}
 {{- fail "set both restore.claim and restore.directory, or neither" }}
 {{- end }}

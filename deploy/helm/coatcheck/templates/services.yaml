@@ -13,6 +13,9 @@ spec:
   ports:
     - {name: client, port: 7410}
     - {name: redis, port: 7412}
+    {{- if (.Values.http).api }}
+    - {name: http, port: 7413}
+    {{- end }}
 ---
 # A host name for each node. Nodes must find each other before they are ready.
 apiVersion: v1

@@ -18,6 +18,7 @@ coat_unit_tests(
 coat_unit_tests(
   audit backpressure health throttle
   http/metrics http/process http/query http/routes
+  http/json_text http/sessions
   native/translate
   http/redis/reply http/redis/request
   http/console/history

@@ -138,6 +138,40 @@ static void a_login_is_a_name_and_all_behind_the_first_colon(void **state)
     }
 }
 
+/* Would break: an upgrade would open the API, or another site could use it. */
+static void the_api_is_off_by_default_and_closed_to_other_sites(void **state)
+{
+    static const char session[] = "GET /console/api/session";
+
+    (void)state;
+    assert_int_equal(ask(NEAR, "GET /v1/kv/a", "[::1]"), 404);
+    must_tell("http-api");
+    o.http_api = true;
+    assert_int_equal(ask(NEAR, session, "[::1]"), 404);
+    must_tell("http-console");
+    assert_int_equal(ask(NEAR, "GET /", "[::1]"), 404);
+    o.http_console = true;
+    assert_int_equal(ask(NEAR, "GET /", "[::1]"), 302);
+    assert_int_equal(ask(NEAR, session, "[::1]"), PAGE_ROUTE);
+    assert_int_equal(ask(NEAR, session, "[::1]\r\nSec-Fetch-Site: same-site"),
+                     403);
+    assert_int_equal(ask(NEAR, "GET /console/%2e./a", "[::1]"), 400);
+    assert_int_equal(ask(NEAR, "PUT /console/api/session", "[::1]"), 405);
+    assert_string_equal(refusal.fields, "Allow: GET, HEAD, POST, DELETE\r\n");
+    o.http_api = o.http_console = false;
+}
+
+/* Would break: a cluster without users would be open to its network. */
+static void without_users_only_loopback_is_served(void **state)
+{
+    (void)state;
+    assert_null(access_denies_anonymous(&(struct arrival){.loopback = true}));
+    assert_null(access_denies_anonymous(&(struct arrival){.insecure = true}));
+    assert_non_null(access_denies_anonymous(&(struct arrival){0}));
+    assert_non_null(
+        access_denies_anonymous(&(struct arrival){.encrypted = true}));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +179,8 @@ int main(void)
         cmocka_unit_test(only_our_names_and_our_origin_are_served),
         cmocka_unit_test(a_login_is_a_name_and_all_behind_the_first_colon),
         cmocka_unit_test(metrics_are_for_loopback_unless_they_are_open),
+        cmocka_unit_test(the_api_is_off_by_default_and_closed_to_other_sites),
+        cmocka_unit_test(without_users_only_loopback_is_served),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -108,15 +108,17 @@ static void the_soft_limit_is_raised(void **state)
 /* Would break: scrapers would take the files that the log needs. */
 static void the_http_door_has_a_part_of_its_own(void **state)
 {
-    struct openfiles with = openfiles_divide_http(4096, 1, 7, 10000);
+    struct openfiles with = openfiles_divide_http(4096, 1, 7, 10000, false);
 
     (void)state;
     assert_in_range(with.http, 9, 255);
     assert_true(with.native < openfiles_divide(4096, 1, 7, 10000).native);
     assert_true(with.native + with.redis + with.peers + with.http +
                     with.store * 7 + 100 < 4096);
-    assert_int_equal(openfiles_divide_http(524288, 1, 7, 10000).http, 256);
-    assert_int_equal(openfiles_divide_http(100, 1, 7, 10000).http, 8);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 999, false).http, 256);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 999, true).http, 999);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 1, true).http, 256);
+    assert_int_equal(openfiles_divide_http(100, 1, 7, 10000, true).http, 8);
 }
 
 int main(void)
