@@ -226,6 +226,33 @@ paths:
         "200": {$ref: "#/components/responses/Results"}
         default: {$ref: "#/components/responses/RedisError"}
 
+  /redis/{path}:
+    parameters:
+      - name: path
+        in: path
+        required: true
+        description: The command and its arguments, separated by slashes.
+        schema: {type: string}
+      - $ref: "#/components/parameters/keyspace"
+      - $ref: "#/components/parameters/db"
+      - $ref: "#/components/parameters/encoding"
+    get:
+      operationId: redisRead
+      summary: Run a Redis command that only reads
+      responses:
+        "200": {$ref: "#/components/responses/Result"}
+        "405": {$ref: "#/components/responses/RedisError"}
+        default: {$ref: "#/components/responses/RedisError"}
+    post:
+      operationId: redisPath
+      summary: Run a Redis command; a body is one more argument
+      description: SUBSCRIBE, PSUBSCRIBE and MONITOR return server-sent events.
+      requestBody:
+        content: {application/octet-stream: {}}
+      responses:
+        "200": {$ref: "#/components/responses/Result"}
+        default: {$ref: "#/components/responses/RedisError"}
+
 components:
   securitySchemes:
     bearer: {type: http, scheme: bearer}

@@ -60,7 +60,7 @@ def main():
         c.wait_homes()
         rows = "".join(f'{{"key":"key:{i:012}","value":"{"x" * o.value_size}"}}'
                        "\n" for i in range(o.keys))
-        loaded = c.cli("load", "--format", "jsonl", "-", stdin=rows.encode())
+        loaded = c.cli("load", "-", stdin=rows.encode())
         expect(loaded.code == 0, loaded.err)
         script = f"{c.folder}/get.lua"
         with open(script, "w") as f:
