@@ -200,9 +200,6 @@ UNTESTED = {
     for name in ("activity", "group_slots", "json", "locks", "plan", "survey",
                  "users")
 }
-UNTESTED.update({
-    f"node/front/{name}.c": "see tests/system/test_http_redis.py"
-    for name in ("http/redis/handler", "redis/admin/gateway")})
 UNTESTED["client/embedded.c"] = "see tests/system/test_http_keys.py"
 
 # Parts of a module that are tested through it: the name of that test.

@@ -2,6 +2,7 @@
 import base64
 import os
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
@@ -34,6 +35,10 @@ def run(h, *words, query="", headers=None):
 def fails(r, status, words):
     expect(r.status == status and words in r.json()["error"],
            f"{r}, not {status} with '{words}'")
+
+
+def wait_keyspace(h, query):
+    wait_until(lambda: post(h, query, ["PING"]).status == 200, 30, query)
 
 
 def wait_blocked(h, count):
@@ -85,7 +90,7 @@ def redis_over_http_reaches_every_keyspace():
             ThreadPoolExecutor() as pool:
         fails(post(h, named, ["SET", "a", 1]), 404, "keyspace")
         done(c, "keyspace", "create", "k" * 64)
-        wait_until(lambda: post(h, named, ["PING"]).status == 200, 30, "it")
+        wait_keyspace(h, named)
         for query in ("", "?db=2", named):
             same(post(h, "/multi-exec" + query,
                       [["INCR", "a"], ["SADD", "b", 1]]).json(),
@@ -158,8 +163,8 @@ def redis_over_http_notices_when_either_side_goes():
         other.conn.request("POST", "/redis/blpop/l/0")
         wait_blocked(h, 1)
         other.close()
-        wait_blocked(h, 0)
         run(h, "RPUSH", "l", 1)
+        wait_blocked(h, 0)
         same(run(h, "LLEN", "l"), 1)
         waiting = pool.submit(post, other, "/pipeline",
                               [["INCR", "n"], ["BLPOP", "m", 0]])
@@ -186,6 +191,42 @@ def redis_over_http_is_bounded():
 
 
 @test(full=True)
+def redis_over_http_counts_once_while_nodes_die():
+    """Breaks if a write to a named keyspace is lost or repeated."""
+    named, keys, replies = "?keyspace=named", range(50), []
+    stop = threading.Event()
+
+    def count(h):
+        while not stop.is_set():
+            replies.extend(post(h, "/pipeline" + named,
+                                [["INCR", k] for k in keys]).json())
+
+    def wait_progress():
+        goal = len(replies) + 500
+        wait_until(lambda: len(replies) >= goal, 60, "more replies")
+
+    with Cluster(options=API) as c, Http(c.nodes[1]) as h, \
+            ThreadPoolExecutor() as pool:
+        done(c, "keyspace", "create", "named")
+        wait_keyspace(h, named)
+        counting = pool.submit(count, h)
+        try:
+            for node in (c.nodes[2], c.nodes[3]):
+                wait_progress()
+                node.kill()
+                wait_progress()
+                node.start()
+                c.wait_healthy()
+        finally:
+            stop.set()
+        counting.result()
+        total = sum(map(int, run(h, "MGET", *keys, query=named)))
+        sure = sum("result" in r for r in replies)
+        unsure = sum("UNKNOWN" in r.get("error", "") for r in replies)
+        expect(sure <= total <= sure + unsure, (sure, total, unsure))
+
+
+@test(full=True)
 def upstash_libraries_work_unmodified():
     """Breaks if @upstash/redis or @upstash/ratelimit fails, with or without a
     login, on nodes that have no Redis port."""
@@ -207,6 +248,15 @@ def upstash_libraries_work_unmodified():
             node.arguments = (words[:at] + words[at + 2:]).copy
         c.start()
         libraries(c.nodes[1], "none")
+        with Http(c.nodes[1]) as h:
+            every = [[row[0]] + [1] * (abs(row[1]) - 1)
+                     for row in run(h, "COMMAND") if "blocking" not in row[2]]
+            every += [["CLUSTER", x] for x in ("SLOTS", "SHARDS", "NODES")]
+            done(c, "keyspace", "create", "named", endpoint=c.nodes[1].endpoint)
+            wait_keyspace(h, "?keyspace=named")
+            for query in ("", "?keyspace=named"):
+                got = post(h, "/pipeline" + query, every + [["ECHO", "end"]])
+                same(got.json()[-1], {"result": "end"})
         add(c, "root", "admin")
         log_in(c, "root")
         add(c, "web", "writer")

@@ -16,6 +16,11 @@ struct loop *exchange_loop(const struct exchange *x)
     return x->server->l;
 }
 
+const struct conn *exchange_conn(const struct exchange *x)
+{
+    return x->conn;
+}
+
 void exchange_defer(struct exchange *x, const struct exchange_events *events,
                     void *user)
 {

@@ -14,6 +14,7 @@
 #include "proto/base/status.h"
 #include "rpc/text/http.h"
 
+struct conn;
 struct exchange;
 struct loop;
 struct pass;
@@ -24,6 +25,7 @@ struct pass;
 typedef void exchange_handler(struct exchange *x, const struct http_request *r);
 
 struct loop *exchange_loop(const struct exchange *x);
+const struct conn *exchange_conn(const struct exchange *x);
 /* The request's login. The next request may have another one. */
 struct pass *exchange_pass(struct exchange *x);
 

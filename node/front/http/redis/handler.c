@@ -234,6 +234,7 @@ void upstash_handle(struct exchange *x, const struct http_request *r)
         return;
     }
     o = (struct redis_gateway_options){
+        .client = exchange_conn(x),
         .read_only = q.read_only,
         .events = q.format.kind == UPSTASH_EVENTS,
         .transaction = q.format.kind == UPSTASH_TRANSACTION ? q.resp.size : 0};

@@ -9,6 +9,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 
+struct conn;
 struct loop;
 struct pass;
 struct redis_args;
@@ -20,6 +21,9 @@ struct stream;
 enum { REDIS_GATEWAY_BLOCK_MS = 30000 };
 
 struct redis_gateway_options {
+    /* No element is popped for an HTTP client that has gone. Borrowed until the
+     * stream is closed. */
+    const struct conn *client;
     bool read_only;     /* commands with side effects fail with READONLY */
     bool events;        /* it may subscribe and monitor */
     size_t transaction; /* its bytes, from MULTI to EXEC; 0: there is none */

@@ -214,11 +214,18 @@ bool redis_is_blocked(const struct redis_client *c)
     return c->block && c->block->timer;
 }
 
+static bool has_gone(const struct redis_client *c)
+{
+    return conn_peer_has_ended(c->conn) ||
+           (c->over_http && !conn_closing(c->conn) &&
+            conn_peer_has_ended(c->gateway.client));
+}
+
 bool redis_block_is_forsaken(struct redis_client *c)
 {
     if (!c->block)
         return false;
-    if (!c->ending && conn_peer_has_ended(c->conn))
+    if (!c->ending && has_gone(c))
         redis_farewell(c, NULL);
     return c->ending || conn_closing(c->conn);
 }
@@ -520,7 +527,7 @@ static void go_on(struct redis_block *b)
     int woken = first_woken(b);
     instant now = node_now();
 
-    if (woken != NO_KEY && conn_peer_has_ended(c->conn))
+    if (woken != NO_KEY && has_gone(c))
         redis_farewell(c, NULL);
     if (!b->ending && instant_reached(now, b->ends))
         b->ending = ENDING_TIMEOUT;
@@ -555,7 +562,7 @@ void redis_block_tick(struct redis *d)
         return;
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];
-        if (c->stalled && redis_is_blocked(c) && conn_peer_has_ended(c->conn))
+        if (c->stalled && redis_is_blocked(c) && has_gone(c))
             redis_farewell(c, NULL);
     }
 }

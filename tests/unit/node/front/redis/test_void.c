@@ -46,13 +46,13 @@ static bool waits(unsigned database)
 static void give_up(unsigned database, const char *key)
 {
     struct redis_cmd cmd = {.client = &client, .database = database};
-    unsigned before = door.given_ups[database].count;
+    bool before = redis_has_given_up(&door, database);
     struct redis_write w = {.by = &by, .lost = true};
     struct session unused;
 
     cmd.op = (struct operation){.op = OP_SET, .key = slice_str(key)};
     redis_gave_up(&cmd, 0, &w); /* it never left */
-    assert_int_equal(door.given_ups[database].count, before);
+    assert_int_equal(redis_has_given_up(&door, database), before);
     identity_add(&by, &w.id);
     identity_session(&by, &w.id, node_now(), MS(1000), &unused);
     redis_gave_up(&cmd, 0, &w);
@@ -154,6 +154,30 @@ static void a_database_that_has_moved_is_settled_too(void **state)
     door = (struct redis){0};
 }
 
+static void named_keyspaces_are_settled_apart(void **state)
+{
+    static struct map_keyspace named[] = {
+        {.id = 1, .name = "a", .state = KEYSPACE_ACTIVE},
+        {.id = 2, .name = "b", .state = KEYSPACE_ACTIVE}};
+    static struct cluster_map map = {.n_keyspaces = 2, .keyspaces = named};
+    static struct shard shard = {.map = &map};
+    static struct loop loop = {.shard = &shard};
+    unsigned a, b;
+
+    (void)state;
+    door.l = &loop;
+    assert_true(redis_database_named(&loop, slice_str("a"), &a));
+    assert_true(redis_database_named(&loop, slice_str("b"), &b));
+    identity_init(&by, (const uint8_t *)"sixteen bytes id");
+    give_up(a, "k");
+    assert_false(redis_has_given_up(&door, b));
+    give_up(b, "other");
+    assert_true(redis_has_given_up(&door, a) && waits(a));
+    assert_false(waits(b) || waits(0));
+    redis_given_ups_release(&door);
+    door = (struct redis){0};
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +185,7 @@ int main(void)
         cmocka_unit_test(a_void_that_is_refused_at_once_waits),
         cmocka_unit_test(an_answer_about_another_slot_settles_nothing),
         cmocka_unit_test(a_database_that_has_moved_is_settled_too),
+        cmocka_unit_test(named_keyspaces_are_settled_apart),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

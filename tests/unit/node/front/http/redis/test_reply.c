@@ -52,7 +52,7 @@ static void each_type_is_converted(void **state UNUSED)
     gives(two, "-E\r\n:1\r\n", 200, "[{'error':'E'},{'result':1}]");
 }
 
-static void other_formats(void **state UNUSED)
+static void a_request_chooses_its_format(void **state UNUSED)
 {
     gives((struct upstash_format){UPSTASH_PIPELINE, 3, .base64 = true},
           "+OK\r\n$2\r\nOK\r\n*2\r\n+OK\r\n$4\r\nabcd\r\n", 200,
@@ -84,7 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_type_is_converted),
-        cmocka_unit_test(other_formats),
+        cmocka_unit_test(a_request_chooses_its_format),
         cmocka_unit_test(a_transaction_gives_its_results_or_the_cause),
         cmocka_unit_test(a_lost_reply_may_have_been_executed),
     };
