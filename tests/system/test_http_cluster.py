@@ -166,6 +166,10 @@ def viewers_share_samples_and_find_the_load_of_other_nodes():
         last = until(node, has_load, "load", "series")["points"][-1]["time_ms"]
         until(node, lambda d: any(r["node"] == 2 for r in d["requests"]),
               "slow requests of node 2", "slow")
+        seen = until(node, lambda d: d["plan"], "a plan")["time_ms"]
+        until(node, lambda d: d["time_ms"] != seen, "the next sample")
+        expect(all(r["command"] != "plan"
+                   for r in get(node, "slow")["requests"]), "its own requests")
         began = time.monotonic()
         with ThreadPoolExecutor(8) as pool:
             samples = set(pool.map(lambda _: get(node, "cluster")["time_ms"],

@@ -120,8 +120,10 @@ void native_note_reply(struct client *c, const struct effect *e)
     struct request_key *key = take_key(c, e->reply.to.id);
     uint32_t us = node_last_us() - e->reply.to.at;
 
-    /* Watches, waits and rejected requests have no start time. */
-    if (e->reply.to.at && slow_log_is_slow(&c->native->l->node->slow_log, us))
+    /* Watches, waits and rejected requests have no start time. An open console
+     * polls for the plan. */
+    if (e->reply.to.at && e->reply.op != OP_PLAN &&
+        slow_log_is_slow(&c->native->l->node->slow_log, us))
         note_slow(c, e, us, key);
     if (key)
         free(key);
