@@ -34,8 +34,8 @@ static char *base64(struct slice s)
                      (left > 2 ? s.data[i + 2] : 0);
         *at++ = digits[v >> 18];
         *at++ = digits[v >> 12 & 63];
-        *at++ = left > 1 ? digits[v >> 6 & 63] : '=';
-        *at++ = left > 2 ? digits[v & 63] : '=';
+        *at++ = (char)(left > 1 ? digits[v >> 6 & 63] : '=');
+        *at++ = (char)(left > 2 ? digits[v & 63] : '=');
     }
     *at = 0;
     return text;
@@ -66,6 +66,6 @@ void json_set_bytes(json_t *object, const char *name, struct slice bytes)
 
 void id_format(const uint8_t *id, char *text)
 {
-    for (unsigned i = 0; i < ID_BYTES; i++)
+    for (size_t i = 0; i < ID_BYTES; i++)
         snprintf(text + 2 * i, 3, "%02x", id[i]);
 }

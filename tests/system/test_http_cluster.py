@@ -84,7 +84,7 @@ def a_blank_node_serves_the_console_and_says_that_it_is_blank():
             expect(b"Chart" in r.body and
                    r.headers.get_content_type() == "text/javascript", f"{r}")
             expect(h.request("GET", "/console/README.md").status == 404, "404")
-        d = get(node, "cluster")
+        d = until(node, reachable, "its own status")
         expect(d["cluster"] is None and d["nodes"][0]["state"] == "blank", d)
         expect(get(node, "series") == {"points": []}, "no history")
         expect(get(node, "slow")["requests"] == [], "no slow requests")
