@@ -1,6 +1,8 @@
 """test_http_redis.py - Redis commands as JSON, in Upstash's REST format."""
 import base64
 import os
+import socket
+import struct
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -99,6 +101,7 @@ def redis_over_http_reaches_every_keyspace():
                      query=query), 2)
             same(sorted(run(h, "KEYS", "*", query=query)), ["a", "b"])
         fails(post(h, named, ["PUBLISH", "a", 1]), 400, "0 to 15")
+        fails(post(h, named, ["FLUSHALL"]), 400, "use FLUSHDB")
         run(h, "FLUSHDB", query=named)
         same([run(h, "DBSIZE", query=q) for q in ("", "?keyspace=db2", named)],
              [2, 2, 0])
@@ -144,6 +147,7 @@ def redis_over_http_has_the_rights_of_its_login():
         same(run(h, "GET", "app:n"), "1")
         events = h.open("POST", "/redis/subscribe/app:c")
         same(events.readline(), b"data: subscribe,app:c,1\n")
+        same(events.headers["X-Accel-Buffering"], "no")
         same(run(root, "PUBLISH", "app:c", 1), 1)
         run(root, "ACL", "DELUSER", "web")
         wait_until(lambda: not run(root, "PUBLISH", "app:c", 2), 30,
@@ -160,12 +164,17 @@ def redis_over_http_notices_when_either_side_goes():
         wait_blocked(h, 1)
         run(h, "CLIENT", "KILL", "TYPE", "normal")
         fails(waiting.result(), 504, "may or may not have been executed")
-        other.conn.request("POST", "/redis/blpop/l/0")
-        wait_blocked(h, 1)
-        other.close()
-        run(h, "RPUSH", "l", 1)
-        wait_blocked(h, 0)
-        same(run(h, "LLEN", "l"), 1)
+        for reset in (False, True):
+            run(other, "DEL", "l")
+            other.conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
+                                       struct.pack("ii", reset, 0))
+            other.conn.request("POST", "/redis/blpop/l/0",
+                               headers={"Authorization": other.auth})
+            wait_blocked(h, 1)
+            other.close()
+            run(h, "RPUSH", "l", 1)
+            wait_blocked(h, 0)
+            same(run(h, "LLEN", "l"), 1)
         waiting = pool.submit(post, other, "/pipeline",
                               [["INCR", "n"], ["BLPOP", "m", 0]])
         wait_blocked(h, 1)

@@ -66,7 +66,9 @@ static struct http_response response_of(const struct job *j)
                                        : EXCHANGE_JSON,
         .fields = code == 405   ? "Allow: POST, PUT\r\n"
                   : code == 401 ? "WWW-Authenticate: Bearer\r\n"
-                                : NULL,
+                  : code == 503 ? "Retry-After: 1\r\n"
+                  : is_events(j) ? "X-Accel-Buffering: no\r\n"
+                                 : NULL,
         .body = buf_slice(&j->body)};
 }
 

@@ -78,6 +78,9 @@ const char *redis_gateway_refusal(const struct redis_client *c,
         return "ERR not available over HTTP: use /redis/multi-exec or a script";
     if (what->now == redis_select)
         return "ERR not available over HTTP: use ?db=N or ?keyspace=NAME";
+    if (what->start == redis_flushall && c->database >= REDIS_DATABASES)
+        return "ERR FLUSHALL empties databases 0 to 15, not this keyspace: use "
+               "FLUSHDB";
     return changes_connection(what, a)
                ? "ERR not available over HTTP: requests share no connection"
                : NULL;

@@ -218,7 +218,8 @@ static bool has_gone(const struct redis_client *c)
 {
     return conn_peer_has_ended(c->conn) ||
            (c->over_http && !conn_closing(c->conn) &&
-            conn_peer_has_ended(c->gateway.client));
+            (conn_closing(c->gateway.client) ||
+             conn_peer_has_ended(c->gateway.client)));
 }
 
 bool redis_block_is_forsaken(struct redis_client *c)
