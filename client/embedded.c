@@ -43,6 +43,20 @@ void embedded_scan_resume(struct coat_scan *scan)
     scan->flow.on_tick(&scan->flow);
 }
 
+size_t embedded_scan_bytes(const struct coat_scan *scan)
+{
+    size_t bytes = 0;
+
+    for (unsigned i = 0; i < scan->n_sources; i++)
+        bytes += scan->sources[i].pages[0].cap + scan->sources[i].pages[1].cap;
+    return bytes;
+}
+
+size_t embedded_watch_bytes(const struct coat_watch *watch)
+{
+    return watch->queued_bytes;
+}
+
 char *embedded_watch_cursor(const struct coat_watch *watch)
 {
     struct buf rows = {0};

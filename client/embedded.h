@@ -23,6 +23,10 @@ void embedded_watch_pause(struct coat_watch *watch);
 void embedded_watch_resume(struct coat_watch *watch);
 void embedded_scan_resume(struct coat_scan *scan);
 
+/* The memory of their pages and undelivered events. */
+size_t embedded_scan_bytes(const struct coat_scan *scan);
+size_t embedded_watch_bytes(const struct coat_watch *watch);
+
 /* As coat_watch_cursor(), but several times shorter. Released libraries cannot
  * read it. */
 char *embedded_watch_cursor(const struct coat_watch *watch);

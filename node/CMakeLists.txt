@@ -109,7 +109,7 @@ include(front/http/console/console.cmake)
 target_sources(coat_front PRIVATE
   front/http/kv/format.c front/http/kv/key.c front/http/kv/openapi.c
   front/http/kv/pool.c front/http/kv/query.c front/http/kv/scan.c
-  front/http/kv/watch.c)
+  front/http/kv/streams.c front/http/kv/watch.c)
 target_link_libraries(coat_front PRIVATE coat_client)
 set(openapi ${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml)
 set_source_files_properties(front/http/kv/openapi.c PROPERTIES

@@ -488,12 +488,14 @@ static const char *phrase_of(unsigned code)
     return ""; /* clients go by the number */
 }
 
-static void put(struct buf *out, const char *text)
+/* Inlined, so that the lengths of literals are constants. */
+static inline void put(struct buf *out, const char *text)
 {
     buf_append(out, text, strlen(text));
 }
 
-static void put_field(struct buf *out, const char *name, const char *value)
+static inline void put_field(struct buf *out, const char *name,
+                             const char *value)
 {
     put(out, name);
     put(out, ": ");

@@ -210,7 +210,7 @@ def fetch_counts_exactly_while_leaders_are_killed():
         entry = c.nodes[home % 3 + 1]
 
         def advance():
-            goal = len(seen) + 300
+            goal = int(c.get("n", endpoint=entry.number) or 0) + 300
             while len(seen) < goal:
                 name, data = events.next()
                 expect(name == "put", data)
@@ -222,10 +222,13 @@ def fetch_counts_exactly_while_leaders_are_killed():
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE) as client:
             seen = []
             advance()
+            c.nodes[home].pause()  # forwarded writes get no answer
+            advance()
+            c.nodes[home].resume()
+            wait_until(lambda: advance() or c.leader_of(1) == home, 60,
+                       "the first leader returns")
             c.nodes[home].kill()
-            before = int(c.get("n"))
-            while len(seen) < before + 100:
-                advance()
+            advance()
             values = json.loads(client.communicate(timeout=120)[0])
         same(sorted(values), list(range(1, int(c.get("n")) + 1)))
         same(seen, list(range(len(seen))))
@@ -264,6 +267,27 @@ def slow_http_readers_delay_nobody_and_see_errors():
         done(c, "keyspace", "drop", "s")
         last = json.loads(lines.read().splitlines()[-1])
         expect(last["error"]["code"] == "NO_KEYSPACE" and last["cursor"], last)
+
+
+@test(full=True)
+def unread_http_scans_of_large_values_are_shed():
+    """Breaks if each of them keeps its pages, or a shed one skips a key."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
+        for key in "abc":
+            ask(h, "PUT", key + "?timeout_ms=60000", 204, b"x" * (12 << 20))
+        clients = [Http(c.nodes[1]) for _ in range(16)]
+        unread = [one.open("GET", "/v1/kv?timeout_ms=60000") for one in clients]
+        ask(h, "GET", "small", 404)
+        shed = []
+        for response in unread:
+            *entries, last = map(json.loads, response.read().splitlines())
+            if "error" in last:
+                same(last["error"]["code"], "BUSY")
+                shed.append(([e["key"] for e in entries], last.get("cursor")))
+        expect(0 < len(shed) < len(unread), len(shed))
+        for keys, cursor in shed:
+            rest, _ = scan(h, "keys_only=1" + f"&cursor={cursor}" * bool(keys))
+            same(keys + [e["key"] for e in rest], list("abc"))
 
 
 @test(plain="it has users of its own")

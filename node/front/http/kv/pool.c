@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/front/authorize.h"
 #include "node/front/doors.h"
 
@@ -149,6 +150,7 @@ static struct pooled *add(struct pool *pool, const struct pass *login,
     snprintf(c->keyspace, sizeof c->keyspace, "%s", keyspace);
     options.keyspace = keyspace;
     options.requests_max = REQUESTS_MAX;
+    options.bytes_max = budget(BUDGET_CLIENT_INPUT) / 2;
     c->client.library =
         embedded_client_new(pool->l->uv, options, open_stream, c);
     TAILQ_INSERT_HEAD(&pool->clients, c, link);

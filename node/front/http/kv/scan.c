@@ -8,6 +8,7 @@
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/kv/pool.h"
 #include "node/front/http/kv/query.h"
+#include "node/front/http/kv/streams.h"
 #include "node/shell/node.h"
 
 enum {
@@ -17,19 +18,23 @@ enum {
 };
 
 struct scan_stream {
+    struct kv_stream stream;
     struct exchange *x;
     struct kv_client *client;
     struct coat_scan *scan;
     bool keys_only;
     uint64_t limit, count;
-    char *cursor; /* after the last entry within the limit */
+    char *cursor; /* after the last entry that was sent */
     bool more;    /* there is an entry after that */
     struct buf line;
 };
 
+static void shed(struct kv_stream *stream);
+
 static void release(struct scan_stream *s)
 {
     s->client->scans--;
+    kv_streams_remove(&s->stream);
     kv_pool_release(s->client);
     buf_release(&s->line);
     free(s->cursor);
@@ -54,8 +59,12 @@ static void on_entry(const struct coat_entry *e, void *user)
     const char *type = coat_scan_type(s->scan);
     bool string = !strcmp(type, "string");
 
-    if (s->cursor) {
+    if (s->limit && s->count == s->limit) {
         s->more = true;
+        return;
+    }
+    if (!kv_streams_can_send(s->x, e->value.size)) {
+        shed(&s->stream);
         return;
     }
     kv_format_key(&s->line, e->key, e->version);
@@ -71,8 +80,9 @@ static void on_entry(const struct coat_entry *e, void *user)
         kv_format_bytes(&s->line, "value", e->value);
     }
     send_line(s);
-    if (++s->count == s->limit)
-        s->cursor = coat_scan_cursor(s->scan);
+    s->count++;
+    free(s->cursor);
+    s->cursor = coat_scan_cursor(s->scan);
     if (!exchange_has_room(s->x)) {
         coat_scan_pause(s->scan);
         buf_release(&s->line);
@@ -92,8 +102,6 @@ static void on_end(enum coat_status st, const char *detail, void *user)
         kv_format_error(&s->line, st, detail);
     else
         kv_format_number(&s->line, "{\"done\":true,\"count\":", s->count);
-    if (!s->cursor)
-        s->cursor = coat_scan_cursor(s->scan);
     if (st || s->more)
         kv_format_string(&s->line, ",\"cursor\":", s->cursor);
     else
@@ -101,6 +109,21 @@ static void on_end(enum coat_status st, const char *detail, void *user)
     send_line(s);
     exchange_end(s->x);
     release(s);
+}
+
+static size_t buffered(struct kv_stream *stream)
+{
+    struct scan_stream *s = CONTAINER_OF(stream, struct scan_stream, stream);
+
+    return embedded_scan_bytes(s->scan);
+}
+
+static void shed(struct kv_stream *stream)
+{
+    struct scan_stream *s = CONTAINER_OF(stream, struct scan_stream, stream);
+
+    coat_scan_cancel(s->scan);
+    on_end(COAT_BUSY, KV_STREAMS_FULL, s);
 }
 
 static void on_cancel(void *user)
@@ -153,6 +176,8 @@ static void start(struct exchange *x, const struct kv_query *q)
     *s = (struct scan_stream){.x = x, .client = client,
                               .keys_only = q->number[KV_KEYS_ONLY],
                               .limit = (uint64_t)q->number[KV_LIMIT]};
+    s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};
+    kv_streams_add(x, &s->stream);
     if (++client->scans > SCANS_MAX) {
         on_end(COAT_BUSY, "too many scans of this user and host", s);
         return;

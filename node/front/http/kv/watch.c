@@ -9,7 +9,9 @@
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/kv/pool.h"
 #include "node/front/http/kv/query.h"
+#include "node/front/http/kv/streams.h"
 #include "node/shell/node.h"
+#include "proto/codec/relay.h"
 #include "proto/op/scan.h"
 
 /* An idle watch refreshes its id, which would otherwise fall out of the history
@@ -17,6 +19,7 @@
 enum { PROGRESS_MS = 1000, HEARTBEAT_PERIODS = 10 };
 
 struct watch_stream {
+    struct kv_stream stream;
     struct exchange *x;
     struct kv_client *client;
     struct coat_watch *watch;
@@ -27,6 +30,7 @@ struct watch_stream {
 };
 
 static void on_timer(uv_timer_t *timer);
+static void shed(struct kv_stream *stream);
 
 static void on_timer_closed(uv_handle_t *timer)
 {
@@ -35,6 +39,7 @@ static void on_timer_closed(uv_handle_t *timer)
 
 static void release(struct watch_stream *s)
 {
+    kv_streams_remove(&s->stream);
     kv_pool_release(s->client);
     free(s->id);
     uv_close((uv_handle_t *)&s->timer, on_timer_closed);
@@ -52,7 +57,17 @@ static void begin(struct watch_stream *s)
     uv_timer_start(&s->timer, on_timer, PROGRESS_MS, PROGRESS_MS);
 }
 
-/* Complete, send and release `event`, whose data lacks the closing brace. */
+/* Complete, write and release `event`, whose data lacks the closing brace. */
+static void write_event(struct watch_stream *s, struct buf *event)
+{
+    json_text_raw(event, "}\nid: ");
+    json_text_raw(event, s->id);
+    json_text_raw(event, "\n\n");
+    exchange_write(s->x, buf_slice(event));
+    buf_release(event);
+}
+
+/* The same, with the watch's current position as its id. */
 static void send_event(struct watch_stream *s, struct buf *event)
 {
     if (!s->begun)
@@ -60,11 +75,7 @@ static void send_event(struct watch_stream *s, struct buf *event)
     free(s->id);
     s->id = embedded_watch_cursor(s->watch);
     s->quiet = 0;
-    json_text_raw(event, "}\nid: ");
-    json_text_raw(event, s->id);
-    json_text_raw(event, "\n\n");
-    exchange_write(s->x, buf_slice(event));
-    buf_release(event);
+    write_event(s, event);
     if (!exchange_has_room(s->x))
         embedded_watch_pause(s->watch);
 }
@@ -112,6 +123,8 @@ static void on_event(const struct coat_event *e, void *user)
 
     if (e->kind == COAT_EVENT_READY)
         send_empty(s, "ready");
+    else if (!s->keys_only && !kv_streams_can_send(s->x, e->value.size))
+        shed(&s->stream);
     else if (e->kind != COAT_EVENT_PROGRESS && (s->begun || s->resumed))
         send_change(s, e);
 }
@@ -124,7 +137,7 @@ static void on_end(enum coat_status st, const char *detail, void *user)
         /* EventSource uses the name "error" for lost connections. */
         struct buf event = event_named("failure");
         kv_format_error(&event, st, detail);
-        send_event(s, &event);
+        write_event(s, &event);
         exchange_end(s->x);
     } else {
         kv_fail(s->x, st, detail);
@@ -141,6 +154,17 @@ static bool has_advanced(const struct watch_stream *s)
     return advanced;
 }
 
+static const char *why_not_ready(const struct watch_stream *s)
+{
+    const struct shard *shard = exchange_loop(s->x)->shard;
+    const struct cluster_map *map = shard ? shard_map(shard) : NULL;
+
+    return map && map->level < RELAY_LEVEL
+               ? "watching groups that other nodes lead requires feature "
+                 "level 6: run `coatcheck upgrade`"
+               : "not every group could be watched in time";
+}
+
 /* A resumed watch outlasts its timeout, as EventSource gives up on a 503. */
 static void on_timer(uv_timer_t *timer)
 {
@@ -148,12 +172,27 @@ static void on_timer(uv_timer_t *timer)
 
     if (!s->begun && !s->resumed) {
         coat_watch_stop(s->watch);
-        on_end(COAT_UNAVAILABLE, "not every group could be watched in time", s);
+        on_end(COAT_UNAVAILABLE, why_not_ready(s), s);
     } else if (!s->begun ||
                (exchange_has_room(s->x) &&
                 (++s->quiet >= HEARTBEAT_PERIODS || has_advanced(s)))) {
         send_empty(s, "progress");
     }
+}
+
+static size_t buffered(struct kv_stream *stream)
+{
+    struct watch_stream *s = CONTAINER_OF(stream, struct watch_stream, stream);
+
+    return embedded_watch_bytes(s->watch);
+}
+
+static void shed(struct kv_stream *stream)
+{
+    struct watch_stream *s = CONTAINER_OF(stream, struct watch_stream, stream);
+
+    coat_watch_stop(s->watch);
+    on_end(COAT_BUSY, KV_STREAMS_FULL, s);
 }
 
 static void on_cancel(void *user)
@@ -190,6 +229,8 @@ static void start(struct exchange *x, const struct kv_query *q)
     s = xmalloc(sizeof *s);
     *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,
                                .keys_only = q->number[KV_KEYS_ONLY]};
+    s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};
+    kv_streams_add(x, &s->stream);
     uv_timer_init(exchange_loop(x)->uv, &s->timer);
     s->timer.data = s;
     uv_timer_start(&s->timer, on_timer, (uint64_t)q->number[KV_TIMEOUT_MS], 0);
