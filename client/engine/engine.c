@@ -397,6 +397,8 @@ static void refused(struct coat_client *c, struct request *r,
         verdict = VERDICT_ROUTE;
         map_fetch_want(c);
     }
+    if (o->status == STATUS_TIMEOUT && c->open) /* see time_for_attempt() */
+        verdict = VERDICT_WAIT;
     if (is_write && status_retry(o->status) == RETRY_UNSAFE)
         order_doubt(&c->order, &r->order);
     if (verdict == VERDICT_DONE || r->attempts >= c->settings.attempts_max) {

@@ -35,6 +35,17 @@ static duration time_for_node(const struct request *r, instant now)
     return MS(MAX_OF(left - left / 16, 1));
 }
 
+/* A node refuses a connection's writes to a new leader while one that it has
+ * forwarded to a silent leader is unanswered. An embedded client has no other
+ * connection to turn to, so its attempts expire early. */
+static duration time_for_attempt(const struct request *r, duration left)
+{
+    enum { SHORT_ATTEMPTS = 8, SHORT_MS = 3000, LONG_MS = 10000 };
+    uint64_t ms = r->attempts < SHORT_ATTEMPTS ? SHORT_MS : LONG_MS;
+
+    return MS(MIN_OF(left.ms, ms + r->payload.size / BYTES_PER_MS));
+}
+
 /* The write's id, in its payload. It gets its number now, so that one which
  * never leaves keeps no group from forgetting results. */
 static void stamp(struct coat_client *c, struct request *r, instant now,
@@ -67,6 +78,8 @@ static bool link_send(struct link *l, struct request *r)
         return false;
     if (r->has_session)
         stamp(c, r, now, header.remaining);
+    if (c->open && r->op != REQUEST_WATCH)
+        header.remaining = time_for_attempt(r, header.remaining);
     if (r->relayed)
         parts[n++] = relay_header(relay, RELAY_TO_LEADER, types[r->op]);
     parts[n++] = r->order.doubtful && order_wants_void(&r->order)
