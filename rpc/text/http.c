@@ -228,9 +228,6 @@ static bool read_request_line(struct http_request *r, struct slice line)
     while (i < ARRAY_LEN(methods) &&
            !slice_equal(method, slice_str(methods[i])))
         i++;
-    if (i == ARRAY_LEN(methods))
-        return refuse(r, 501,
-                      "only GET, HEAD, POST, PUT and DELETE are supported");
     r->method = (enum http_method)i;
     return read_target(r, target);
 }

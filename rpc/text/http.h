@@ -21,7 +21,14 @@ enum {
 /* Larger lengths are reported as this one. */
 #define HTTP_LENGTH_MAX (UINT64_C(1) << 48)
 
-enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST, HTTP_PUT, HTTP_DELETE };
+enum http_method {
+    HTTP_GET,
+    HTTP_HEAD,
+    HTTP_POST,
+    HTTP_PUT,
+    HTTP_DELETE,
+    HTTP_OTHER, /* has no name */
+};
 
 struct http_field {
     struct slice name, value; /* the value without blanks around it */

@@ -5,6 +5,7 @@
 import base64
 import http.client
 import json
+import socket
 
 import certificates
 import login
@@ -51,6 +52,7 @@ class Http:
         c = self.conn
         if not c.sock:
             c.sock = certificates.connect(c.host, c.port, c.timeout)
+            c.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if isinstance(body, (list, dict)):
             body = json.dumps(body).encode()
         auth = {"Authorization": self.auth} if self.auth else {}

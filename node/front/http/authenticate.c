@@ -52,7 +52,6 @@ static const struct access *users_of(const struct exchange *x)
 
 static void forget_login(struct exchange *x)
 {
-    exchange_release_states(x);
     pass_become(exchange_pass(x), NULL, NULL);
     x->login_cached = false;
     x->session = NULL;

@@ -306,19 +306,3 @@ void *exchange_loop_state(struct exchange *x, const struct exchange_module *m)
 {
     return x->server->modules[index_of(x->server, m)].state;
 }
-
-void **exchange_connection_state(struct exchange *x,
-                                 const struct exchange_module *m)
-{
-    return &x->states[index_of(x->server, m)];
-}
-
-void exchange_release_states(struct exchange *x)
-{
-    for (unsigned i = 0; i < x->server->n_modules; i++) {
-        const struct exchange_module *m = x->server->modules[i].module;
-        if (x->states[i] && m->release)
-            m->release(x->states[i]);
-        x->states[i] = NULL;
-    }
-}

@@ -72,14 +72,8 @@ struct exchange_module {
     /* The node is stopping, and this loop's last exchange has ended. Close all
      * handles. No tick or request follows. */
     void (*stop)(void *loop_state);
-    /* The connection has closed (after `cancel`), or its login has changed. */
-    void (*release)(void *connection_state);
 };
 
 void *exchange_loop_state(struct exchange *x, const struct exchange_module *m);
-/* The module's slot in this connection, initially NULL. The address is valid
- * until `release`, which is called only if the slot is not NULL. */
-void **exchange_connection_state(struct exchange *x,
-                                 const struct exchange_module *m);
 
 #endif

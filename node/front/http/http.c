@@ -121,7 +121,6 @@ static void on_close(struct conn *conn, enum status why UNUSED,
 
     server_move(x, PHASE_CLOSED);
     exchange_cancel(x);
-    exchange_release_states(x);
     intake_release(x);
     if (x->pass.guard)
         pass_end(&x->pass);
@@ -183,6 +182,8 @@ static unsigned age_of(const struct exchange *x)
 static void check_output(struct exchange *x, void *arg UNUSED)
 {
     bool streams = x->phase == PHASE_STREAMING || x->phase == PHASE_STALLED;
+    /* A handler's own connection follows the user, but not the session. */
+    bool follows_login = streams || (has_handler(x) && x->session);
     bool unsent = conn_pending(x->conn);
     uint64_t sent = conn_sent(x->conn);
 
@@ -191,7 +192,7 @@ static void check_output(struct exchange *x, void *arg UNUSED)
     if (sent != x->progress || (!unsent && !x->half_closed))
         server_move(x, x->phase);
     x->progress = sent;
-    if ((streams && !authenticate_holds(x)) ||
+    if ((follows_login && !authenticate_holds(x)) ||
         (!unsent && has_handler(x) && age_of(x) >= HALF_CLOSED_TICKS))
         abort_request(x, NULL);
     else if (age_of(x) >=
@@ -247,13 +248,14 @@ static void give_up(struct exchange *x, void *arg UNUSED)
 {
     exchange_cancel(x);
     exchange_fail(x, STATUS_UNKNOWN,
-                  "the node stopped before the outcome was known");
+                  x->route->kind == ROUTE_REDIS
+                      ? "UNKNOWN the node stopped before the outcome was known"
+                      : "the node stopped before the outcome was known");
 }
 
 static void detach(struct exchange *x, void *arg UNUSED)
 {
     exchange_cancel(x);
-    exchange_release_states(x);
 }
 
 /* End the streams, and stop the modules after the last response. */
@@ -263,8 +265,7 @@ static void wind_down(struct http_server *s)
     server_each(s, PHASE_STALLED, abort_request, NULL);
     if (s->counts[PHASE_HANDLING] || !s->n_modules)
         return;
-    for (enum phase phase = PHASE_IDLE; phase < PHASES; phase++)
-        server_each(s, phase, detach, NULL);
+    server_each(s, PHASE_CLOSED, detach, NULL);
     for (unsigned i = 0; i < s->n_modules; i++)
         if (s->modules[i].module->stop)
             s->modules[i].module->stop(s->modules[i].state);

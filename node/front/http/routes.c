@@ -110,7 +110,7 @@ static enum page check_route(const struct node_options *o,
                              struct http_response *refusal)
 {
     bool api = route->kind == ROUTE_API || route->kind == ROUTE_REDIS;
-    struct slice mode;
+    struct slice mode, coding;
     /* Other sites may link to the console. */
     bool link = route->kind == ROUTE_CONSOLE_FILE &&
                 http_field(r, "sec-fetch-mode", &mode) &&
@@ -127,6 +127,10 @@ static enum page check_route(const struct node_options *o,
         return refuse(refusal, r->path_code, r->path_why);
     if (!route->handler)
         return refuse(refusal, 404, "no such path");
+    if (http_field(r, "content-encoding", &coding) &&
+        !http_is(coding, "identity"))
+        return refuse(refusal, 415, "Content-Encoding is not supported: send "
+                                    "the body without it");
     return route->methods & 1u << r->method
                ? PAGE_ROUTE
                : refuse_method(refusal, route->methods);

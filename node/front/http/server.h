@@ -50,7 +50,6 @@ struct exchange {
     uint64_t progress; /* bytes sent at that time */
     bool paused;
     bool half_closed;  /* the client has stopped sending */
-    void *states[SERVER_MODULES_MAX];
 
     /* The request. */
     const struct route *route; /* NULL: a probe, or an unknown path */
@@ -141,7 +140,6 @@ void exchange_line(struct exchange *x, unsigned code, const char *text);
 void exchange_next(struct exchange *x);
 /* Take the request away from its handler, if it has one. */
 void exchange_cancel(struct exchange *x);
-void exchange_release_states(struct exchange *x);
 
 /* ---- authenticate.c ---- */
 

@@ -108,11 +108,11 @@ static void respond(struct exchange *x, json_t *j)
 }
 
 /* NULL: the exchange has ended with an error. */
-static const struct cluster_map *map_for(struct exchange *x)
+static const struct cluster_map *map_for(struct exchange *x, unsigned right)
 {
     const struct loop *l = exchange_loop(x);
 
-    if (!allows(x, 0, "MAP"))
+    if (!allows(x, right, "MAP"))
         return NULL;
     if (l->shard)
         return shard_map(l->shard);
@@ -137,7 +137,7 @@ static void locate(struct exchange *x, const struct cluster_map *map,
 
 void console_slots(struct exchange *x, const struct http_request *r)
 {
-    const struct cluster_map *map = map_for(x);
+    const struct cluster_map *map = map_for(x, RIGHT_OPERATE);
     struct buf key = {0}, keyspace = {0};
     struct slice text;
 
@@ -160,7 +160,7 @@ void console_slots(struct exchange *x, const struct http_request *r)
 void console_users(struct exchange *x, const struct http_request *r UNUSED)
 {
     const struct operation reading = {.op = OP_ACCESS_READ};
-    const struct cluster_map *map = map_for(x);
+    const struct cluster_map *map = map_for(x, 0);
     const char *why = NULL;
     enum status st;
     enum lack lack;
@@ -178,7 +178,7 @@ void console_users(struct exchange *x, const struct http_request *r UNUSED)
 
 void console_keyspaces(struct exchange *x, const struct http_request *r UNUSED)
 {
-    const struct cluster_map *map = map_for(x);
+    const struct cluster_map *map = map_for(x, 0);
 
     if (map)
         respond(x, map_json_keyspaces(map, exchange_pass(x)->who));

@@ -63,6 +63,8 @@ static void a_request_is_taken_apart(void **state)
     assert_true(http_parameter(&r, "flag", &value));
     assert_text(value, "");
     assert_false(http_parameter(&r, "group", &value));
+    must_read("get / HTTP/1.0\r\n\r\n");
+    assert_int_equal(r.method, HTTP_OTHER);
     must_read("HEAD http://b.example:80/livez HTTP/1.1\r\nHost: a\r\n\r\n");
     assert_string_equal(r.path, "/livez");
     assert_text(r.host, "b.example");
@@ -128,8 +130,6 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {"GET /\r\n", 400, "first line"},
         {"GET / HTTP/1.1\n", 400, "CR LF"},
         {"PRI * HTTP/2.0\r\n", 505, "HTTP/1.1"},
-        {"PATCH / HTTP/1.1\r\n", 501, "PUT and DELETE"},
-        {"get / HTTP/1.1\r\n", 501, "PUT and DELETE"},
         {"\x16\x03\x01", 400, "TLS"},
         {"\x01", 400, "not HTTP"},
         {GET "X : y\r\n", 400, "NAME: VALUE"},
