@@ -8,7 +8,7 @@ import { button, dialog, inputFor } from "./forms.js";
 import { ReplyTooLarge } from "./keyspace.js";
 import { pager } from "./paging.js";
 import { CONFLICT } from "./string.js";
-import { COLLECTIONS, pairs } from "./types.js";
+import { COLLECTIONS, ifPresent, pairs } from "./types.js";
 import { VALUE_MAX, valueView } from "./value.js";
 
 /** @typedef {import("./detail.js").OpenKey} OpenKey */
@@ -51,8 +51,9 @@ function addRow({ keyspace, key, change }, type) {
     verb: "Add",
     async submit() {
       const values = inputs.map((input) => input.read());
-      if (!await keyspace.run(type.add(key, values)))
-        throw new Error(`This ${type.noun} already exists.`);
+      const added = await keyspace.run(ifPresent(type.add(key, values)));
+      if (added === null) throw new Error("This key no longer exists.");
+      if (!added) throw new Error(`This ${type.noun} already exists.`);
     },
   });
 }

@@ -53,8 +53,8 @@ const remove = ({ keyspace, key, change }) => change("Delete this key?",
 async function render(open, type, ttl) {
   const load = type in COLLECTIONS ? loadCollection : loadString;
   // A key whose content cannot be shown can still be deleted.
-  const content = await load(open, COLLECTIONS[type])
-    .catch((error) => ({ facts: {}, action: null, body: failure(error) }));
+  const content = await load(open, COLLECTIONS[type]).catch((error) =>
+    ({ facts: {}, action: null, body: failure(error.message) }));
   return [
     h("header", { class: "key-name" },
       typeBadge(type), h("h2", {}, toEscaped(open.key))),

@@ -48,6 +48,9 @@ export function dialog(title, content, action) {
       await action?.submit?.();
       box.close("done");
     } catch (error) {
+      // The viewer did not write the script in which a command failed.
+      if (error instanceof Error)
+        error.message = error.message.replace(/ script: \w+, on @.*/, "");
       patch(message, failure(error));
       accept.disabled = cancel.disabled = false;
       accept.focus();

@@ -83,8 +83,10 @@ export class KeyList {
     const { entries, next } =
       await this.keyspace.scan(prefix, cursors.at(-1) ?? "");
     if (!entries.length && !cursors.length && !next)
-      return empty("No keys", prefix ? "No key starts with this prefix."
-        : "This keyspace is empty.");
+      return empty("No keys", [
+        prefix ? "No key starts with this prefix." : "This keyspace is empty.",
+        prefix.includes("*") && " A * is not a wildcard here.",
+      ]);
     return [
       h("div", { class: "key-rows", "data-key": `${cursors.length} ${typed}` },
         entries.map((entry, index) => this.#row(entry, index))),

@@ -17,7 +17,7 @@ export function loader(element, load) {
     const call = ++calls;
     element.setAttribute("aria-busy", "true");
     const content = await load().catch((error) =>
-      [failure(error), inline(button("Try again", reload))]);
+      [failure(error.message), inline(button("Try again", reload))]);
     if (call !== calls) return;
     element.removeAttribute("aria-busy");
     patch(element, content);

@@ -63,6 +63,15 @@ export const ifAbsent = (add, ttlMs) => ["EVAL", `
   if ARGV[1] ~= '0' then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end
   return 1`, 1, add[1], ttlMs, ...add];
 
+/**
+ * Runs an `add` command, or replies null if its key is gone: an expired key
+ * would come back without an expiry time.
+ * @param {Command} add @returns {Command}
+ */
+export const ifPresent = (add) => ["EVAL",
+  "return redis.call('EXISTS', KEYS[1]) == 1 and redis.call(unpack(ARGV))",
+  1, add[1], ...add];
+
 /** @param {string} cursor @param {number} count */
 const ranks = (cursor, count) => [Number(cursor), Number(cursor) + count - 1];
 

@@ -1,0 +1,72 @@
+"""The console's key browser and command box, in Chromium. What the page wrote
+is read back through the Redis port."""
+import contextlib
+import os
+import subprocess
+
+import browser
+from cluster import expect
+from harness import test
+from resp import Error, Resp
+
+
+def as_json(reply):
+    """Bytes travel as strings with one character per byte."""
+    expect(not isinstance(reply, Error), reply)
+    if isinstance(reply, list):
+        return [as_json(item) for item in reply]
+    return reply.decode("latin-1") if isinstance(reply, bytes) else reply
+
+
+def drive(script, secure):
+    with browser.console_cluster(secure, nodes=1, groups=2) as c, \
+            contextlib.closing(Resp(c.nodes[1].redis_port)) as r:
+        def redis(*words):
+            return as_json(r.ask(*(str(w).encode("latin-1") for w in words)))
+
+        def cli(words, stdin=""):
+            done = c.cli(*words, stdin=stdin.encode())
+            expect(done.code == 0, done.err)
+            return done.text
+
+        browser.drive(script, c.nodes[1], {
+            "redis": redis, "cli": cli, "kill": c.nodes[1].kill})
+
+
+@test
+def the_notations_of_the_key_browser_keep_every_byte():
+    """Saving an untouched value would change it."""
+    done = subprocess.run(
+        ["node", os.path.join(browser.HERE, "console/keys_bytes.mjs")],
+        capture_output=True, text=True)
+    expect(done.returncode == 0, done.stderr)
+
+
+@test(full=True)
+def the_key_browser_shows_and_edits_every_type():
+    """An edit would lose bytes, an expiry time or another client's write."""
+    drive("keys_edit.mjs", secure=False)
+
+
+@test(full=True)
+def the_key_browser_edits_with_tls_and_a_login():
+    """Some request would not be covered by the session."""
+    drive("keys_edit.mjs", secure=True)
+
+
+@test(full=True)
+def the_key_browser_pages_and_fits_every_screen():
+    """Large data would freeze the page, or paging would skip elements."""
+    drive("keys_view.mjs", secure=False)
+
+
+@test(full=True)
+def the_command_box_quotes_recalls_and_confirms():
+    """FLUSHALL would run without a question, or in another keyspace."""
+    drive("keys_command.mjs", secure=False)
+
+
+@test(full=True)
+def the_key_browser_offers_what_the_viewer_may_do():
+    """Users limited to a prefix would see only errors."""
+    drive("keys_rights.mjs", secure=True)
