@@ -71,10 +71,12 @@ export function table(label, rows, keyOf, columns) {
   const head = columns.map(([title, , style]) =>
     h("th", { scope: "col", class: style }, title));
   const body = rows.map((row) => h("tr", { "data-key": keyOf(row) },
-    columns.map(([, cell, style]) => h("td", { class: style }, cell(row)))));
+    columns.map(([title, cell, style]) =>
+      h("td", { class: style, "data-label": title }, cell(row)))));
   return h("div",
     { class: "scroll", role: "group", "aria-label": label, tabindex: 0 },
-    h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, body)));
+    h("table", { class: "records" },
+      h("thead", {}, h("tr", {}, head)), h("tbody", {}, body)));
 }
 
 /**
@@ -98,16 +100,23 @@ export const select = (label, choices, chosen, choose) =>
     choices.map(([value, text]) => h("option",
       { value, selected: value === chosen, "data-key": value }, text))));
 
+/** @param {string} text */
+function toast(text) {
+  const element = h("div", { class: "toast", role: "alert" }, text);
+  document.body.append(element);
+  setTimeout(() => element.remove(), 2000);
+}
+
 /** @param {HTMLElement} button The button after the text to copy. */
 async function copy(button) {
   const code = /** @type {Element} */ (button.previousElementSibling);
   try {
     await navigator.clipboard.writeText(code.textContent ?? "");
-    button.textContent = "Copied";
+    toast("Copied");
   } catch {
     // Browsers offer the clipboard only with TLS or on loopback.
     getSelection()?.selectAllChildren(code);
-    button.textContent = "Selected";
+    toast("The command is selected: copy it with your keyboard");
   }
 }
 

@@ -77,7 +77,11 @@ export function nodeState({ reachable, state, membership, ready, alarms }) {
   return ready === false ? ["warn", "Not ready"] : ["ok", "Up"];
 }
 
-/** One entry per kind of alarm, critical ones first. @param {Cluster} c */
+/**
+ * One entry per kind of alarm. `node_down` comes first, as it causes others,
+ * and then the critical ones.
+ * @param {Cluster} c
+ */
 export function alarmsOf(c) {
   const all = c.nodes.flatMap(({ node, alarms }) =>
     (alarms ?? []).map((alarm) => ({ ...alarm, node })));
@@ -88,5 +92,6 @@ export function alarmsOf(c) {
       critical: reports.some((alarm) => alarm.severity === "critical"),
     }))
     .sort((a, b) =>
+      Number(b.name === "node_down") - Number(a.name === "node_down") ||
       Number(b.critical) - Number(a.critical) || a.name.localeCompare(b.name));
 }

@@ -15,8 +15,8 @@ import { Choices } from "./parts.js";
 
 const HISTORY_MS = 15 * 60_000;
 const GAP_MS = 30_000; // a line is broken where points are further apart
-const RANGES = { "1m": "1 min", "": "5 min", "15m": "15 min" };
-const SPANS_MS = new Map([["1m", 60_000], ["15m", HISTORY_MS]]);
+const RANGES = { "": "1 min", "5m": "5 min", "15m": "15 min" };
+const SPANS_MS = new Map([["5m", 5 * 60_000], ["15m", HISTORY_MS]]);
 
 /** @param {number} us */
 const micros = (us) => duration(us / 1000);
@@ -71,9 +71,13 @@ function drawMarks({ ctx, chartArea, scales }, feed) {
 function timeTicks(axis) {
   const step = (axis.max - axis.min) / (axis.max - axis.min > 60_000 ? 5 : 3);
   axis.ticks = [];
-  for (let t = Math.ceil(axis.min / step) * step; t <= axis.max; t += step)
+  const last = axis.max - step / 3; // leaves room for its label
+  for (let t = Math.ceil(axis.min / step) * step; t <= last; t += step)
     axis.ticks.push({ value: t });
 }
+
+/** @param {object} size @returns {(axis: object) => void} */
+const resize = (size) => (axis) => Object.assign(axis, size);
 
 /** @param {Plot} plot @param {number} min @param {number} max */
 function options({ format }, min, max) {
@@ -96,10 +100,13 @@ function options({ format }, min, max) {
       x: {
         type: "linear", min, max, afterBuildTicks: timeTicks,
         grid: { display: false, drawBorder: false },
-        ticks: { ...ticks, align: "inner", callback: time },
+        ticks: { ...ticks, callback: time },
+        // Fixed margins keep the plots aligned and still as the labels change.
+        afterFit: resize({ paddingLeft: 0, paddingRight: 0 }),
       },
       y: {
         min: 0, suggestedMax: format === micros ? 100 : 4,
+        afterFit: resize({ width: 54 }),
         grid: { color: color("border"), drawBorder: false, drawTicks: false },
         ticks: { ...ticks, padding: 6, maxTicksLimit: 5, callback: format },
       },
@@ -181,7 +188,7 @@ export function mountCharts(root, context) {
 
   function render() {
     const max = points.at(-1)?.time_ms ?? Date.now();
-    const min = max - (SPANS_MS.get(choices.get("range")) ?? 5 * 60_000);
+    const min = max - (SPANS_MS.get(choices.get("range")) ?? 60_000);
     const shown = points.filter((point) => point.time_ms >= min);
     patch(header, spread(h("h2", {}, "Load"),
       segmented("Time range", RANGES, ...choices.bind("range"))),

@@ -41,7 +41,7 @@ const groupTable = (groups) => table("Groups", groups, (g) => g.group, [
   ["Group", (g) => h("strong", {}, groupName(g))],
   ["State", (g) => badge(...groupState(g))],
   ["Replicas", (g) => h("div", { class: "replicas" },
-    g.members.toSorted((a, b) => a.node - b.node).map(replica))],
+    g.members.toSorted((a, b) => a.node - b.node).map(replica)), "wide"],
   ["Slots", (g) => (g.group ? count(g.slots) : "–"), "num"],
   ["Keys", (g) => (g.group ? count(Number(g.keys_estimate)) : "–"), "num"],
   ["Size", (g) => bytes(Number(g.bytes)), "num"],

@@ -41,7 +41,7 @@ const figures = (node) => facts({
 /** @param {Cluster} cluster @param {ClusterNode} node */
 function problems(cluster, node) {
   if (!node.reachable)
-    return [node.error,
+    return [node.error?.replace("the endpoint's node", `node ${cluster.self}`),
       node.silent_ms && `Last seen ${known(node.silent_ms, age)} ago`];
   const cut = cluster.nodes.map((other) => other.node)
     .filter((id) => id !== node.node && !node.peers_up?.includes(id));

@@ -15,6 +15,7 @@ import { banner, live, moveProgress } from "./parts.js";
 /** @typedef {import("../cluster/model.js").Cluster} Cluster */
 
 const ROWS_MAX = 6;
+const DETAILS_MAX = 3;
 
 /** @param {Cluster} cluster */
 function figures(cluster) {
@@ -29,6 +30,7 @@ function figures(cluster) {
   const data = dataGroups(cluster);
   const up = sum(nodes, (node) => node.reachable);
   const led = sum(groups, (group) => group.leader > 0);
+  const degraded = sum(groups, (group) => !group.healthy);
   const replicas = sum(groups, (group) => group.replicas);
   const running = sum(groups, (group) => group.replicas_up);
   return h("div", { class: "figures" },
@@ -38,7 +40,7 @@ function figures(cluster) {
     figure("groups", "Groups with a leader", `${led} / ${groups.length}`,
       `${count(data.length)} data, 1 meta`, led < groups.length ? "bad" : ""),
     figure("groups", "Replicas up", `${running} / ${replicas}`,
-      `${plural(sum(groups, (group) => group.healthy), "group")} in sync`,
+      degraded ? `${plural(degraded, "group")} degraded` : "All in sync",
       running < replicas ? "warn" : ""),
     figure("keys", "Keys, estimated",
       compact(sum(data, (group) => group.keys_estimate)),
@@ -52,8 +54,11 @@ function alarmItem({ name, critical, reports }) {
     inline(critical ? badge("bad", "Critical") : badge("warn", "Warning"),
       h("code", {}, name)),
     h("div", {},
-      details.map(([detail, same]) => h("p", {}, h("strong", {}, prose(detail)),
-        muted(` · reported by ${named("node", same.map((r) => r.node))}`))),
+      details.slice(0, DETAILS_MAX).map(([detail, same]) =>
+        h("p", {}, h("strong", {}, prose(detail)),
+          muted(` · reported by ${named("node", same.map((r) => r.node))}`))),
+      details.length > DETAILS_MAX && h("a", { href: "#/nodes" },
+        plural(details.length - DETAILS_MAX, "more report")),
       h("p", {}, prose(`${reports[0].advice}.`))));
 }
 
@@ -73,7 +78,7 @@ function headline(cluster, stale) {
 /** @param {Cluster} cluster @param {boolean} stale */
 function nodeList(cluster, stale) {
   const nodes = cluster.nodes.toSorted((a, b) =>
-    Number(a.reachable) - Number(b.reachable));
+    Number(nodeState(a)[0] === "ok") - Number(nodeState(b)[0] === "ok"));
   return card("Nodes", h("ul", { class: "rows" },
     nodes.slice(0, ROWS_MAX).map((node) =>
       h("li", { class: "inline spread", "data-key": node.node },

@@ -110,17 +110,18 @@ export const noAccess = ({ user }, rights, roles) =>
 /** @param {import("../cluster/model.js").Move} move @param {Child} [more] */
 export function moveProgress(move, more) {
   const copied = Number(move.bytes_copied ?? 0);
-  const total = Math.max(Number(move.bytes_estimate), copied);
-  // The total is an estimate, so only the move's state can fill the bar.
-  const value = move.state === "finishing" ? 1
-    : Math.min(copied / (total || 1), 0.95);
+  const total = Number(move.bytes_estimate);
+  // The estimate assumes slots of equal size. Beyond it, the end is unknown.
+  const within = copied < total;
+  const value = move.state === "finishing" ? 1 : within && copied / total;
   return h("div", { class: "stack tight", "data-key": move.move },
     spread(
       h("strong", {}, `${plural(move.slots, "slot")} from group ${move.from} `,
         `to group ${move.to}`),
       badge(move.state === "cancelled" ? "warn" : "info", capital(move.state))),
     h("progress", { value, "aria-label": `Move ${move.move}` }),
-    muted(`Move ${move.move}: ${bytes(copied)} of about ${bytes(total)} copied`,
+    muted(`Move ${move.move}: ${bytes(copied)}`,
+      within && ` of about ${bytes(total)}`, " copied",
       move.pass ? `, pass ${move.pass}` : null),
     more);
 }

@@ -16,38 +16,32 @@ import { ring } from "./ring.js";
 /**
  * @typedef {import("../cluster/model.js").Cluster} Cluster
  * @typedef {import("../cluster/feed.js").Feed} Feed
- * @typedef {{count: number, ranges: number[][],
- *   planned: {slots: number}[]}} Slots
+ * @typedef {{ranges: number[][], planned: {slots: number}[]}} Slots
  */
 
 const PATH = "/console/api/slots";
 
-/** @param {Cluster} cluster @param {Slots} slots @param {boolean} byLeader */
-function sharesOf(cluster, slots, byLeader) {
-  const leaders = new Map(cluster.groups.map((g) => [g.group, g.leader]));
-  const byOwner = Map.groupBy(slots.ranges,
-    ([, , group]) => (byLeader ? leaders.get(group) ?? 0 : group));
-  return [...byOwner].sort(([a], [b]) => a - b).map(([id, ranges]) => ({
+/** @param {Cluster} cluster @param {boolean} byLeader */
+function sharesOf(cluster, byLeader) {
+  const byOwner = Map.groupBy(dataGroups(cluster),
+    ({ group, leader }) => (byLeader ? leader : group));
+  return [...byOwner].sort(([a], [b]) => a - b).map(([id, groups]) => ({
     id,
-    ranges,
+    groups: groups.map(({ group }) => group),
     name: id ? `${byLeader ? "Node" : "Group"} ${id}` : "No leader",
     tone: id ? `c${(id - 1) % 8}` : "bad",
-    slots: sum(ranges, ([first, last]) => last - first + 1),
+    slots: sum(groups, (group) => group.slots),
   }));
 }
 
-/**
- * @param {Cluster} cluster @param {Slots} slots @param {Choices} choices
- * @param {number | undefined} slot
- */
-function ringCard(cluster, slots, choices, slot) {
-  const shares = sharesOf(cluster, slots, choices.get("by") === "leader");
+/** @param {Cluster} cluster @param {Choices} choices @param {number} [group] */
+function ringCard(cluster, choices, group) {
+  const shares = sharesOf(cluster, choices.get("by") === "leader");
   const chosen = shares.find(({ name }) => name === choices.get("only"));
-  const moving = cluster.moves.flatMap((move) => move.ranges);
   return h("section", { class: "card stack tight" },
-    spread(h("h2", {}, "Distribution"), segmented("Color",
+    spread(h("h2", {}, "Distribution"), segmented("Owner",
       { "": "By group", leader: "By leader" }, ...choices.bind("by"))),
-    ring(slots.count, shares, moving, chosen, slot),
+    ring(shares, cluster.moves, chosen, group),
     h("div", { class: "shares" }, shares.map((share) => h("button", {
       "data-key": share.name,
       "aria-pressed": String(share === chosen),
@@ -59,7 +53,7 @@ function ringCard(cluster, slots, choices, slot) {
 function movesCard(feed, { moves }, slots) {
   const planned = sum(slots.planned, (step) => step.slots);
   return card("Moves",
-    moves.length ? muted("The ring's outer arc marks the moving slots.")
+    moves.length ? muted("Each move is an arrow in the ring.")
       : empty("No slots are moving",
         "Slots move when you add, remove or rebalance groups."),
     moves.map((move) => moveProgress(move, move.state === "copying" &&
@@ -68,10 +62,9 @@ function movesCard(feed, { moves }, slots) {
     planned > 0 && muted(`Still to move: ${plural(planned, "slot")}.`));
 }
 
-/** @param {Cluster} cluster @param {Slots} slots @param {number} slot */
-function placement(cluster, slots, slot) {
-  const range = slots.ranges.find(([a, b]) => a <= slot && slot <= b);
-  const group = cluster.groups.find((g) => g.group === range?.[2]);
+/** @param {Cluster} cluster @param {number} slot @param {number} [owner] */
+function placement(cluster, slot, owner) {
+  const group = cluster.groups.find((g) => g.group === owner);
   return group && facts({
     Slot: slot,
     Group: h("a", { href: `#/groups?group=${group.group}` }, group.group),
@@ -152,16 +145,17 @@ export function mount(root, context) {
 
   const render = live(root, context, (cluster) => {
     const slots = map.data;
-    const problem = map.error ? failure(map.error) : null;
+    const problem = map.error && !feed.error ? failure(map.error) : null;
     if (!slots) return problem ?? loading();
-    const slot = found.error ? undefined : found.data?.slot;
+    const slot = found.data && !found.error ? found.data.slot : -1;
+    const owner = slots.ranges.find(([a, b]) => a <= slot && slot <= b)?.[2];
     return [problem, h("div", { class: "columns" },
-      ringCard(cluster, slots, choices, slot),
+      ringCard(cluster, choices, owner),
       h("div", { class: "stack" },
         card("Find a key's slot",
           lookupForm((query) => found.load(`${PATH}?${query}`, render)),
           h("div", { role: "status" }, found.error ? failure(found.error)
-            : slot !== undefined && placement(cluster, slots, slot))),
+            : placement(cluster, slot, owner))),
         movesCard(feed, cluster, slots), commands(feed, cluster, choices)))];
   });
   feed.watch(signal, () => {

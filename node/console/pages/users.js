@@ -36,7 +36,7 @@ const badges = (names) =>
 /** @param {User[]} users */
 const userTable = (users) => table("Users", users, (u) => u.name, [
   ["Name", (u) => inline(h("strong", {}, u.name),
-    u.admin && muted("administrator"))],
+    u.admin && muted("administrator")), "wide"],
   ["State", (u) =>
     u.enabled ? badge("ok", "Enabled") : badge("plain", "Disabled")],
   ["Roles", (u) => badges(u.roles)],
@@ -50,7 +50,7 @@ const userTable = (users) => table("Users", users, (u) => u.name, [
 /** @param {Role[]} roles */
 const roleTable = (roles) => table("Roles", roles, (r) => r.name, [
   ["Name", (r) => inline(h("strong", {}, r.name),
-    r.ready_made && muted("built in"))],
+    r.ready_made && muted("built in")), "wide"],
   ["Cluster rights", (r) => badges(r.rights)],
   ["Key rights", (r) =>
     r.rights.includes("admin") ? "All keys" : ruleList(r.rules)],
