@@ -114,7 +114,7 @@ export function showShell(session, signal, logOut) {
     content.replaceChildren(root);
     if (!page) root.append(empty("No such page", "Choose one from the menu."));
     else if (!mayOperate && page.id !== "keys")
-      root.append(noAccess(session, "the right `operate`", ["operator"]));
+      root.append(noAccess(session, page.id));
     else page.mount(root, { signal: visit.signal, session, params, feed });
   }
 

@@ -23,7 +23,7 @@ import { capital } from "../format.js";
  *   keys_estimate: string, healthy: boolean, state: string,
  *   members: Member[]}} Group
  * @typedef {{move: number, from: number, to: number, slots: number,
- *   ranges: number[][], state: string, bytes_estimate: string, pass?: number,
+ *   state: string, bytes_estimate: string, pass?: number,
  *   bytes_copied?: string}} Move
  * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
  *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],

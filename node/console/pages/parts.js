@@ -47,7 +47,8 @@ export class Choices {
 
   /** @param {string} name */
   get(name) {
-    return this.params.get(name) ?? "";
+    // A link must not put control characters into a command to copy.
+    return (this.params.get(name) ?? "").replace(/\p{Cc}/gu, "");
   }
 
   /** @param {string} name @param {string} value */
@@ -97,15 +98,16 @@ export const commandCard = (...commands) =>
 export const operands = (...names) =>
   names.some((name) => name.startsWith("-")) ? ["--", ...names] : names;
 
-/**
- * @param {import("../api.js").Session} session @param {string} rights
- * @param {string[]} roles Built-in roles that have these rights.
- */
-export const noAccess = ({ user }, rights, roles) =>
-  h("div", { class: "card" },
+/** @param {import("../api.js").Session} session @param {string} page */
+export function noAccess({ user }, page) {
+  const [rights, ...roles] = page === "users"
+    ? ["`operate` and the right to read all keys", "operator", "reader"]
+    : ["the right `operate`", "operator"];
+  return h("div", { class: "card" },
     empty("You have no access to this page", prose(`It needs ${rights}.`)),
     user && shellCommand("An administrator can grant access",
-      ["coatcheck", "user", "grant", ...operands(user), ...roles]));
+      ["coatcheck", "user", "grant", ...operands(user, ...roles)]));
+}
 
 /** @param {import("../cluster/model.js").Move} move @param {Child} [more] */
 export function moveProgress(move, more) {

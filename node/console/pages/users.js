@@ -125,8 +125,7 @@ export function mount(root, context) {
   const render = live(root, context, () => {
     const { data, error } = access;
     if (error instanceof ApiError && error.status === 403)
-      return noAccess(session, "`operate` and the right to read all keys",
-        ["operator", "reader"]);
+      return noAccess(session, "users");
     return [error && !feed.error && failure(error),
       data ? view(feed, data, choices) : !error && loading()];
   });
