@@ -1,0 +1,11 @@
+// first_visit.mjs - a new node becomes a cluster, and each page opens.
+import { run } from "./harness.mjs";
+import { PAGES, open, paste, sees, visit } from "./viewer.mjs";
+
+await run(async (page) => {
+  await open(page);
+  await paste(page, "form a new cluster");
+  await sees(page, "The node is up");
+  for (const name of Object.keys(PAGES)) await visit(page, name);
+  await sees(page, "This cluster has no users");
+});

@@ -1,0 +1,58 @@
+// logins.mjs - the login form, the page of users, and viewers with few rights.
+import { allow, call, fitsWidth, login, run, screenshot } from "./harness.mjs";
+import {
+  HOSTILE, PAGES, button, command, hasCount, link, logIn, paste, sees, visit,
+} from "./viewer.mjs";
+
+await run(async (admin, newPage) => {
+  await call("cli", "role", "add", "shop", "--read", `default/${HOSTILE}`);
+  allow(/status of 401/);
+  await admin.goto("/console/#/users");
+  await logIn(admin, { ...login, password: "wrong" });
+  await sees(admin.getByRole("alert"), /password/);
+  await screenshot(admin, "login");
+  await logIn(admin, login);
+  await sees(admin, `default/${HOSTILE}*`);
+  await hasCount(admin.locator("main img"), 0);
+
+  const ann = { user: "ann", password: `it's "Ann"` };
+  await admin.getByLabel("New or existing user").fill(ann.user);
+  await admin.getByRole("combobox").selectOption("shop");
+  await call("shell", `${await command(admin, "Add the user")} ` +
+    `--new-password-file - <<'END'\n${ann.password}\nEND`);
+  await sees(admin.getByRole("row", { name: "ann" }), "shop");
+  await screenshot(admin, "users");
+
+  const page = await newPage({ viewport: { width: 360, height: 700 } });
+  await page.goto("/");
+  await logIn(page, ann);
+  await page.getByRole("heading", { name: "Keys", level: 1 }).waitFor();
+  for (const name of Object.keys(PAGES)) {
+    await link(page, name).click();
+    await page.getByRole("heading", { name, level: 1 }).waitFor();
+    await sees(page, "You have no access");
+  }
+  await fitsWidth(page);
+  await screenshot(page, "no-access");
+  await button(page, "Log out").click();
+  await sees(page, "You are logged out");
+
+  await admin.getByRole("combobox").selectOption("operator");
+  await paste(admin, "Grant the role");
+  allow(/status of 403.*api\/users/);
+  await page.reload();
+  await logIn(page, ann);
+  await sees(page, "the right to read all keys");
+  await visit(page, "Nodes");
+  await paste(admin, "Disable the user");
+  await button(page, "Log in").waitFor();
+  await hasCount(page.getByRole("article"), 0);
+
+  allow(/net::ERR_|status of 503/);
+  await call("kill", 1);
+  await sees(admin, "2 groups cannot form a majority");
+  await call("start", 1);
+  await sees(admin, "the node restarted");
+  await logIn(admin, login);
+  await sees(admin.getByRole("row", { name: "ann" }), "Disabled");
+});
