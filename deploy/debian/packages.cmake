@@ -118,7 +118,7 @@ and its service.")
   endif()
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/
     DESTINATION share/doc/coatcheck-server FILES_MATCHING PATTERN *.md
-    PATTERN decisions EXCLUDE PATTERN examples EXCLUDE)
+    PATTERN *.png PATTERN decisions EXCLUDE PATTERN examples EXCLUDE)
   # It is linked in (raft/CMakeLists.txt).
   install(FILES /usr/share/doc/libraft-dev/copyright RENAME copyright.libraft
     DESTINATION share/doc/coatcheck-server)
