@@ -344,11 +344,13 @@ enum status operation_check_logged(const struct operation *o)
 
 enum status operation_check(const struct operation *o, const char **why)
 {
-    const char *reason = too_large;
+    const char *reason = NULL;
     enum status st = STATUS_TOO_LARGE;
 
     if (o->op != OP_TRANSACT || o->value.size <= TRANSACT_BYTES_MAX)
         st = check_one(o, &reason);
+    else
+        reason = too_large;
     if (why)
         *why = st == STATUS_OK ? NULL : reason;
     return st;
