@@ -49,8 +49,7 @@ static struct slice from(struct slice s, size_t at)
     return slice_of(s.data + at, s.size - at);
 }
 
-/* Take what stands before the first `c`, and that; or all, if there is none. */
-static struct slice cut(struct slice *s, char c)
+struct slice http_cut(struct slice *s, char c)
 {
     const uint8_t *at = s->size ? memchr(s->data, c, s->size) : NULL;
     struct slice front = *s;
@@ -106,7 +105,7 @@ int http_hex_digit(uint8_t c)
 static bool has_dots(struct slice path)
 {
     while (path.size) {
-        struct slice part = cut(&path, '/');
+        struct slice part = http_cut(&path, '/');
         if (http_is(part, ".") || http_is(part, ".."))
             return true;
     }
@@ -193,10 +192,10 @@ static bool read_target(struct http_request *r, struct slice target)
         if (target.data[i] <= ' ' || target.data[i] >= 0x7f)
             return refuse(r, 400,
                           "the target has a byte that must be percent-encoded");
-    path = cut(&target, '?');
+    path = http_cut(&target, '?');
     r->query = target;
     if (skip(&path, "http://") || skip(&path, "https://")) { /* as to a proxy */
-        struct slice behind = path, authority = cut(&behind, '/');
+        struct slice behind = path, authority = http_cut(&behind, '/');
         if (!read_authority(r, authority))
             return false;
         path = behind.size ? from(path, authority.size) : slice_str("/");
@@ -217,7 +216,7 @@ const char *http_method_name(enum http_method method)
 
 static bool read_request_line(struct http_request *r, struct slice line)
 {
-    struct slice method = cut(&line, ' '), target = cut(&line, ' ');
+    struct slice method = http_cut(&line, ' '), target = http_cut(&line, ' ');
     unsigned i = 0;
 
     if (line.size != 8 || memcmp(line.data, "HTTP/", 5) != 0)
@@ -342,8 +341,8 @@ bool http_cookie(const struct http_request *r, const char *name,
     for (unsigned i = 0; i < r->n_fields; i++) {
         struct slice list = r->fields[i].value;
         while (list.size && http_is(r->fields[i].name, "cookie")) {
-            *value = trimmed(cut(&list, ';'));
-            if (slice_equal(cut(value, '='), slice_str(name)))
+            *value = trimmed(http_cut(&list, ';'));
+            if (slice_equal(http_cut(value, '='), slice_str(name)))
                 return true;
         }
     }
@@ -355,7 +354,7 @@ static bool has_option(const struct http_request *r, const char *option)
     for (unsigned i = 0; i < r->n_fields; i++) {
         struct slice list = r->fields[i].value;
         while (list.size && http_is(r->fields[i].name, "connection"))
-            if (http_is(trimmed(cut(&list, ',')), option))
+            if (http_is(trimmed(http_cut(&list, ',')), option))
                 return true;
     }
     return false;
@@ -369,7 +368,7 @@ static bool next_line(struct http_request *r, struct slice *left,
 {
     if (!left->size || !memchr(left->data, '\n', left->size))
         return false;
-    *line = cut(left, '\n');
+    *line = http_cut(left, '\n');
     if (!line->size || line->data[line->size - 1] != '\r')
         return refuse(r, 400, "a line ends with LF instead of CR LF");
     line->size--;
@@ -434,8 +433,8 @@ bool http_parameter(const struct http_request *r, const char *name,
     struct slice query = r->query;
 
     while (query.size) {
-        struct slice pair = cut(&query, '&');
-        if (slice_equal(cut(&pair, '='), slice_str(name))) {
+        struct slice pair = http_cut(&query, '&');
+        if (slice_equal(http_cut(&pair, '='), slice_str(name))) {
             *value = pair;
             return true;
         }

@@ -75,6 +75,8 @@ MUST_CHECK enum http_result http_parse(struct slice bytes, bool large,
  * this first keeps the cost of a large head linear. */
 bool http_worth_parsing(struct slice bytes, size_t scanned);
 
+/* Return the part of `s` before the first `c`, and leave the part after it. */
+struct slice http_cut(struct slice *s, char c);
 /* Is `text` this word, which is in small letters, in whichever case? */
 bool http_is(struct slice text, const char *word);
 /* The value of the first field with this name, which is in small letters.

@@ -99,7 +99,10 @@ def keys_have_conditions_expiry_and_keyspaces_over_http():
         ask(h, "PUT", "b?keyspace=shop", 204, b"<script>")
         ask(h, "PUT", "b?ttl=5", 400, b"1", "INVALID")
         ask(h, "POST", "b", 400, b"1", "INVALID")
-        ask(h, "GET", "", 400, code="KEY_EMPTY")
+        ask(h, "PUT", "%ff" * 65535, 204)
+        for key, code in (("", "KEY_EMPTY"), ("k" * 65536, "KEY_TOO_LARGE")):
+            r = ask(h, "GET", key, 400, code=code)
+            expect(b"transaction" not in r.body, r)
         ask(h, "GET", "b", 404)
         same(len(scan(h, "keyspace=shop")[0]), 1)
         fields = ask(h, "GET", "?key=b&keyspace=shop", 200).headers
@@ -134,7 +137,8 @@ def http_scans_return_any_bytes_in_order():
                "expires_at_ms": None, "size": 2}])
         same(Resp(c.nodes[1].redis_port).ask("HSET", "h", "f", "v"), 1)
         same([e["type"] for e in scan(h, "prefix=h")[0]], ["hash"])
-        ask(h, "GET", "h", 409, code="WRONG_TYPE")
+        r = ask(h, "GET", "h", 409, code="WRONG_TYPE")
+        expect(b"/redis" in r.body, r)
         ask(h, "DELETE", "h", 204)
         same(scan(h, "prefix=h")[0], [])
         for path in ("/v1/kv?", "/v1/watch?"):

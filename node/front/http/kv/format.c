@@ -54,15 +54,28 @@ void kv_format_key(struct buf *out, struct coat_bytes key, uint64_t version)
     buf_u8(out, '"');
 }
 
+/* Some details of the library speak of its own functions and objects. */
+static const char *message_of(enum coat_status st, const char *detail)
+{
+    switch (st) {
+    case COAT_WRONG_TYPE:
+        return "the key does not hold a string: use /redis for other types";
+    case COAT_CANCELLED:
+    case COAT_CLOSED:
+        return "the request was interrupted before it was executed";
+    default:
+        return detail[0] ? detail : coat_status_text(st);
+    }
+}
+
 void kv_format_error(struct buf *out, enum coat_status st, const char *detail)
 {
     kv_format_string(out, "{\"error\":{\"code\":", coat_status_name(st));
-    kv_format_string(out, ",\"message\":",
-                     detail[0] ? detail : coat_status_text(st));
+    kv_format_string(out, ",\"message\":", message_of(st, detail));
     json_text_raw(out, ",\"maybe_executed\":false}");
 }
 
 void kv_fail(struct exchange *x, enum coat_status st, const char *detail)
 {
-    exchange_fail(x, (enum status)st, detail[0] ? detail : NULL);
+    exchange_fail(x, (enum status)st, message_of(st, detail));
 }

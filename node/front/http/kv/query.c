@@ -40,18 +40,6 @@ static const struct parameter {
     [KV_CURSOR] = {"cursor", RANGE, TEXT, 0, 0},
 };
 
-/* Take the part of `rest` before the next `separator`. */
-static struct slice cut(struct slice *rest, char separator)
-{
-    const uint8_t *at = memchr(rest->data, separator, rest->size);
-    struct slice part = {rest->data,
-                         at ? (size_t)(at - rest->data) : rest->size};
-    size_t taken = part.size + (at != NULL);
-
-    *rest = slice_of(rest->data + taken, rest->size - taken);
-    return part;
-}
-
 /* ---- parameters ---- */
 
 /* Append to the error. */
@@ -97,7 +85,7 @@ static bool take_value(struct kv_query *q, unsigned i, struct slice encoded,
 static bool take_pair(struct kv_query *q, enum kv_operation operation,
                       struct slice pair)
 {
-    struct slice name = cut(&pair, '=');
+    struct slice name = http_cut(&pair, '=');
     const char *comma = "";
 
     for (unsigned i = 0; i < KV_PARAMETERS; i++)
@@ -145,12 +133,12 @@ bool kv_query_parse(const struct http_request *r, enum kv_operation operation,
     /* Decoding never lengthens, so the slices stay valid. */
     buf_reserve(&q->storage, rest.size + key.size + id.size + KV_PARAMETERS);
     while (rest.size) {
-        struct slice pair = cut(&rest, '&');
+        struct slice pair = http_cut(&rest, '&');
         if (pair.size && !take_pair(q, operation, pair))
             return false;
     }
     for (unsigned slashes = 0; slashes < 3; slashes++) /* of /v1/kv/ */
-        (void)cut(&key, '/');
+        (void)http_cut(&key, '/');
     if (key.size && !take_value(q, KV_KEY, key, false))
         return false;
     if (id.size) { /* EventSource repeats its URL with a newer position */
@@ -198,7 +186,7 @@ static bool take_tags(struct slice list, bool weak, struct kv_tags *out)
         if (out->count == KV_TAGS_MAX || !skip(&list, "\"") ||
             !memchr(list.data, '"', list.size))
             return false;
-        version = version_of(cut(&list, '"'));
+        version = version_of(http_cut(&list, '"'));
         out->versions[out->count++] = can_match ? version : KV_NO_VERSION;
         while (skip(&list, ",") || skip(&list, " ") || skip(&list, "\t"))
             continue;
