@@ -25,12 +25,10 @@ static bool refuse(struct upstash_request *q, unsigned code, const char *why)
 /* Takes `*part` from the front of `*rest`. False: no separator follows it. */
 static bool split(struct slice *rest, char separator, struct slice *part)
 {
-    const uint8_t *at =
-        rest->size ? memchr(rest->data, separator, rest->size) : NULL;
+    size_t size = rest->size;
 
-    *part = slice_of(rest->data, at ? (size_t)(at - rest->data) : rest->size);
-    *rest = at ? slice_of(at + 1, rest->size - part->size - 1) : slice_str("");
-    return at;
+    *part = http_cut(rest, separator);
+    return part->size < size;
 }
 
 static bool decode(struct upstash_request *q, struct words *w,
