@@ -32,16 +32,19 @@ export class ApiError extends Error {
  * @param {string} path @param {RequestInit} [options]
  */
 export async function request(path, options = {}) {
+  const writes = !["GET", "HEAD"].includes(options.method ?? "GET");
   const response = await fetch(path, options).catch((error) => {
     if (error.name === "AbortError") throw error;
-    const writes = !["GET", "HEAD"].includes(options.method ?? "GET");
     const message = `${location.host} does not respond.`;
     throw new ApiError(0, "UNREACHABLE", message, writes);
   });
   if (response.ok) return response;
   const { status } = response;
   if (status === 401) window.dispatchEvent(new Event("unauthenticated"));
-  const { error = `HTTP ${status}` } = await response.json().catch(() => ({}));
+  const { error } = await response.json().catch(() => ({}));
+  // A proxy's error does not tell whether the request reached the node.
+  if (!error)
+    throw new ApiError(status, "", `HTTP ${status}`, writes && status >= 500);
   if (typeof error === "string")
     throw new ApiError(status, error.split(" ")[0], error);
   throw new ApiError(status, error.code, error.message, error.maybe_executed);

@@ -79,6 +79,10 @@ async function list(keys) {
   await keys.change("Remove", {}, keys.rows.nth(3));
   await keys.change("Edit", { Value: "c" }, keys.rows.nth(0));
   await holds("LRANGE l 0 -1", ["c", "a", "b"]);
+  allow(/status of 504/);
+  await keys.page.route("**/redis?*",
+    (route) => route.fulfill({ status: 504, body: "proxy" }), { times: 1 });
+  await keys.refused("may have been executed", "Add element");
   await redis("DEL", "l");
   await keys.refused("no longer exists", "Add element");
   await holds("EXISTS l", 0);
@@ -90,13 +94,14 @@ async function sets(keys) {
   await keys.change("Edit");
   await keys.change("Edit", { Member: "b\\r\\n" });
   await keys.change("Add member", { Member: "c" });
+  allow(/status of 400/);
+  await keys.refused("exists", "Edit", { Member: "c" }, keys.rows.nth(0));
   await keys.change("Remove", {}, keys.rows.nth(1));
   await holds("SMEMBERS t", ["b\r\n"]);
   assert.ok(await redis("TTL", "t") > 0);
 
   await keys.change("New key",
     { Key: "z", Type: "zset", Member: "a", Score: "0.1" });
-  allow(/status of 400/);
   await keys.refused(/not a valid float$/, "Edit", { Score: "high" });
   await keys.change("Edit", { Score: "2.5" });
   await keys.change("Add member", { Member: "b", Score: "-inf" });
