@@ -3,7 +3,7 @@
 import { ApiError } from "./api.js";
 import { Feed } from "./cluster/feed.js";
 import { healthOf } from "./cluster/health.js";
-import { hasMajority } from "./cluster/model.js";
+import { hasMajority, isComplete, isUp } from "./cluster/model.js";
 import { h, patch } from "./dom.js";
 import { clock, plural } from "./format.js";
 import { icon } from "./icons.js";
@@ -53,7 +53,8 @@ function summary({ cluster, error }) {
 function outage(feed) {
   const { cluster, error } = feed;
   if (!error) return null;
-  if (!cluster?.cluster || (error instanceof ApiError && error.status))
+  if (!cluster || !isComplete(cluster) ||
+    (error instanceof ApiError && error.status))
     return failure(error);
   const { self } = cluster;
   const stopped = cluster.groups.filter((g) => !hasMajority(g, self)).length;
@@ -63,7 +64,7 @@ function outage(feed) {
       ? `If it is down, ${plural(stopped, "group")} cannot form a majority.`
       : "Every group had a majority without it, so the cluster can continue.",
     ` This is the state at ${clock(Number(cluster.time_ms))}. Reconnecting…`),
-    cluster.nodes.some((node) => node.reachable && node.node !== self) &&
+    cluster.nodes.some((node) => isUp(node) && node.node !== self) &&
       shellCommand("Open the console of another node, or ask one directly",
         [...feed.cli(self), "status"]));
 }

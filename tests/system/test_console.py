@@ -1,13 +1,15 @@
 """test_console.py - the console's cluster pages, in a browser."""
 import contextlib
+import json
 import os
 import subprocess
 
 from browser import console_cluster, drive
-from cluster import BUSY, Cluster, expect, program
+from cluster import BUSY, Cluster, Failure, expect, program, wait_until
 from harness import test
 from http_client import API
 from resp import Resp
+from test_releases import PASSWORD, USER, Released
 
 LOG_ALL = ("--slow-ms", "0", "--slow-keys")
 
@@ -89,3 +91,45 @@ def console_shows_64_groups_and_a_move():
     """A move shows its progress, and unhealthy groups come first."""
     with console_cluster(nodes=4, groups=64) as c:
         browse("many_groups.mjs", c)
+
+
+@test(full=True)
+def console_claims_no_more_than_it_knows():
+    """A pending upgrade is no outage, a foreign node is not up, and a leader
+    without a majority does not serve."""
+    with console_cluster() as c:
+        browse("partial_view.mjs", c)
+
+
+@test(full=True)
+def console_is_told_of_a_pending_upgrade():
+    """It would report a healthy cluster of feature level 5 as disrupted."""
+    login = (f"COATCHECK_USER={USER}", f"COATCHECK_PASSWORD={PASSWORD}")
+    with Released("collections-level-5", login, groups=1, options=API,
+                  secure=False) as c:
+        def state():
+            return json.loads(subprocess.check_output([
+                *c.prefix, "curl", "-s", "--noproxy", "*",
+                "-u", f"{USER}:{PASSWORD}",
+                f"127.0.0.1:{c.nodes[1].http_port}/console/api/cluster"]))
+
+        wait_until(lambda: state().get("needs_upgrade"), 30, "the flag is set")
+        done = c.cli("upgrade")
+        expect(done.code == 0, done.err)
+        wait_until(lambda: state().get("healthy"), 30, "all nodes are seen")
+        expect("needs_upgrade" not in state(), "the flag is still set")
+
+
+@test(full=True)
+def the_browser_harness_reports_problems():
+    """The other tests would pass with a page full of errors."""
+    report = ""
+    with console_cluster(nodes=1, groups=1) as c:
+        try:
+            drive("detectors.mjs", c.nodes[1])
+        except Failure as failure:
+            report = str(failure)
+    for problem in ("console error: provoked", "CSP violation: style-src",
+                    "uncaught: Error: provoked", "native dialog: provoked"):
+        expect(problem in report, f"{problem} is missing from: {report}")
+    expect("tolerated" not in report, report)

@@ -1,7 +1,7 @@
 // Derives the list of recent changes from successive cluster documents. Pure.
 
 import { capital, named, plural } from "../format.js";
-import { alarmsOf, groupName } from "./model.js";
+import { alarmsOf, groupName, isComplete, isUp } from "./model.js";
 
 /**
  * @typedef {import("./model.js").Cluster} Cluster
@@ -26,11 +26,11 @@ function* nodeChanges(before, now) {
     const old = before.nodes.find((n) => n.node === node.node);
     const name = `Node ${node.node}`;
     if (!old) yield ["info", `${name} joined`, true];
-    else if (old.reachable && !node.reachable)
+    else if (isUp(old) && !isUp(node))
       yield ["bad", `${name} became unreachable`, true];
-    else if (!old.reachable && node.reachable)
+    else if (!isUp(old) && isUp(node))
       yield ["ok", `${name} is back`, true];
-    else if (old.boot_count !== node.boot_count)
+    else if (isUp(node) && old.boot_count !== node.boot_count)
       yield ["info", `${name} restarted`, true];
     if (old && old.membership !== node.membership)
       yield ["info", `${name} is now ${node.membership}`];
@@ -66,7 +66,7 @@ function* alarmChanges(before, now) {
   for (const { name, critical } of onlyIn(active, old, "name"))
     yield [critical ? "bad" : "warn", `Alarm ${name} raised`];
   // An alarm that vanishes with its node has not cleared.
-  const up = new Set(now.nodes.filter((n) => n.reachable).map((n) => n.node));
+  const up = new Set(now.nodes.filter(isUp).map((n) => n.node));
   for (const { name, reports } of onlyIn(old, active, "name"))
     if (reports.every(({ node }) => up.has(node)))
       yield ["ok", `Alarm ${name} cleared`];
@@ -91,8 +91,9 @@ function pastChanges(cluster) {
  * @returns {Change[]} Oldest first.
  */
 export function changesBetween(before, now) {
-  if (!now.cluster) return [];
-  if (before?.cluster !== now.cluster) return pastChanges(now);
+  if (!isComplete(now)) return [];
+  if (before?.cluster !== now.cluster || !isComplete(before))
+    return pastChanges(now);
   const time = Number(now.time_ms);
   return [nodeChanges, groupChanges, alarmChanges]
     .flatMap((find) => [...find(before, now)])

@@ -2,6 +2,7 @@
 
 import { poll } from "../poll.js";
 import { changesBetween } from "./changes.js";
+import { isUp } from "./model.js";
 
 const CHANGES_MAX = 100;
 
@@ -58,7 +59,7 @@ export class Feed extends EventTarget {
    * @param {number} [avoid] A node to use only if there is no other.
    */
   cli(avoid) {
-    const up = this.cluster?.nodes.filter((node) => node.reachable) ?? [];
+    const up = this.cluster?.nodes.filter(isUp) ?? [];
     const endpoint = up.find(({ node }) => node !== avoid) ?? up[0];
     return ["coatcheck", ...(endpoint ? ["-e", endpoint.address] : []),
       ...(this.user ? ["--user", this.user] : [])];

@@ -1,7 +1,7 @@
 // Sums up the cluster's health in one sentence. Pure.
 
 import { capital, compact, named, plural } from "../format.js";
-import { alarmsOf, groupState, hasMajority, sum } from "./model.js";
+import { alarmsOf, groupState, hasMajority, isUp, sum } from "./model.js";
 
 /**
  * @typedef {import("./model.js").Cluster} Cluster
@@ -12,15 +12,19 @@ import { alarmsOf, groupState, hasMajority, sum } from "./model.js";
 /** @param {unknown[]} subjects */
 const are = (subjects) => (subjects.length === 1 ? "is" : "are");
 
-/** @param {Cluster} cluster @param {Group[]} leaderless */
-function impact(cluster, leaderless) {
-  const slots = sum(leaderless, (group) => group.slots);
+/** @param {Cluster} cluster @param {Group[]} failed */
+function impact(cluster, failed) {
+  const slots = sum(failed, (group) => group.slots);
   const percent = (100 * slots) / sum(cluster.groups, (group) => group.slots);
-  const groups = `${plural(leaderless.length, "group")} ${are(leaderless)}`;
-  const cause = leaderless.every((group) => hasMajority(group))
-    ? `${groups} electing a leader` : `${groups} without a leader`;
-  if (slots) return `${cause}: ${compact(percent)}% of slots are unavailable`;
-  return leaderless.some((group) => !group.group)
+  const groups = `${plural(failed.length, "group")} ${are(failed)}`;
+  const cause = failed.every((group) => hasMajority(group))
+    ? `${groups} electing a leader` : `${groups} not serving`;
+  // The others may be serving, and only this node cut off from them.
+  const where = sum(cluster.nodes, (node) => !node.reachable) * 2 >=
+    cluster.nodes.length ? ` through node ${cluster.self}` : "";
+  if (slots)
+    return `${cause}: ${compact(percent)}% of slots are unavailable${where}`;
+  return failed.some((group) => !group.group)
     ? `${cause}: the cluster map cannot change` : cause;
 }
 
@@ -28,8 +32,10 @@ function impact(cluster, leaderless) {
 export function healthOf(cluster) {
   if (!cluster.cluster)
     return ["warn", "No cluster", "This node is not part of a cluster yet."];
+  if (cluster.needs_upgrade)
+    return ["warn", "Upgrade pending", "The other nodes cannot be shown yet."];
   const { nodes, groups } = cluster;
-  const down = nodes.filter((n) => !n.reachable).map((n) => n.node);
+  const down = nodes.filter((n) => !isUp(n)).map((n) => n.node);
   const subject = nodes.length > 1 ? `All ${nodes.length} nodes` : "The node";
   const start = down.length
     ? `${capital(named("node", down))} ${are(down)} unreachable`

@@ -27,13 +27,20 @@ import { capital } from "../format.js";
  *   bytes_copied?: string}} Move
  * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
  *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],
- *   groups: Group[], moves: Move[],
+ *   groups: Group[], moves: Move[], needs_upgrade?: true,
  *   plan: {lines: {when: string, text: string}[]} | null}} Cluster
  */
 
 /** @template T @param {T[]} items @param {(item: T) => unknown} valueOf */
 export const sum = (items, valueOf) =>
   items.reduce((total, item) => total + Number(valueOf(item) ?? 0), 0);
+
+/** Whether it describes a whole cluster. @param {Cluster} cluster */
+export const isComplete = (cluster) =>
+  Boolean(cluster.cluster) && !cluster.needs_upgrade;
+
+/** Another node may answer at its address. @param {ClusterNode} node */
+export const isUp = (node) => node.reachable && node.membership !== "foreign";
 
 /** @param {Group} group */
 export const groupName = ({ group }) => (group ? String(group) : "meta");
@@ -61,6 +68,10 @@ export function groupState(group) {
   if (group.state === "new" && !group.slots) return ["info", "Starting"];
   if (!group.leader)
     return ["bad", hasMajority(group) ? "Electing" : "No majority"];
+  // A leader takes a while to notice that it is alone.
+  const silent = sum(group.members,
+    (m) => m.state === "active" && m.role === "unreachable");
+  if (silent * 2 >= group.members.length) return ["bad", "No majority"];
   if (group.replicas_up < group.replicas) return ["warn", "Degraded"];
   if (!group.healthy) return ["warn", "Catching up"];
   return group.state === "leaving" ? ["info", "Leaving"] : ["ok", "Healthy"];

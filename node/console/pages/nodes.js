@@ -1,6 +1,6 @@
 // The nodes, by zone.
 
-import { isOn, ledBy, nodeState, sum } from "../cluster/model.js";
+import { isOn, isUp, ledBy, nodeState, sum } from "../cluster/model.js";
 import { h } from "../dom.js";
 import {
   bytes, compact, count, date, duration, named, plural,
@@ -95,7 +95,7 @@ function zones(feed, cluster) {
   return byZone.map(([zone, nodes]) =>
     h("section", { class: "stack tight", "data-key": `zone ${zone}` },
       spread(h("h2", {}, zone ? `Zone ${zone}` : "No zone"),
-        muted(`${sum(nodes, (node) => node.reachable)} of ${nodes.length} up`)),
+        muted(`${sum(nodes, isUp)} of ${nodes.length} up`)),
       nodes.map((node) => nodeCard(feed, cluster, node))));
 }
 

@@ -2,7 +2,7 @@
 
 import { healthOf } from "../cluster/health.js";
 import {
-  alarmsOf, dataGroups, ledBy, nodeState, sum,
+  alarmsOf, dataGroups, isComplete, isUp, ledBy, nodeState, sum,
 } from "../cluster/model.js";
 import { h, patch } from "../dom.js";
 import {
@@ -28,7 +28,7 @@ function figures(cluster) {
       muted(label), h("strong", {}, value), h("small", {}, note));
   const { nodes, groups } = cluster;
   const data = dataGroups(cluster);
-  const up = sum(nodes, (node) => node.reachable);
+  const up = sum(nodes, isUp);
   const led = sum(groups, (group) => group.leader > 0);
   const degraded = sum(groups, (group) => !group.healthy);
   const replicas = sum(groups, (group) => group.replicas);
@@ -123,8 +123,8 @@ export function mount(root, context) {
   mountCharts(charts, context);
   feed.watch(signal, () => {
     const { cluster, error, changes } = feed;
-    body.hidden = !cluster?.cluster;
-    if (cluster?.cluster)
+    body.hidden = !cluster || !isComplete(cluster);
+    if (cluster && !body.hidden)
       patch(side, nodeList(cluster, Boolean(error)), changeList(changes),
         planCard(cluster));
   });

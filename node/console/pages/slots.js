@@ -4,6 +4,7 @@ import { getJson } from "../api.js";
 import { dataGroups, sum } from "../cluster/model.js";
 import { h } from "../dom.js";
 import { count, plural } from "../format.js";
+import { fromEscaped, percentEncode } from "../keys/bytes.js";
 import {
   card, dot, empty, facts, failure, field, loading, muted, segmented, select,
   shellCommand, spread,
@@ -99,13 +100,13 @@ class Latest {
   error;
   #request = new AbortController();
 
-  /** @param {string} path @param {() => void} done */
+  /** @param {() => string} path @param {() => void} done */
   async load(path, done) {
     this.#request.abort();
     this.#request = new AbortController();
     const { signal } = this.#request;
     try {
-      this.data = await getJson(path, signal);
+      this.data = await getJson(path(), signal);
       this.error = undefined;
     } catch (error) {
       if (!signal.aborted) this.error = error;
@@ -114,13 +115,14 @@ class Latest {
   }
 }
 
-/** @param {(query: URLSearchParams) => void} find */
+/** @param {(path: () => string) => void} find */
 function lookupForm(find) {
   /** @param {Event & {target: HTMLFormElement}} event */
   function onsubmit(event) {
     event.preventDefault();
     const { key, keyspace } = event.target;
-    find(new URLSearchParams({ key: key.value, keyspace: keyspace.value }));
+    find(() => `${PATH}?key=${percentEncode(fromEscaped(key.value))}` +
+      `&keyspace=${encodeURIComponent(keyspace.value)}`);
   }
   const text = { required: true, spellcheck: "false", autocapitalize: "none" };
   return h("form", { class: "lookup", onsubmit },
@@ -153,7 +155,7 @@ export function mount(root, context) {
       ringCard(cluster, choices, owner),
       h("div", { class: "stack" },
         card("Find a key's slot",
-          lookupForm((query) => found.load(`${PATH}?${query}`, render)),
+          lookupForm((path) => found.load(path, render)),
           h("div", { role: "status" }, found.error ? failure(found.error)
             : placement(cluster, slot, owner))),
         movesCard(feed, cluster, slots), commands(feed, cluster, choices)))];
@@ -162,6 +164,6 @@ export function mount(root, context) {
     const { cluster } = feed;
     if (!cluster?.cluster || (cluster.epoch === epoch && !map.error)) return;
     epoch = cluster.epoch;
-    map.load(PATH, render);
+    map.load(() => PATH, render);
   });
 }

@@ -5,6 +5,7 @@
 #include "client/view/node_load.h"
 #include "client/view/plan.h"
 #include "client/view/status.h"
+#include "proto/codec/relay.h"
 
 static void set_if_known(json_t *j, const char *name, uint64_t v)
 {
@@ -140,6 +141,8 @@ json_t *cluster_json(const struct sample *before, const struct sample *now)
         extend_group(json_array_get(groups, i), s, i);
     for (unsigned i = 0; s->map && i < s->map->n_moves; i++)
         json_array_append_new(moves, move_json(now, &s->map->moves[i]));
+    if (s->map && s->map->level < RELAY_LEVEL && s->n_nodes > 1)
+        json_object_set_new(j, "needs_upgrade", json_true());
     json_object_set_new(j, "self", json_integer(now->self));
     json_object_set_new(j, "time_ms", json_u64(now->wall_ms));
     json_object_set_new(j, "moves", moves);
