@@ -201,7 +201,6 @@ def the_console_follows_a_move_of_slots():
                      "progress")["moves"][0]
         expect((move["from"], move["to"], move["slots"]) ==
                (1, 2, owners.count(1)) and int(move["bytes_estimate"]), move)
-        expect(sum(b - a + 1 for a, b in move["ranges"]) == move["slots"], move)
         run(c, "move-rate", "64M")
         until(node, lambda d: d["ranges"] == [[0, 16383, 2]] and
               not d["planned"], "the move has ended", "slots")

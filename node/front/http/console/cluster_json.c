@@ -107,15 +107,11 @@ static void extend_group(json_t *j, const struct survey *s, unsigned index)
 
 static json_t *move_json(const struct sample *now, const struct map_move *m)
 {
-    unsigned first, last, count = slot_set_count(&m->slots);
-    json_t *j, *ranges = json_array();
+    unsigned count = slot_set_count(&m->slots);
+    json_t *j;
 
-    for (unsigned slot = 0; slot_set_run(&m->slots, slot, &first, &last);
-         slot = last + 1)
-        json_array_append_new(ranges, json_pack("[ii]", (int)first, (int)last));
-    j = json_pack("{sI si si si so ss so}", "move", (json_int_t)m->id,
+    j = json_pack("{sI si si si ss so}", "move", (json_int_t)m->id,
                   "from", (int)m->from, "to", (int)m->to, "slots", (int)count,
-                  "ranges", ranges,
                   "state", m->taken       ? "finishing"
                            : m->cancelled ? "cancelled"
                                           : "copying",
