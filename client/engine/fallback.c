@@ -155,20 +155,37 @@ bool fallback_keeps(const struct coat_client *c, const struct peer *p)
     return !direct;
 }
 
-/* An endpoint that is not in the map may be a load balancer, which has given us
- * a node that hangs or is cut off. */
+/* Is the rest of the cluster reachable only through this peer? */
+static bool is_only_route(const struct coat_client *c, const struct peer *p)
+{
+    bool hidden = false;
+
+    for (const struct peer *q = c->peers; q; q = q->next) {
+        if (q != p && rank(c, q) > 1)
+            return false;
+        hidden |= q->in_map && peer_is_hidden(q);
+    }
+    return hidden;
+}
+
+/* Reconnect if that is the only way to another route. An endpoint that is not
+ * in the map may be a load balancer, which has given us a node that hangs. And
+ * a node refuses a connection's writes while one that it has forwarded to a
+ * hanging leader is unanswered. */
 void fallback_note(struct link *l, enum status status)
 {
     struct conn *conn;
     instant now;
 
-    if (l->peer->in_map || status == STATUS_CANCELLED)
+    if (status == STATUS_CANCELLED)
         return;
     if (status != STATUS_TIMEOUT && status != STATUS_UNAVAILABLE &&
         status != STATUS_NOT_LEADER && status != STATUS_NOT_INITIALISED) {
         l->failing_since = (instant){0};
         return;
     }
+    if (l->peer->in_map && !is_only_route(l->client, l->peer))
+        return;
     now = engine_active_now(l->client);
     conn = dialer_conn(l->dialer);
     if (!l->failing_since.ms)

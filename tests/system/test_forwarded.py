@@ -145,6 +145,21 @@ def order_holds_while_routes_change():
         watch.interrupt()
 
 
+@test(full=True)
+def a_write_through_one_node_outlasts_a_hanging_leader():
+    """Breaks if the write waits for its deadline, or is executed twice."""
+    with hidden(groups=1) as (c, proxies):
+        for count, advertised in enumerate((False, True), 1):
+            c.wait_homes()
+            leader = c.wait_leader(1)
+            proxy, node = proxies[leader % 3], c.nodes[leader % 3 + 1]
+            proxy.refuses = not advertised
+            with c.without(leader, asleep=True):
+                said = c.cli("--timeout", "3600000", "incr", "n",
+                             endpoint=(proxy if advertised else node).endpoint)
+            expect(said.text.strip() == str(count), said.text + said.err)
+
+
 @test(plain="it has users of its own")
 def relayed_requests_need_the_same_rights():
     """Breaks if the relay bypasses rights, or takes a malformed request."""
