@@ -116,7 +116,7 @@ def histories_of_clients_that_know_one_node_only_are_linearizable():
     state. What the first two nodes tell clients as their addresses leads to the
     third, too, so that the library cannot go to the leaders by itself."""
     with Cluster(groups=2) as c, contextlib.ExitStack() as stack:
-        proxies = [Proxy(c.nodes[3].port, 0, n) for n in (1, 2)]
+        proxies = [Proxy(c.nodes[n].port, 0, n) for n in (1, 2)]
         for node, proxy in zip(c.nodes.values(), proxies):
             stack.callback(proxy.close)
             node.extra += ["--advertise-client", proxy.endpoint]
@@ -125,6 +125,8 @@ def histories_of_clients_that_know_one_node_only_are_linearizable():
         wait_until(lambda: all(p.endpoint in c.cli("-o", "json", "map",
                                                    endpoint=3).text
                                for p in proxies), 30, "the map tells them")
+        for proxy in proxies:  # only now: a wrong address is not published
+            proxy.target, proxy.accepted = c.nodes[3].port, 0
         with Recorder(c, endpoints=c.nodes[3].endpoint) as r:
             for number in (1, 2):
                 r.wait_more()
