@@ -149,7 +149,7 @@ _owned = {}  # port: the socket whose name makes it ours
 
 
 def _port_own(port):
-    """Ours as long as this process lives, if no other test has it; see
+    """Ours until release_ports(), if no other test has it; see
     tests/unit/rpc/own_port.h."""
     name = socket.socket(socket.AF_UNIX)
     try:
@@ -159,6 +159,12 @@ def _port_own(port):
         return False
     _owned[port] = name
     return True
+
+
+def release_ports(keep):
+    """Give up all reserved ports except those in `keep`."""
+    for port in _owned.keys() - keep:
+        _owned.pop(port).close()
 
 
 def free_base_port(nodes):
