@@ -123,7 +123,7 @@ def redis_over_http_reaches_every_keyspace():
         expect("error" in got[2] and not run(h, "EXISTS", "late"), got)
 
 
-@test
+@test(plain="it has users of its own")
 def redis_over_http_has_the_rights_of_its_login():
     """Breaks if a request gets other rights, or keeps those of a removed
     user."""
@@ -235,7 +235,7 @@ def redis_over_http_counts_once_while_nodes_die():
         expect(sure <= total <= sure + unsure, (sure, total, unsure))
 
 
-@test(full=True)
+@test(full=True, plain="fetch is given no certificate")
 def upstash_libraries_work_unmodified():
     """Breaks if @upstash/redis or @upstash/ratelimit fails, with or without a
     login, on nodes that have no Redis port."""
