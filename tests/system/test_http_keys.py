@@ -1,5 +1,6 @@
 """test_http_keys.py - the REST API for keys, scans and watches."""
 import base64
+import contextlib
 import json
 import os
 import subprocess
@@ -292,6 +293,57 @@ def unread_http_scans_of_large_values_are_shed():
         for keys, cursor in shed:
             rest, _ = scan(h, "keys_only=1" + f"&cursor={cursor}" * bool(keys))
             same(keys + [e["key"] for e in rest], list("abc"))
+
+
+@test(full=True)
+def a_resumed_http_watch_that_is_shed_can_resume_again():
+    """Breaks if it gets a 503, which EventSource never retries, or an id after
+    the change that it did not get."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
+        node = c.nodes[1]
+        ask(h, "PUT", "large?timeout_ms=60000", 204, b"x" * (16 << 20))
+        with EventStream(node, "key=k") as first:
+            ask(h, "PUT", "k", 204, b"1")
+            same(first.next()[0], "put")
+        ask(h, "PUT", "k", 204, b"x" * 100_000)
+
+        def first_event(last_id):
+            with Http(node) as one, one.open(
+                    "GET", "/v1/watch?key=k&timeout_ms=60000", None,
+                    {"Last-Event-ID": last_id}) as r:
+                same(r.status, 200)
+                while True:
+                    event = dict(line.decode().rstrip().split(": ", 1)
+                                 for line in iter(r.readline, b"\n"))
+                    if event["event"] in ("put", "failure"):
+                        return event
+
+        with contextlib.ExitStack() as unread:
+            for _ in range(40):
+                one = unread.enter_context(Http(node))
+                unread.enter_context(
+                    one.open("GET", "/v1/kv/large?timeout_ms=60000"))
+                if (shed := first_event(first.last_id))["event"] == "failure":
+                    break
+        same(json.loads(shed["data"])["error"]["code"], "BUSY")
+        wait_until(lambda: first_event(shed["id"])["event"] == "put", 30,
+                   "free memory")
+        same(json.loads(first_event(shed["id"])["data"])["value"],
+             "x" * 100_000)
+
+
+@test(plain="a blank node has no users")
+def a_reconnecting_event_source_is_told_to_retry():
+    """Breaks if it gets a 503, or if other clients do not."""
+    with Cluster(nodes=1, options=API, start=False) as c, Http(c.nodes[1]) as h:
+        c.nodes[1].start().wait_ready()
+        headers = {"Last-Event-ID": "a", "Accept": "text/event-stream"}
+        r = h.request("GET", "/v1/watch", None, headers)
+        same((r.status, r.headers["Content-Type"], r.body),
+             (200, "text/event-stream", b"retry: 1000\n: NOT_INITIALISED\n"))
+        for name, value in headers.items():
+            refused(h.request("GET", "/v1/watch", None, {name: value}), 503,
+                    "NOT_INITIALISED")
 
 
 @test(plain="it has users of its own")

@@ -158,6 +158,11 @@ static void send_error(struct exchange *x, struct http_response r,
         json_text_raw(&out, "{\"error\":");
         json_text_string(&out, slice_str(message));
         buf_u8(&out, '}');
+    } else if (r.code == 503 && x->reconnects && x->method == HTTP_GET) {
+        /* EventSource gives up on a 503, but retries after an empty stream. */
+        r = (struct http_response){.code = 200, .type = "text/event-stream"};
+        json_text_raw(&out, "retry: 1000\n: ");
+        json_text_raw(&out, name);
     } else {
         r.type = EXCHANGE_JSON;
         json_text_raw(&out, "{\"error\":{\"code\":");

@@ -233,6 +233,15 @@ static bool admit(struct exchange *x, const struct http_request *r)
     return st == STATUS_OK;
 }
 
+static bool is_reconnection(const struct http_request *r)
+{
+    struct slice value;
+
+    return http_field(r, "last-event-id", &value) &&
+           http_field(r, "accept", &value) &&
+           slice_equal(value, slice_str("text/event-stream"));
+}
+
 /* The head is the first `size` of `bytes`. Returns how many are consumed. */
 static size_t take_request(struct exchange *x, struct http_request *r,
                            struct slice bytes, size_t size)
@@ -244,6 +253,7 @@ static size_t take_request(struct exchange *x, struct http_request *r,
     x->last = r->last;
     x->expects = r->expects && !complete;
     x->from_browser = access_is_browser(r);
+    x->reconnects = is_reconnection(r);
     x->reader = http_body_begin(r);
     if (!admit(x, r))
         return x->phase == PHASE_LOGIN ? 0 : size;

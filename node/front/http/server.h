@@ -56,6 +56,7 @@ struct exchange {
     enum page page;
     enum http_method method;
     bool old, last, expects, from_browser;
+    bool reconnects; /* an EventSource that resumes its stream */
     size_t scanned;  /* bytes of an incomplete head */
     bool large_head; /* counted in large_heads */
     size_t reserved; /* its part of body_bytes */

@@ -25,7 +25,7 @@ struct watch_stream {
     struct coat_watch *watch;
     uv_timer_t timer; /* the timeout; once `begun`, the progress period */
     bool keys_only, resumed, begun;
-    char *id;       /* of the last event */
+    char *id;       /* of the last event, or where it resumed */
     unsigned quiet; /* periods since then */
 };
 
@@ -133,6 +133,9 @@ static void on_end(enum coat_status st, const char *detail, void *user)
 {
     struct watch_stream *s = user;
 
+    /* EventSource gives up on a 503, but reconnects when a stream ends. */
+    if (!s->begun && s->id && st == COAT_BUSY)
+        begin(s);
     if (s->begun) {
         /* EventSource uses the name "error" for lost connections. */
         struct buf event = event_named("failure");
@@ -235,10 +238,13 @@ static void start(struct exchange *x, const struct kv_query *q)
     s->timer.data = s;
     uv_timer_start(&s->timer, on_timer, (uint64_t)q->number[KV_TIMEOUT_MS], 0);
     st = coat_watch_start(client->library, &o, on_event, on_end, s, &s->watch);
-    if (st)
+    if (st) {
         on_end(st, coat_client_refusal(client->library), s);
-    else
-        exchange_defer(x, &events, s);
+        return;
+    }
+    if (s->resumed)
+        s->id = embedded_watch_cursor(s->watch);
+    exchange_defer(x, &events, s);
 }
 
 void kv_watch(struct exchange *x, const struct http_request *r)
