@@ -42,6 +42,7 @@ def browse(script, c):
     drive(script, c.nodes[1], {
         "cli": cli, "shell": shell, "redis": redis, "start": start,
         "kill": lambda number: c.nodes[number].kill(),
+        "stop": lambda number: c.nodes[number].stop(),
         "pause": lambda number: c.nodes[number].pause(),
         "resume": lambda number: c.nodes[number].resume(),
         "address": lambda number: c.nodes[number].endpoint,
@@ -84,6 +85,21 @@ def console_reports_failing_nodes():
     majority, and of the node that serves it."""
     with console_cluster() as c:
         browse("failures.mjs", c)
+
+
+@test(full=True)
+def console_charts_an_hour_and_a_day():
+    """The long ranges draw the node's completed minutes."""
+    with console_cluster(nodes=1, groups=1) as c:
+        browse("long_ranges.mjs", c)
+
+
+@test(full=True)
+def event_source_resumes_across_restarts():
+    """Chromium's EventSource reconnects by itself and gets each change once,
+    including those made while its node was down."""
+    with console_cluster(groups=2) as c:
+        browse("event_source.mjs", c)
 
 
 @test(full=True)

@@ -87,6 +87,8 @@ def a_blank_node_serves_the_console_and_says_that_it_is_blank():
         d = until(node, reachable, "its own status")
         expect(d["cluster"] is None and d["nodes"][0]["state"] == "blank", d)
         expect(get(node, "series") == {"points": []}, "no history")
+        expect(get(node, "series?step=minute") == {"points": []}, "no minutes")
+        get(node, "series?step=hour", 400)
         expect(get(node, "slow")["requests"] == [], "no slow requests")
         for route in ("slots", "users", "keyspaces"):
             expect(get(node, route, 503)["error"]["code"] == "NOT_INITIALISED",

@@ -14,9 +14,13 @@ import { Choices } from "./parts.js";
  */
 
 const HISTORY_MS = 15 * 60_000;
-const GAP_MS = 30_000; // a line is broken where points are further apart
-const RANGES = { "": "1 min", "5m": "5 min", "15m": "15 min" };
-const SPANS_MS = new Map([["5m", 5 * 60_000], ["15m", HISTORY_MS]]);
+const HOUR_MS = 60 * 60_000;
+const DAY_MS = 24 * HOUR_MS;
+const RANGES = {
+  "": "1 min", "5m": "5 min", "15m": "15 min", "1h": "1 h", "24h": "24 h",
+};
+const SPANS_MS = new Map([["5m", 5 * 60_000], ["15m", HISTORY_MS],
+  ["1h", HOUR_MS], ["24h", DAY_MS]]);
 
 /** @param {number} us */
 const micros = (us) => duration(us / 1000);
@@ -69,7 +73,8 @@ function drawMarks({ ctx, chartArea, scales }, feed) {
 
 /** Puts the ticks at round times. @param {any} axis */
 function timeTicks(axis) {
-  const step = (axis.max - axis.min) / (axis.max - axis.min > 60_000 ? 5 : 3);
+  const span = axis.max - axis.min;
+  const step = span / (span > HISTORY_MS ? 4 : span > 60_000 ? 5 : 3);
   axis.ticks = [];
   const last = axis.max - step / 3; // leaves room for its label
   for (let t = Math.ceil(axis.min / step) * step; t <= last; t += step)
@@ -93,7 +98,8 @@ function options({ format }, min, max) {
   return {
     animation: false,
     maintainAspectRatio: false,
-    spanGaps: GAP_MS,
+    // A line is broken where points are further apart.
+    spanGaps: max - min > HISTORY_MS ? 90_000 : 30_000,
     interaction: { mode: "index", intersect: false },
     plugins: { legend: { display: false }, tooltip: { callbacks } },
     scales: {
@@ -138,7 +144,7 @@ function addChart(parent, plot, { feed, signal }) {
   const { Chart } = /** @type {any} */ (window);
   const canvas = h("canvas", { role: "img", "aria-label": plot.title });
   const legend = h("div", { class: "legend" });
-  const idle = muted("No activity in this period");
+  const idle = muted("");
   parent.append(h("section", { class: "card chart" },
     h("h3", {}, plot.title), legend,
     h("div", { class: "plot" }, canvas, idle)));
@@ -162,12 +168,39 @@ function addChart(parent, plot, { feed, signal }) {
       return inline(dot(name), muted(label),
         h("strong", {}, value === null ? "–" : plot.format(value)));
     }));
+    idle.textContent =
+      points.length ? "No activity in this period" : "No data yet";
     idle.hidden = points.some((p) => plot.lines.some(([field]) => p[field]));
     chart.options = options(plot, min, max);
     chart.data.datasets = datasets(plot, points).map((fresh, i) =>
       Object.assign(chart.data.datasets[i] ?? {}, fresh));
     chart.update();
   };
+}
+
+/**
+ * Keeps a copy of one of the node's two histories up to date.
+ * @param {boolean} byMinute @param {AbortSignal} signal
+ * @param {() => void} changed
+ */
+function follow(byMinute, signal, changed) {
+  /** @type {{points: Point[], error?: Error}} */
+  const series = { points: [] };
+  const last = () => series.points.at(-1)?.time_ms ?? 0;
+  const step = byMinute ? "&step=minute" : "";
+
+  /** @param {import("../poll.js").Polled<{points: Point[]}>} state */
+  function receive({ data, error }) {
+    series.error = error;
+    if (data && !error) series.points.push(...data.points);
+    const oldest = last() - (byMinute ? DAY_MS : HISTORY_MS);
+    series.points = series.points.filter((point) => point.time_ms >= oldest);
+    changed();
+  }
+
+  poll(() => `/console/api/series?after=${last()}${step}`,
+    byMinute ? 5000 : 1000, signal, receive);
+  return series;
 }
 
 /**
@@ -181,32 +214,26 @@ export function mountCharts(root, context) {
   const grid = h("div", { class: "charts" });
   root.append(header, grid);
   const charts = PLOTS.map((plot) => addChart(grid, plot, context));
-  /** @type {Point[]} */
-  let points = [];
-  /** @type {Error | undefined} */
-  let error;
+  const span = () => SPANS_MS.get(choices.get("range")) ?? 60_000;
+  const byMinute = () => span() > HISTORY_MS;
+  const samples = follow(false, signal, () => byMinute() || render());
+  /** @type {typeof samples | undefined} */
+  let minutes;
 
   function render() {
+    const { points, error } =
+      byMinute() ? minutes ??= follow(true, signal, render) : samples;
     const max = points.at(-1)?.time_ms ?? Date.now();
-    const min = max - (SPANS_MS.get(choices.get("range")) ?? 60_000);
+    const min = max - span();
     const shown = points.filter((point) => point.time_ms >= min);
     patch(header, spread(h("h2", {}, "Load"),
       segmented("Time range", RANGES, ...choices.bind("range"))),
+    byMinute() && muted("Each point is a minute: its average rate, and the " +
+      "highest p50 and p99 sampled in it."),
     error && !feed.error && failure(error));
     for (const draw of charts) draw(shown, min, max);
   }
 
-  /** @param {import("../poll.js").Polled<{points: Point[]}>} state */
-  function receive(state) {
-    error = state.error;
-    if (state.data && !error) points.push(...state.data.points);
-    const oldest = (points.at(-1)?.time_ms ?? 0) - HISTORY_MS;
-    points = points.filter((point) => point.time_ms >= oldest);
-    render();
-  }
-
   window.addEventListener("themechange", render, { signal });
-  poll(() => `/console/api/series?after=${points.at(-1)?.time_ms ?? 0}`,
-    1000, signal, receive);
   render();
 }

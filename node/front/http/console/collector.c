@@ -48,7 +48,9 @@ static struct blob *text_for(struct collector *c,
     enum document d = q->document;
 
     if (d == DOCUMENT_SERIES)
-        return document_text(history_json(&c->history, q->after_ms));
+        return document_text(history_json(&c->history.samples, q->after_ms));
+    if (d == DOCUMENT_MINUTES)
+        return document_text(history_json(&c->history.minutes, q->after_ms));
     if (!c->texts[d])
         c->texts[d] = document_text(
             d == DOCUMENT_STATUS ? status_json(&s->now.survey, true)
@@ -93,7 +95,7 @@ static void on_sampled(struct sampler *s)
         s->now.wall_ms, cluster_load_of(&s->before.activity, &s->now.activity)};
 
     if (p.load.nodes)
-        history_add(&c->history, &p);
+        history_add(&c->history, &p, s->now.began_ms - s->before.began_ms);
     forget_texts(c);
     if (s->now.full)
         answer_all(c);
@@ -123,6 +125,7 @@ void collector_ask(struct collector *c, struct collector_request *q)
     const struct sampler *s = &c->sampler;
 
     if (s->l->closing || q->document == DOCUMENT_SERIES ||
+        q->document == DOCUMENT_MINUTES ||
         (!s->busy && s->now.full && age_ms(s) < FRESH_MS)) {
         answer(c, q);
     } else {

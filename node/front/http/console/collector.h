@@ -15,6 +15,7 @@ enum document {
     DOCUMENT_CLUSTER,
     DOCUMENT_SLOW,
     DOCUMENT_SERIES,
+    DOCUMENT_MINUTES,
     DOCUMENTS
 };
 
@@ -22,7 +23,7 @@ struct loop;
 
 struct collector_request {
     enum document document;
-    uint64_t after_ms; /* of DOCUMENT_SERIES */
+    uint64_t after_ms; /* of DOCUMENT_SERIES and DOCUMENT_MINUTES */
     /* May be called at once. Borrows `text`; NULL: the node is stopping. */
     void (*done)(struct collector_request *q, const struct blob *text);
     LIST_ENTRY(collector_request) in_waiting;

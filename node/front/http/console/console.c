@@ -94,7 +94,12 @@ void console_series(struct exchange *x, const struct http_request *r)
         }
         after = after * 10 + (unsigned)(text.data[i] - '0');
     }
-    ask(x, DOCUMENT_SERIES, after);
+    if (!http_parameter(r, "step", &text))
+        ask(x, DOCUMENT_SERIES, after);
+    else if (slice_equal(text, slice_str("minute")))
+        ask(x, DOCUMENT_MINUTES, after);
+    else
+        exchange_fail(x, STATUS_INVALID, "step must be minute, or absent");
 }
 
 /* ---- from this loop's copies of the map and the users ---- */

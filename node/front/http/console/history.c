@@ -3,23 +3,71 @@
 
 #include <math.h>
 
-static unsigned index_of(const struct history *h, unsigned i)
+static unsigned index_of(const struct history_ring *h, unsigned i)
 {
     return (h->first + i) % HISTORY_POINTS;
 }
 
-void history_add(struct history *h, const struct history_point *p)
+static void drop_oldest(struct history_ring *h)
 {
-    while (h->count &&
-           h->points[index_of(h, h->count - 1)].time_ms >= p->time_ms)
+    h->first = index_of(h, 1);
+    h->count--;
+}
+
+static void trim(struct history_ring *h, uint64_t now_ms, uint64_t keep_ms)
+{
+    while (h->count && h->points[index_of(h, h->count - 1)].time_ms >= now_ms)
         h->count--;
-    while (h->count &&
-           (h->count == HISTORY_POINTS ||
-            h->points[h->first].time_ms + HISTORY_MS < p->time_ms)) {
-        h->first = index_of(h, 1);
-        h->count--;
-    }
+    while (h->count && h->points[h->first].time_ms + keep_ms < now_ms)
+        drop_oldest(h);
+}
+
+static void append(struct history_ring *h, const struct history_point *p)
+{
+    if (h->count == HISTORY_POINTS)
+        drop_oldest(h);
     h->points[index_of(h, h->count++)] = *p;
+}
+
+static struct percentiles highest(struct percentiles a, struct percentiles b)
+{
+    return (struct percentiles){fmax(a.p50_us, b.p50_us),
+                                fmax(a.p99_us, b.p99_us)};
+}
+
+/* `share`: the part of the time of both that `l` measures. */
+static void merge(struct cluster_load *to, const struct cluster_load *l,
+                  double share)
+{
+    to->nodes = MIN_OF(to->nodes, l->nodes);
+    to->requests += (l->requests - to->requests) * share;
+    to->reads += (l->reads - to->reads) * share;
+    to->writes += (l->writes - to->writes) * share;
+    to->errors += (l->errors - to->errors) * share;
+    to->read = highest(to->read, l->read);
+    to->write = highest(to->write, l->write);
+    to->sync = highest(to->sync, l->sync);
+}
+
+void history_add(struct history *h, const struct history_point *p,
+                 uint64_t span_ms)
+{
+    uint64_t end_ms = (p->time_ms + HISTORY_MINUTE_MS - 1) /
+                      HISTORY_MINUTE_MS * HISTORY_MINUTE_MS;
+
+    trim(&h->samples, p->time_ms, HISTORY_MS);
+    append(&h->samples, p);
+    if (h->measured_ms && h->minute.time_ms == end_ms) {
+        h->measured_ms += span_ms;
+        merge(&h->minute.load, &p->load,
+              (double)span_ms / (double)h->measured_ms);
+        return;
+    }
+    if (h->measured_ms && h->minute.time_ms < end_ms)
+        append(&h->minutes, &h->minute);
+    trim(&h->minutes, p->time_ms, HISTORY_DAY_MS);
+    h->minute = (struct history_point){end_ms, p->load};
+    h->measured_ms = span_ms;
 }
 
 static json_t *latency(double us)
@@ -44,7 +92,7 @@ static json_t *point_json(const struct history_point *p)
                      "sync_p99_us", latency(l->sync.p99_us));
 }
 
-json_t *history_json(const struct history *h, uint64_t after_ms)
+json_t *history_json(const struct history_ring *h, uint64_t after_ms)
 {
     json_t *points = json_array();
 
