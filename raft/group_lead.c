@@ -171,6 +171,7 @@ enum status group_submit(struct group *g, instant now,
         entries[i] = (struct group_entry){g->term, ENTRY_COMMAND, payloads[i]};
     *first_index = g->tail.last + 1;
     *term = g->term;
+    guard_resume_pipelines(&g->r, g->now, g->tail.last);
     ok = submit(g, entries, n, fx);
     if (entries != few)
         free(entries);

@@ -123,6 +123,19 @@ bool guard_probes(const struct raft *r, uint64_t replica)
     return false;
 }
 
+void guard_resume_pipelines(struct raft *r, instant now, uint64_t last)
+{
+    bool known = progress_known(r);
+
+    for (unsigned i = 0; known && i < r->configuration.n; i++) {
+        struct raft_progress *p = &r->leader_state.progress[i];
+        if (r->configuration.servers[i].id != r->id && p->state == 0 &&
+            p->match_index == last &&
+            now.ms - p->last_recv < r->election_timeout)
+            p->state = 1;
+    }
+}
+
 bool guard_in_step(const struct raft *r, uint64_t last)
 {
     bool in_step = progress_known(r);

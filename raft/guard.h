@@ -70,6 +70,11 @@ int guard_no_candidate(struct raft *r);
  * as sent? Until then it sends a whole window with every heartbeat. */
 bool guard_probes(const struct raft *r, uint64_t replica);
 
+/* libraft also probes a follower whose heartbeat was not due between two of
+ * its timeouts, and the next entry then waits for a heartbeat. Resume
+ * pipelining to followers that are alive and have everything up to `last`. */
+void guard_resume_pipelines(struct raft *r, instant now, uint64_t last);
+
 /* libraft knows no groups that rest (group_quiesce.c). Does it lead, and know
  * that all others have everything up to `last`? */
 bool guard_in_step(const struct raft *r, uint64_t last);

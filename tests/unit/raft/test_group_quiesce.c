@@ -210,6 +210,40 @@ static void who_has_missed_heartbeats_is_in_step_all_the_same(void **state)
     one_release(&x);
 }
 
+/* Would break: at a low rate, some writes would wait for a heartbeat. */
+static void entries_go_at_once_to_live_followers_that_are_probed(void **state)
+{
+    (void)state;
+    for (unsigned alive = 0; alive < 2; alive++) {
+        struct one x = {0};
+        lead(&x);
+        for (unsigned i = 0; i < 20; i++) {
+            time_out(&x);
+            x.now.ms++;
+            one_accept(&x, 2, LAST);
+        }
+        if (alive)
+            one_accept(&x, 3, LAST);
+        assert_true(guard_probes(&x.g->r, 3));
+        one_clear(&x);
+        assert_int_equal(one_submit(&x, 10), STATUS_OK);
+        assert_int_equal(one_count(&x, GROUP_SEND), 1 + alive);
+        one_release(&x);
+    }
+}
+
+/* Would break: a follower has no table of progress to read. */
+static void a_follower_resumes_no_pipeline(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    one_start(&x, 3, 1, LAST, 1);
+    guard_resume_pipelines(&x.g->r, x.now, LAST);
+    assert_int_equal(x.g->r.state, RAFT_FOLLOWER);
+    one_release(&x);
+}
+
 /* Would break: a rest would end the sending of a snapshot. */
 static void who_is_sent_a_snapshot_is_not_in_step(void **state)
 {
@@ -248,6 +282,8 @@ int main(void)
         cmocka_unit_test(vouching_puts_off_a_followers_election),
         cmocka_unit_test(a_leader_keeps_what_a_follower_lacks),
         cmocka_unit_test(who_has_missed_heartbeats_is_in_step_all_the_same),
+        cmocka_unit_test(entries_go_at_once_to_live_followers_that_are_probed),
+        cmocka_unit_test(a_follower_resumes_no_pipeline),
         cmocka_unit_test(who_is_sent_a_snapshot_is_not_in_step),
         cmocka_unit_test(a_leader_hears_no_leader),
     };
