@@ -107,6 +107,8 @@ static bool find_group(struct shard *s, struct routed *q)
     const struct replica *r = shard_find(s, q->group);
     uint32_t heir;
 
+    if (is_join(q))
+        return !slot_hints_overtakes(s, q);
     for (unsigned i = 0; i < HOPS_MAX && r && r->role == GROUP_LEADER &&
                          (heir = mover_heir(r, q->slot));
          i++) {
@@ -136,8 +138,7 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 
     if (!is_join(q) && !is_bound(q))
         return false;
-    if ((is_join(q) || find_group(s, q)) && !w->in_lane[lane_of(q)] &&
-        !is_locked(s, q))
+    if (find_group(s, q) && !w->in_lane[lane_of(q)] && !is_locked(s, q))
         return false;
     if (w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX)
         add(s, q);
@@ -163,7 +164,7 @@ static enum lane decide(struct shard *s, struct deferred_request *x)
         return before;
     if (!is_join(&x->q))
         x->q.group = slot_hints_group(s, x->q.slot);
-    if ((is_join(&x->q) || find_group(s, &x->q)) && !is_locked(s, &x->q))
+    if (find_group(s, &x->q) && !is_locked(s, &x->q))
         return LANE_FREE;
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }

@@ -122,6 +122,7 @@ static void start(unsigned loops, uint64_t seed)
     t.c.judge.replied = replied;
     trial_elect(&t, 1);
     trial_elect(&t, 2);
+    trial_run(&t, 5000); /* a leader transfer would refuse requests */
     memset(&pipeline, 0, sizeof pipeline);
 }
 
@@ -214,7 +215,6 @@ static void a_large_write_does_not_pass_what_waits(void **state)
         char text[32];
         uint32_t from;
         start(1, 1);
-        trial_run(&t, 5000); /* leadership is where it belongs */
         moving = neighbour(text, sizeof text);
         from = moves_map()->owner[slot_of(key)];
         source = trial_elect(&t, from);
