@@ -8,6 +8,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/memory.h"
+#include "proto/base/planted.h"
 #include "raft/group_impl.h"
 
 enum {
@@ -116,13 +117,28 @@ uint64_t group_term_at(const struct group *g, uint64_t index)
 
 /* ---- events that concern nothing but this file ---- */
 
+void group_promise(struct group *g, instant until)
+{
+    g->promised.ms = MAX_OF(g->promised.ms, until.ms);
+}
+
+/* libraft's timer; a promise postpones an election, but no heartbeat. */
+static uint64_t timer_due(const struct group *g)
+{
+    uint64_t due = raft_timeout(&g->r);
+
+    if (g->role == GROUP_LEADER || PLANTED(LEASE_CAMPAIGNS))
+        return due;
+    return MAX_OF(due, g->promised.ms);
+}
+
 instant group_deadline(const struct group *g)
 {
     uint64_t raw;
 
     if (g->role == GROUP_STARTING || g->role == GROUP_FAILED)
         return INSTANT_NEVER;
-    raw = raft_timeout(&g->r);
+    raw = timer_due(g);
     if (g->transfer.to) {
         raw = MIN_OF(raw, g->transfer.until.ms);
         raw = MIN_OF(raw, g->transfer.again.ms);
@@ -138,7 +154,7 @@ void group_timeout(struct group *g, instant now, struct group_effects *fx)
     if (!group_enter(g, now))
         return;
     g->fired = g->now;
-    if (g->now.ms >= raft_timeout(&g->r)) {
+    if (g->now.ms >= timer_due(g)) {
         /* libraft would lead the old term (L2); starting anew raises it. */
         if (g->role == GROUP_FOLLOWER && !g->install.active &&
             guard_self_elects(&g->members, g->o.replica)) {
@@ -232,6 +248,17 @@ bool group_confirms(const struct group *g, uint64_t term)
         !group_whole(g))
         return false;
     return raft_current_term(&g->r) == term;
+}
+
+bool group_promised(const struct group *g, instant now)
+{
+    return !instant_reached(now, g->promised);
+}
+
+bool group_may_lease(const struct group *g)
+{
+    return g->role == GROUP_LEADER &&
+           (g->offered_term != g->term || PLANTED(LEASE_AFTER_TRANSFER));
 }
 
 enum group_role group_role(const struct group *g)

@@ -385,6 +385,16 @@ void group_wake(struct group *g, instant now, instant asked);
 /* As follower: as if a heartbeat of its leader had come at `heard`. */
 void group_vouch(struct group *g, instant now, instant heard);
 
+/* ---- leader leases ---- */
+
+/* Neither vote nor campaign before `until`, except in an election that a leader
+ * has asked for with TimeoutNow. Never shortens an earlier promise. */
+void group_promise(struct group *g, instant until);
+bool group_promised(const struct group *g, instant now);
+/* Does it lead, and has it sent no TimeoutNow in this term? Only then do its
+ * followers' promises rule out another leader. */
+bool group_may_lease(const struct group *g);
+
 /* ---- questions; no effects ---- */
 
 /* A linearizable read may be answered once `*index` is applied AND a majority

@@ -74,6 +74,8 @@ struct group {
     enum group_role role;
     instant now;   /* of the latest call, never going back */
     instant fired; /* the latest group_timeout */
+    instant promised;      /* see group_promise */
+    uint64_t offered_term; /* the last one in which we sent TimeoutNow */
 
     struct tail tail;
     /* Where libraft anchors what is below the log: RAFT_SNAPSHOT's index. */

@@ -320,6 +320,7 @@ void group_transfer_step(struct group *g, struct group_effects *fx)
     g->transfer.again = instant_add(g->now, g->o.heartbeat);
     if (PLANTED(L12_ONCE))
         g->transfer.again = g->transfer.until = INSTANT_NEVER;
+    g->offered_term = g->term;
     m = group_message(g, MESSAGE_TIMEOUT_NOW, g->transfer.to, 0);
     m->timeout_now.last_index = g->tail.last;
     m->timeout_now.last_term = group_term_at(g, g->tail.last);

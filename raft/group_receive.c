@@ -269,6 +269,9 @@ static void receive_vote(struct group *g, const struct message *m,
     /* What we have promised before is not known any more. */
     if (!group_whole(g))
         return;
+    /* A leader that has sent TimeoutNow has given up its lease. */
+    if (group_promised(g, g->now) && !m->vote.disrupt)
+        return;
     guard_forget_leader(&g->r, g->now);
     begin(&x, g, m, RAFT_REQUEST_VOTE);
     x.raw.request_vote = (struct raft_request_vote){

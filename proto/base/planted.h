@@ -197,6 +197,12 @@
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \
     /* groups that rest */                                                     \
     X(STOPPED_PULSES_ON, "pulses go on vouching for a replica that stopped")   \
+    /* leader leases */                                                        \
+    X(LEASE_FROM_ECHO, "a lease is timed from the answer to a pulse")          \
+    X(LEASE_AFTER_TRANSFER, "a leader uses its lease after a TimeoutNow")      \
+    X(LEASE_VOTES_AT_START, "a replica votes right after a restart")           \
+    X(LEASE_CAMPAIGNS, "a follower campaigns despite its promise")             \
+    X(LEASE_OLD_SUPPORT, "a binding outlives the support that it names")       \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

@@ -66,6 +66,12 @@ struct peer {
         uint64_t series;       /* of its pulses, ... */
         instant since, last;   /* ... the first and the last of them */
     } pulses;
+    struct support {           /* lease.h */
+        uint64_t number;       /* 0: none */
+        instant pulse;         /* the last one covered, by its sender's clock */
+    } granted, held;           /* to it; from it */
+    instant granted_until;
+    uint64_t granted_series;   /* of our pulses, when that support began */
     instant heard;             /* its last gossip; 0: none yet */
     uint64_t map_epoch;        /* as it told last */
     bool map_asked;

@@ -63,6 +63,9 @@ struct replica {
         instant quiet_since;   /* ... and nothing has happened since */
         bool rests;            /* ... it has left its last heartbeat out */
     } rest;
+    struct {                   /* lease.h: as follower */
+        uint64_t number, term; /* of the support, 0: none; of the leader */
+    } bound;
 
     enum group_role role;
     uint64_t term;
@@ -133,6 +136,11 @@ struct replica {
     struct snapshot_sound sound;
     struct snapshot_receive receive;
     struct inspect inspect;
+    struct binding {           /* lease.h: as leader, by place in the members */
+        uint64_t replica, term, number;
+        uint32_t node;
+    } bindings[MEMBERS_MAX];
+    instant bind_again;
     unsigned checkpointing;    /* asked for and not answered */
 
     bool dirty;                /* on the shard's list for this turn */
