@@ -62,6 +62,7 @@ static const struct command commands[] = {
     {"leader", "transfer a group's leadership", cmd_leader},
     {"move", "move slots to another group", cmd_move},
     {"rebalance", "give each group its share of the slots", cmd_rebalance},
+    {"read-leases", "turn leader leases for reads on or off", cmd_read_leases},
     {"upgrade", "enable the features of a new release", cmd_upgrade},
     {"recover", "recover groups that lost their majority", cmd_recover},
     {"pause", "pause automatic moves and replacements", cmd_pause,

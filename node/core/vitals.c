@@ -251,6 +251,8 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
+    for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)
+        sum->counts.reads[i] += s->counts.reads[i];
     sum->counts.expired += s->counts.expired;
     sum->counts.leader_changes += s->counts.leader_changes;
     sum->counts.evicted += s->counts.evicted;

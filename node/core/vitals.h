@@ -23,11 +23,20 @@ enum {
     VITALS_LOCK_MS = 30000,   /* the largest transactions need about 20 s */
 };
 
+/* How a leader knew that it still led when a read arrived. */
+enum confirmed_by {
+    CONFIRMED_BY_ROUND,   /* it asked the other voters, if there are any */
+    CONFIRMED_BY_FORWARD, /* the voter that forwarded the read sent its term */
+    CONFIRMED_BY_LEASE,
+    CONFIRMED_BY_KINDS
+};
+
 /* What a shard counts while it works. */
 struct shard_counts {
     struct latency_buckets commit;     /* entries, from proposed to committed */
     struct latency_buckets read_round; /* from asking the voters to a
                                           majority */
+    uint64_t reads[CONFIRMED_BY_KINDS]; /* linearizable ones */
     uint64_t expired;            /* keys, in groups that were led here */
     uint64_t leader_changes;     /* that replicas here have seen */
     uint64_t evicted;            /* keys, by groups while they were led here */

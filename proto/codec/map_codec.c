@@ -250,6 +250,7 @@ static void settings_fill(const struct cluster_map *from,
     to->has_next_group = from->next_group != last_group + 1;
     to->has_level = (to->level = from->level) != 1;
     to->has_paused = to->paused = from->paused;
+    to->has_read_leases = to->read_leases = from->read_leases;
     to->has_restoring = to->restoring = from->restoring;
     to->has_backup = (to->backup = from->backup) != 0;
     to->has_recovered = (to->recovered = from->recovered) != 0;
@@ -460,6 +461,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->next_replica = from->next_replica;
     to->level = from->level;
     to->paused = from->paused;
+    to->read_leases = from->read_leases;
     to->restoring = from->restoring;
     to->backup = from->backup;
     to->recovered = from->recovered;

@@ -42,6 +42,7 @@ enum { /* limits.h */
     LEVEL_OF_ATOMIC_KEYSPACES = 6,
     LEVEL_OF_EVICTION = 6, /* and of limits for any existing keyspace */
     LEVEL_OF_CLUSTER_PORT = 6,
+    LEVEL_OF_READ_LEASES = 6,
     LEVEL_OF_TAKEOVER = 6, /* of another node's address: map_node_move() */
 };
 
@@ -161,6 +162,7 @@ struct cluster_map {
     uint32_t next_group;    /* the next group id to give */
     uint32_t level;         /* of features that all members know; 1... */
     bool paused;            /* nothing is moved or replaced unasked */
+    bool read_leases;       /* leaders may answer reads under a lease */
     bool restoring;         /* its groups own no slots until they have those of
                                a backup: no client is served */
     uint64_t backup;        /* how the id of that one begins; 0: none yet */

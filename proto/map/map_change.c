@@ -335,6 +335,12 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         o->same = map->move_rate == c->value;
         map->move_rate = c->value;
         return STATUS_OK;
+    case MAP_READ_LEASES:
+        if (c->value > 1)
+            return refuse(o, STATUS_INVALID, "read leases must be on or off");
+        o->same = map->read_leases == c->value;
+        map->read_leases = c->value;
+        return STATUS_OK;
     case MAP_NOTIFY:
         if (c->value > UINT32_MAX)
             return refuse(o, STATUS_INVALID, "unknown notification flags");
@@ -398,6 +404,8 @@ static bool moves_slots(enum map_change_kind kind)
 
 unsigned map_change_level(enum map_change_kind kind)
 {
+    if (kind == MAP_READ_LEASES)
+        return LEVEL_OF_READ_LEASES;
     if (kind == MAP_NODE_KEEP)
         return 6;
     if (kind == MAP_NOTIFY)

@@ -83,7 +83,8 @@ enum map_change_kind {
     /* Cancel the removal of `node`; replica moves that have begun still finish.
      * INVALID: it was declared lost, or is being replaced. Level 6 */
     MAP_NODE_KEEP,
-    MAP_CHANGE_LAST = MAP_NODE_KEEP,
+    MAP_READ_LEASES,   /* `value`: 1 or 0, else INVALID. Level 6 */
+    MAP_CHANGE_LAST = MAP_READ_LEASES,
 };
 /* Groups that have lost their majority: map_recover.h. */
 enum {

@@ -1,8 +1,9 @@
-/* cmd_settings.c - the commands pause, resume, replace-after, copies and
- * move-rate. They set whether the cluster moves replicas automatically, when it
- * replaces a silent node, how many replicas are copied at once, and how fast
- * slots move. */
+/* cmd_settings.c - the commands pause, resume, replace-after, copies, move-rate
+ * and read-leases. They set whether the cluster moves replicas automatically,
+ * when it replaces a silent node, how many replicas are copied at once, how
+ * fast slots move, and whether leaders answer reads under a lease. */
 #include <argp.h>
+#include <string.h>
 
 #include "client/cli/admin/change_map.h"
 #include "client/cli/admin/survey.h"
@@ -93,6 +94,7 @@ static const struct argp after_argp = {
 /* One of the settings. */
 struct setting {
     struct map_change change;
+    bool off; /* set it to 0; otherwise 0 means that no value was given */
     uint64_t (*read)(const struct cluster_map *map);
     void (*print)(struct cli *cli, uint64_t value);
 };
@@ -105,7 +107,7 @@ static int set_or_tell(struct cli *cli, const char *what,
     struct survey s;
     int code;
 
-    if (t->change.value) {
+    if (t->change.value || t->off) {
         code = change_map(cli, &m);
         if (!code)
             t->print(cli, t->change.value);
@@ -260,4 +262,64 @@ int cmd_move_rate(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &rate_argp, argc, argv, &t.change))
         return EXIT_USAGE;
     return set_or_tell(cli, "move-rate", &t);
+}
+
+/* ---- read-leases ---- */
+
+#define LEASE_ASSUMPTION                                                       \
+    "Leases assume that while any node's clock advances by 400 ms, every "     \
+    "other node's advances by at least 300 ms. If a clock stops, as in a "     \
+    "paused virtual machine, that node may return stale data for up to 300 "   \
+    "ms after it resumes."
+
+static error_t take_switch(int key, char *arg, struct argp_state *state)
+{
+    struct setting *t = state->input;
+
+    if (key != ARGP_KEY_ARG)
+        return ARGP_ERR_UNKNOWN;
+    if (state->arg_num)
+        argp_error(state, "expected only one of on and off");
+    t->change.value = !strcmp(arg, "on");
+    t->off = !strcmp(arg, "off");
+    if (!t->change.value && !t->off)
+        argp_error(state, "expected on or off, not '%.50s'", arg);
+    return 0;
+}
+
+static const struct argp leases_argp = {
+    .parser = take_switch,
+    .args_doc = "[on|off]",
+    .children = cli_common,
+    .doc =
+    "Let leaders answer reads under a lease, without a round trip to another "
+    "node (default: off). Without an argument, print the current setting.\v"
+    LEASE_ASSUMPTION,
+};
+
+static uint64_t read_leases(const struct cluster_map *map)
+{
+    return map->read_leases;
+}
+
+static void print_leases(struct cli *cli, uint64_t on)
+{
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{sb}", "read_leases", on != 0), cli->out);
+    else
+        fprintf(cli->out, "read leases are %s\n", on ? "on" : "off");
+}
+
+int cmd_read_leases(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_READ_LEASES},
+                        .read = read_leases, .print = print_leases};
+    int code;
+
+    if (cli_parse(cli, &leases_argp, argc, argv, &t))
+        return EXIT_USAGE;
+    code = set_or_tell(cli, "read-leases", &t);
+    if (!code && t.change.value && cli->output != OUTPUT_JSON)
+        fputs(LEASE_ASSUMPTION "\n", cli->out);
+    return code;
 }

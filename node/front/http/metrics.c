@@ -330,6 +330,21 @@ SOURCE(keyspace_limit)
                    s->keyspaces[i].bytes_max);
 }
 
+/* ---- reads ---- */
+
+SOURCE(reads)
+{
+    static const char *const names[CONFIRMED_BY_KINDS] = {
+        [CONFIRMED_BY_ROUND] = "round",
+        [CONFIRMED_BY_FORWARD] = "forward",
+        [CONFIRMED_BY_LEASE] = "lease",
+    };
+
+    for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)
+        expose(x, LABELS("confirmed_by", names[i]),
+               s->v->shards.counts.reads[i]);
+}
+
 /* ---- the process ---- */
 
 SOURCE(cpu)
@@ -404,6 +419,8 @@ static const struct metric metrics[] = {
      "Time from reading an operation to its reply."},
     {"coatcheck_commit_duration_seconds", "histogram", commit_duration,
      "Time from proposing a log entry until a majority has it."},
+    {"coatcheck_reads_total", "counter", reads,
+     "Linearizable reads at this node's leaders, by kind of confirmation."},
     {"coatcheck_read_round_duration_seconds", "histogram", read_round_duration,
      "Time until a majority confirms the leader, per batch of reads."},
     {"coatcheck_apply_duration_seconds", "histogram", apply_duration,
