@@ -3,6 +3,9 @@ processes cost. Figures are only comparable on one machine, and with nothing
 else running on it."""
 import argparse
 import contextlib
+import ctypes
+import glob
+import http.client
 import os
 import platform
 import re
@@ -12,11 +15,16 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
 import cluster  # noqa: E402
 from resp import Resp  # noqa: E402
+
+RATE_LIMIT_SCRIPT = ("local n = redis.call('incr', KEYS[1]) if n == 1 then "
+                     "redis.call('pexpire', KEYS[1], 60000) end return n")
+READ_ONLY_SCRIPT = "return redis.call('get', KEYS[1])"
 
 
 def arguments(text):
@@ -92,14 +100,24 @@ def ratio(a, b):
     return percentile([y / x for x, y in zip(a, b)], 50)
 
 
+def print_table(head: list[str], rows: list[list[str]]) -> None:
+    """Print a Markdown table."""
+    print("| " + " | ".join(head) + " |\n" + "|---" * len(head) + "|")
+    for row in rows:
+        print("| " + " | ".join(row) + " |")
+
+
 def cpu_seconds(processes):
-    """User and system time of these processes so far."""
-    ticks = 0
+    """User and system time of these processes so far. Their CPU clocks are
+    finer than /proc, whose 10 ms are too coarse for a light load."""
+    libc, clock, seconds = ctypes.CDLL(None), ctypes.c_int(), 0.0
     for process in processes:
-        with open(f"/proc/{process.pid}/stat") as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        ticks += int(fields[11]) + int(fields[12])
-    return ticks / os.sysconf("SC_CLK_TCK")
+        cluster.expect(
+            process.poll() is None and
+            libc.clock_getcpuclockid(process.pid, ctypes.byref(clock)) == 0,
+            f"{process.args[0]} has ended")
+        seconds += time.clock_gettime(clock.value)
+    return seconds
 
 
 def processes(c):
@@ -118,9 +136,9 @@ def running(command, output=subprocess.PIPE):
             process.kill()
 
 
-def reports(process, pattern, silence=120):
+def reports(process, pattern, silence=120, failure=None):
     """The number in each match of `pattern`, at the moment when it is
-    printed."""
+    printed. Fails if the output matches the pattern `failure`."""
     said, at = b"", 0
     while True:
         ready, _, _ = select.select([process.stdout], [], [], silence)
@@ -128,6 +146,8 @@ def reports(process, pattern, silence=120):
         cluster.expect(more, f"{process.args[0]} "
                        f"{'has ended' if ready else 'hangs'}: {said[-500:]}")
         said += more
+        cluster.expect(not (failure and re.search(failure, said[at:])),
+                       f"{process.args[0]} reports errors: {said[-500:]}")
         for found in re.compile(pattern).finditer(said, at):
             at = found.end()
             yield float(found.group(1))
@@ -183,6 +203,56 @@ def wait_known(c):
         return nodes.count(b"\n") == len(c.nodes) and \
             b"cluster_state:ok" in info
     cluster.wait_until(known, 30, "CLUSTER NODES knows all nodes")
+
+
+def cluster_of(build: str, groups: int, options: list[str]) -> cluster.Cluster:
+    """Three nodes of any build, not yet started. From now on, all clusters use
+    the command line of that build."""
+    for name in ("coatcheckd", "coatcheck"):
+        if not any(map(os.path.isfile, glob.iglob(
+                f"{glob.escape(build)}/**/{name}", recursive=True))):
+            sys.exit(f"there is no {name} in {build}")
+    cluster.setup(build)
+    c = cluster.Cluster(nodes=3, groups=groups, options=options, start=False)
+    for node in c.nodes.values():
+        node.has_cluster_port = False  # older builds lack the option
+    return c
+
+
+def has_leases(c: cluster.Cluster) -> bool:
+    """Whether the build has read leases; prints a note if not."""
+    found = "read-leases" in c.cli("--help").text
+    if not found:
+        print("note: this build has no read leases; their rows are left out")
+    return found
+
+
+def lease_reads(c: cluster.Cluster) -> int:
+    """The number of reads that were served under a lease so far."""
+    count = 0
+    for node in c.nodes.values():
+        with contextlib.closing(http.client.HTTPConnection(
+                node.host, node.http_port, timeout=60)) as connection:
+            connection.request("GET", "/metrics")
+            page = connection.getresponse().read()
+        count += sum(map(int, re.findall(
+            rb'confirmed_by="lease"[^}]*} (\d+)', page)))
+    return count
+
+
+@contextlib.contextmanager
+def leases(c: cluster.Cluster) -> Iterator[None]:
+    """Turn read leases on for the block; fail if no read in it used one."""
+    def turn(state: str) -> None:
+        done = c.cli("read-leases", state)
+        cluster.expect(done.code == 0, f"read-leases {state}: {done.err}")
+
+    before = lease_reads(c)
+    turn("on")
+    yield
+    turn("off")
+    cluster.expect(lease_reads(c) > before,
+                   "leases were on, but no read used one; see --no-leases")
 
 
 class Snapshot:

@@ -5,7 +5,7 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             rest|versus|all]
+#                             rest|latency|nodes|versus|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -26,7 +26,9 @@
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
 #   transactions  work across groups, as a ratio to the same within a group
-#   versus     beside one redis-server and etcd, as Markdown; not part of all
+#   latency    one client's latency with a 1 ms round trip between the nodes
+#   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
+#   versus     beside Valkey, etcd or other builds; not part of all
 #
 # Builds a release into build-bench and runs the Python script of that name
 # next to this one; OPTIONs go there, --help shows them. With --build DIR it
@@ -37,7 +39,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    console | data_types | transactions | rest | \
+    console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
@@ -66,7 +68,8 @@ fi
 list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
-        large snapshot scale moves backup idle console secure transactions rest)
+        large snapshot scale moves backup idle console secure transactions rest
+        latency nodes)
 for one in "${list[@]}"; do
     python3 -B "$here/$one.py" --build "$build" "$@"
 done

@@ -72,15 +72,18 @@ def succeeded(page, method):
 
 
 class Etcd:
-    name = "etcd"
-    pipelines = False
-
     def __init__(self, o, stack, folder):
         self.o, self.folder = o, folder
         base = cluster.free_base_port(3)
         self.ports = [base + 10 * n for n in (1, 2, 3)]
         self.processes = [self.start(stack, port) for port in self.ports]
-        self.version = json.loads(ask(self.leader(), "/version"))["etcdserver"]
+        version = json.loads(ask(self.leader(), "/version"))["etcdserver"]
+        self.name = f"etcd {version}"
+
+    @staticmethod
+    def supports(row):
+        return row.op in ("get", "set") and row.pipeline == 1 and \
+            not row.cluster and not row.wait
 
     def start(self, stack, port):
         """The member whose clients come to this port; peers to the next."""
@@ -127,7 +130,7 @@ class Etcd:
             time.sleep(0.3)
             ask(port, "/v3/lease/grant", {"TTL": 86400})
 
-    def command(self, port, method, number):
+    def command(self, port, method, number, clients):
         """h2load for one connection: its share of the clients, and a key."""
         fields = [key_of(random.randrange(self.o.keys))]
         if method == "Put":
@@ -135,8 +138,8 @@ class Etcd:
         body = os.path.join(self.folder, f"request-{number}")
         with open(body, "wb") as f:
             f.write(message(*fields))
-        clients = len(range(number, self.o.clients, CONNECTIONS))
-        return ["h2load", "-c", "1", "-m", str(clients), "-D", "86400",
+        streams = len(range(number, clients, CONNECTIONS))
+        return ["h2load", "-c", "1", "-m", str(streams), "-D", "86400",
                 "-d", body, "-H", "content-type: application/grpc",
                 "-H", "te: trailers",
                 f"http://127.0.0.1:{port}/etcdserverpb.KV/{method}"]
@@ -145,14 +148,16 @@ class Etcd:
         page = ask(port, "/metrics")
         return page, time.monotonic(), common.cpu_seconds(self.processes)
 
-    def run(self, op, _, warm):
+    def run(self, row, warm):
         """Operations a second, and microseconds of CPU for each."""
-        port, method = self.leader(), "Put" if op == "set" else "Range"
+        port, method = self.leader(), "Put" if row.op == "set" else "Range"
+        clients = row.clients or self.o.clients
         first = ask(port, "/metrics")
         with contextlib.ExitStack() as stack:
             loads = [stack.enter_context(common.running(
-                self.command(port, method, number), subprocess.DEVNULL))
-                for number in range(min(CONNECTIONS, self.o.clients))]
+                self.command(port, method, number, clients),
+                subprocess.DEVNULL))
+                for number in range(min(CONNECTIONS, clients))]
             time.sleep(warm)
             before, start, cpu_before = self.look(port)
             time.sleep(self.o.duration)
