@@ -80,7 +80,7 @@ static void release(struct shard *s, struct replica *r, const struct request *q,
     else if (PLANTED(HOLD_UNCONFIRMED))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_OK, fx);
     else
-        readpath_confirm(s, r, q, fx);
+        readpath_confirm(s, r, q, false, fx);
 }
 
 bool backup_barrier_asked(struct shard *s, struct replica *r,
@@ -109,7 +109,7 @@ bool backup_barrier_asked(struct shard *s, struct replica *r,
     r->hold.last =
         r->proposals.open.seq - proposals_open_empty(&r->proposals);
     r->hold.until = instant_add(s->now, MS(BACKUP_HOLD_MS));
-    if (!readpath_take(s, r, &read, q->keyspace, 0, r->hold.last, fx))
+    if (!readpath_take(s, r, &read, q->keyspace, 0, r->hold.last, false, fx))
         end(s, r, ask.view);
     return true;
 }

@@ -12,6 +12,7 @@
 
 struct read_call;
 struct shard;
+struct term_table;
 
 /* An entry that no replica of its group can apply, which an operator has given
  * up: it is passed over. Means nothing for one that can be applied. */
@@ -57,6 +58,7 @@ struct shard_options {
     peek_ask *peek;           /* into the stores' memory; may be NULL */
     peek_expect *peek_expect; /* may be NULL */
     void *peek_arg;
+    struct term_table *terms; /* shared by the node's shards; may be NULL */
     struct map_node self;     /* our addresses, as configured */
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX]; /* index 0: none */
 };

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/planted.h"
+
 struct replica *shard_find(const struct shard *s, uint32_t group)
 {
     struct replica *near = s->near[group % NEAR_GROUPS];
@@ -105,4 +107,22 @@ void shard_stir(struct shard *s)
 bool replica_takes_part(const struct shard *s, const struct replica *r)
 {
     return r->raft && !r->sealed && !s->rejoin.waits;
+}
+
+struct replica_term replica_confirming_term(const struct shard *s,
+                                            const struct replica *r)
+{
+    if (replica_takes_part(s, r) &&
+        (group_confirms(r->raft, group_term(r->raft)) ||
+         PLANTED(FORWARD_BY_FORGETFUL)))
+        return (struct replica_term){r->group, r->id, group_term(r->raft)};
+    return (struct replica_term){.group = r->group};
+}
+
+void replica_publish_term(const struct shard *s, const struct replica *r)
+{
+    if (PLANTED(TERM_PUBLISHED_LATE) && replica_takes_part(s, r) && !r->leader)
+        return;
+    if (s->o.terms)
+        term_table_put(s->o.terms, s->o.shards, replica_confirming_term(s, r));
 }

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/core/replica/term_table.h"
 #include "proto/base/time.h"
 
 struct cluster_map;
@@ -36,6 +37,11 @@ uint32_t replica_leader_node(const struct shard *s, const struct replica *r);
 
 /* May it vote, acknowledge and confirm reads just now? */
 bool replica_takes_part(const struct shard *s, const struct replica *r);
+/* The term that it would confirm just now, if any. */
+struct replica_term replica_confirming_term(const struct shard *s,
+                                            const struct replica *r);
+/* Show that to the node's other shards. Call it in the step that changes it. */
+void replica_publish_term(const struct shard *s, const struct replica *r);
 
 /* Look at this replica when the turn ends: a batch may leave, a round begin. */
 void shard_mark(struct shard *s, struct replica *r);

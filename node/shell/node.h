@@ -21,6 +21,7 @@
 #include <uv.h>
 
 #include "node/core/replica/journal.h"
+#include "node/core/replica/term_table.h"
 #include "node/core/shard.h"
 #include "node/shell/datadir/datadir.h"
 #include "node/shell/loop.h"
@@ -114,6 +115,7 @@ struct node {
     struct password_worker *secrets;      /* hashes passwords; any thread */
     struct scripts *scripts;      /* runs them; any thread */
     struct slow_log slow_log;     /* any thread */
+    struct term_table terms;      /* any thread */
     uint64_t files_limit;         /* of the process */
     struct openfiles files;       /* changed before loop_begin() only */
 

@@ -310,6 +310,7 @@ static void make_shard(struct loop *l)
         .seed = node_now_us().us + l->index,
         .election = MS(n->o.election_ms),
         .peek = stores_peek, .peek_expect = stores_peek_expect, .peek_arg = l,
+        .terms = n->n_loops > 1 ? &n->terms : NULL,
         .self = *self,
         .transaction_bytes_max = n->transaction_bytes_max,
         .verify_every = MS(FAILPOINT_SCALE > 1 ? 3000 : 0),

@@ -74,6 +74,11 @@
     X(READ_ANY_ROUND, "the answer to an earlier round confirms")               \
     X(READ_JOINS_ROUND, "a read is confirmed by the round under way")          \
     X(READ_STANDBY, "a standby confirms that a leader still leads")            \
+    X(FORWARD_TERM_CACHED, "a forward carries the last known leader's term")   \
+    X(FORWARD_BY_LEARNER, "a learner's forward confirms a read")               \
+    X(FORWARD_OF_FIVE, "one forward confirms a read among five voters")        \
+    X(FORWARD_BY_FORGETFUL, "a replica that lost data sends its term")         \
+    X(TERM_PUBLISHED_LATE, "other loops see a term once it has a leader")      \
     X(READ_OWN_WRITES, "a read does not wait for its connection's writes")     \
     X(MATCH_BY_INDEX, "a proposal is answered for whatever is at its index")   \
     X(REFUSED_IN_FLIGHT, "losing leadership refuses what was proposed")        \

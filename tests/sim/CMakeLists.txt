@@ -69,6 +69,7 @@ planted_tests(
   node/core/jobs/spread node/core/jobs/tenancy node/core/jobs/verify
   node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce
   node/core/placement node/core/replica/snapshots node/core/request/blocked
+  node/core/request/forward_term
   node/core/request/readpath node/core/request/replies
   node/core/request/script_queue node/core/scan_moving
   node/core/watch/move_marks node/machine/move/move_storm

@@ -61,8 +61,8 @@ void clients_died(struct clients *l, struct sim_node *n)
     for (unsigned i = 0; i < l->n; i++)
         if (l->v[i].conn && l->v[i].place == n->place)
             hang_up(l, &l->v[i]);
-    if (l->doubter[n->place].conn)
-        hang_up(l, &l->doubter[n->place]);
+    for (unsigned i = n->place; i < DOUBTERS; i += CLUSTER_NODES_MAX)
+        hang_up(l, &l->doubter[i]);
     for (unsigned i = 0; i < l->n_callers; i++)
         caller_died(&l->caller[i], n);
     for (unsigned i = 0; i < l->n_writers; i++)
@@ -75,7 +75,7 @@ unsigned clients_waiting(const struct clients *l)
 
     for (unsigned i = 0; i < l->n; i++)
         sum += l->v[i].outstanding;
-    for (unsigned i = 0; i < CLUSTER_NODES_MAX; i++)
+    for (unsigned i = 0; i < DOUBTERS; i++)
         sum += l->doubter[i].outstanding;
     for (unsigned i = 0; i < l->n_callers; i++)
         sum += caller_waiting(&l->caller[i]);
@@ -152,11 +152,11 @@ static void ask_doubted(struct cluster *c, struct sim_loop *l, void *arg,
     free(d);
 }
 
-static void doubt(struct clients *l, struct sim_node *n, enum op op,
-                  unsigned key)
+static void doubt_at(struct clients *l, unsigned at, struct sim_loop *to,
+                     enum op op, unsigned key)
 {
-    struct client *x = &l->doubter[n->place];
-    struct sim_loop *to;
+    struct client *x = &l->doubter[at];
+    const struct sim_node *n = to->node;
     struct doubt *d;
 
     if (x->outstanding == CLIENT_DEPTH_MAX)
@@ -164,17 +164,40 @@ static void doubt(struct clients *l, struct sim_node *n, enum op op,
     if (!x->outstanding) /* by and by, so that they stay in order */
         x->ahead = n->paused_until > l->c->now && n->paused_until % 2;
     if (!x->conn)
-        x->conn = (uint64_t)++x->generation << 32 | (DOUBTER_PLACE + n->place);
+        x->conn = (uint64_t)++x->generation << 32 | (DOUBTER_PLACE + at);
     d = xmalloc(sizeof *d);
     *d = (struct doubt){
         l, history_ask(&l->h, op, READ_LINEARIZABLE, key, x->conn)};
     x->place = n->place;
     x->asked[x->outstanding++] = d->number;
-    to = loop_of(n, key / KEYS_PER_GROUP + 1);
     if (x->ahead)
         cluster_ahead(l->c, to, ask_doubted, d);
     else
         cluster_later(l->c, to, 0, ask_doubted, d);
+}
+
+static void doubt(struct clients *l, struct sim_node *n, enum op op,
+                  unsigned key)
+{
+    doubt_at(l, n->place, loop_of(n, key / KEYS_PER_GROUP + 1), op, key);
+}
+
+/* Read through every loop that forwards to `old`, whatever replica its node
+ * has: a voter, a learner, one that has lost data, or none. */
+static void doubt_forwarders(struct clients *l, const struct sim_node *old,
+                             unsigned key)
+{
+    uint32_t group = key / KEYS_PER_GROUP + 1;
+
+    for (unsigned i = 0; i < l->c->o.nodes; i++) {
+        struct sim_node *n = &l->c->nodes[i];
+        if (n == old || !n->up || !n->map)
+            continue;
+        for (unsigned k = 0; k < n->n_loops; k++)
+            if (shard_leader_node(n->loops[k].shard, group) == old->id)
+                doubt_at(l, (k + 1) * CLUSTER_NODES_MAX + i, &n->loops[k],
+                         OP_GET, key);
+    }
 }
 
 /* The term in which a node takes itself for the group's leader, or 0. */
@@ -212,8 +235,10 @@ static void doubt_the_older(struct clients *l, unsigned key)
     struct sim_node *leader[CLUSTER_NODES_MAX];
     unsigned n = leaders_of(l, key / KEYS_PER_GROUP + 1, leader);
 
-    for (unsigned i = 1; i < n; i++)
+    for (unsigned i = 1; i < n; i++) {
         doubt(l, leader[i], OP_GET, key);
+        doubt_forwarders(l, leader[i], key);
+    }
 }
 
 /* Where two take themselves for the leader, one more write by the newer one. */

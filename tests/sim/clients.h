@@ -4,7 +4,8 @@
  * when the node dies it goes to another. Others route as the client library
  * does (callers.h), or write and give up as it does (writers.h). While two
  * nodes take themselves for a group's leader doubters write through the newer
- * one and ask the older one for what was just written. Owners wire the judge's
+ * one and ask the older one for what was just written, directly and through
+ * every loop of another node that would forward to it. Owners wire the judge's
  * hooks to clients_replied and clients_died. */
 #ifndef TESTS_SIM_CLIENTS_H
 #define TESTS_SIM_CLIENTS_H
@@ -22,6 +23,8 @@ enum {
     /* `conn` of reads of callers: each its own. */
     CALLER_READS = 1 << 20,
     DOUBTER_PLACE = 100, /* the first one's connections */
+    /* One at each node, then one at each loop. */
+    DOUBTERS = CLUSTER_NODES_MAX * (1 + CLUSTER_LOOPS_MAX),
     CLIENT_KEYS_MAX = KEYS_PER_GROUP * CLUSTER_GROUPS_MAX,
 };
 
@@ -46,7 +49,7 @@ struct clients {
     unsigned n_callers;
     struct writer writer[WRITERS_MAX];
     unsigned n_writers;
-    struct client doubter[CLUSTER_NODES_MAX]; /* one at each node */
+    struct client doubter[DOUBTERS];
     unsigned pause_max;      /* ms between bursts */
     uint64_t deadline_ms;    /* 0: at random */
     bool running;

@@ -195,6 +195,7 @@ struct sim_node {
     /* process */
     struct sim_loop loops[CLUSTER_LOOPS_MAX];
     unsigned n_loops;        /* another number at each start */
+    struct term_table *terms; /* NULL with one loop */
     struct journal journal;
     bool stopping;
 };

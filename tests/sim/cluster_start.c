@@ -382,6 +382,7 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .peek = look_peek,
         .peek_expect = look_expect,
         .peek_arg = l,
+        .terms = n->terms,
     };
 
     l->cluster = c;
@@ -450,6 +451,7 @@ void start_node(struct cluster *c, struct sim_node *n)
     disk_settle(c, n);
     cluster_say(c, "start node %u boot %u loops %u", n->id, n->boot,
                 n->n_loops);
+    n->terms = n->n_loops > 1 ? xcalloc(1, sizeof *n->terms) : NULL;
     for (unsigned i = 0; i < n->n_loops; i++)
         make_shard(c, &n->loops[i]);
     for (unsigned i = 0; i < n->n_replicas; i++) {
@@ -599,6 +601,8 @@ static void end_process(struct cluster *c, struct sim_node *n)
     n->crash_after = 0;
     for (unsigned i = 0; i < n->n_loops; i++)
         end_loop(&n->loops[i]);
+    free(n->terms);
+    n->terms = NULL;
     journal_release(&n->journal);
     for (unsigned i = 0; i < n->n_replicas; i++) {
         struct sim_replica *r = &n->replicas[i];

@@ -234,6 +234,25 @@ static void check_bounds(struct invariants *v, struct sim_loop *l)
         cluster_fail(v->c, "node %u: the log only grows", l->node->id);
 }
 
+/* Other loops see only a term that the replica would confirm. */
+static void check_published(struct invariants *v, const struct sim_loop *l,
+                            const struct replica *r)
+{
+    const struct sim_node *n = l->node;
+    struct replica_term seen;
+    bool confirms;
+
+    if (!n->terms)
+        return;
+    seen = term_table_get(n->terms, n->n_loops, r->group);
+    confirms = replica_takes_part(l->shard, r) &&
+               group_confirms(r->raft, seen.term);
+    if (seen.replica && (seen.replica != r->id || !confirms))
+        cluster_fail(v->c, "node %u group %u: other loops see term %" PRIu64
+                     ", which it would not confirm",
+                     n->id, r->group, seen.term);
+}
+
 void invariants_stepped(struct invariants *v, struct sim_loop *l)
 {
     struct sim_node *n = l->node;
@@ -251,6 +270,7 @@ void invariants_stepped(struct invariants *v, struct sim_loop *l)
         if (r->raft && group_role(r->raft) != GROUP_FAILED)
             lists_look(&v->lists, n, l->shard, r);
         check_stopped(v, n, r);
+        check_published(v, l, r);
         if ((r->mode == REPLICA_QUARANTINED || r->mode == REPLICA_LOST ||
              r->mode == REPLICA_REFUSED) && !n->damaged)
             cluster_fail(v->c, "node %u group %u: %s", n->id, r->group,

@@ -47,8 +47,13 @@ void forward_encode(struct buf *out, const struct forward *f)
     if (f->session.sequence)
         session_encode(&f->session, out);
     operation_encode(&f->operation, out);
-    if (f->sender)
+    if (f->sender || f->forwarder.replica)
         buf_u32(out, f->sender);
+    if (f->forwarder.replica) {
+        buf_u32(out, f->forwarder.group);
+        buf_u64(out, f->forwarder.replica);
+        buf_u64(out, f->forwarder.term);
+    }
     item_end(out, begun);
 }
 
@@ -66,6 +71,14 @@ bool forward_decode(struct slice body, struct forward *out)
         operation_decode(&r, &out->operation) != STATUS_OK)
         return false;
     out->sender = reader_left(&r) ? reader_u32(&r) : 0;
+    out->forwarder = (struct replica_term){0};
+    if (reader_left(&r)) {
+        out->forwarder.group = reader_u32(&r);
+        out->forwarder.replica = reader_u64(&r);
+        out->forwarder.term = reader_u64(&r);
+        if (!out->forwarder.replica)
+            return false;
+    }
     return !r.failed && !reader_left(&r);
 }
 

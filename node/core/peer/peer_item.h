@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "node/core/event.h"
+#include "node/core/replica/term_table.h"
 #include "proto/base/bytes.h"
 
 enum item_type {
@@ -58,7 +59,8 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
 /* FORWARD: u64 id | u32 remaining ms | u32 seen | u32 keyspace | u32 size of
  * the session, 0 or SESSION_BYTES | session | operation (both as in
  * proto/op/operation.h) | to programs of level 6: u32 sender, a hash of the
- * client's connection.
+ * client's connection | optionally u32 group, u64 replica, u64 term: the
+ * forwarder's replica (request/forward_term.h).
  * FORWARD_REPLY: u64 id | u32 hint group | u32 hint node | u32 refused |
  * operation reply.
  *
@@ -72,7 +74,8 @@ struct forward {
     uint32_t remaining_ms;
     uint32_t seen;
     uint32_t keyspace;
-    uint32_t sender; /* 0: it is left out */
+    uint32_t sender; /* 0: it is left out, unless more follows */
+    struct replica_term forwarder; /* replica 0: it is left out */
     struct operation operation;
     struct session session;
 };

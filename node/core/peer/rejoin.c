@@ -44,6 +44,8 @@ void rejoin_review(struct shard *s)
         return;
     x->open = !instant_reached(s->now, end_of(x));
     x->waits = x->open && has_untried_peer(s);
+    for (unsigned i = 0; waited != x->waits && i < s->n_replicas; i++)
+        replica_publish_term(s, s->replicas[i]);
     if (waited && !x->waits) {
         shard_stir(s);
         s->next_deadline = (instant){0};

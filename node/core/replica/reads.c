@@ -42,6 +42,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
     }
     r->next = NULL;
     r->stale = r->meta = r->backup = r->absence = r->wide = false;
+    r->confirmed = false;
     r->after = r->index = r->due_ms = 0;
     r->out_next = p->first_out;
     r->out_slot = &p->first_out;
@@ -132,6 +133,14 @@ void reads_init(struct reads *r)
     read_list_init(&r->ready);
     read_list_init(&r->locked);
     read_list_init(&r->locking);
+}
+
+bool reads_all_confirmed(const struct reads *r)
+{
+    for (const struct read *x = r->next.head; x; x = x->next)
+        if (!x->confirmed)
+            return false;
+    return true;
 }
 
 void reads_start(struct reads *r, instant now, uint64_t index, uint64_t term,

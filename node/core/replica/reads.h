@@ -38,6 +38,7 @@ struct read {
     bool meta;           /* only what is known of the value */
     bool absence;        /* OPERATION_ABSENCE */
     bool stale;
+    bool confirmed;      /* by its forwarder: it needs no round */
     bool wide;           /* it waits for a lock, and has several keys */
     uint16_t locked;     /* of OP_LOCK: slots that its round held */
     uint32_t partial;    /* locks.partial when the store was asked */
@@ -98,6 +99,8 @@ static inline unsigned reads_count(const struct reads *r)
     return r->next.n + r->asking.n + r->ready.n + r->locked.n + r->locking.n;
 }
 
+/* Does no read in NEXT need a round? */
+bool reads_all_confirmed(const struct reads *r);
 /* NEXT becomes ASKING (which is empty) at `index`. */
 void reads_start(struct reads *r, instant now, uint64_t index, uint64_t term,
                  unsigned needed);

@@ -98,6 +98,7 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
     s->dead = xrealloc(s->dead, (s->n_dead + 1) * sizeof(void *));
     s->dead[s->n_dead++] = r->raft;
     r->raft = NULL;
+    replica_publish_term(s, r);
 }
 
 static void restart_in(struct shard *s, struct replica *r, unsigned ms)
@@ -175,6 +176,7 @@ void replica_follow_map(struct shard *s, struct replica *r)
     }
     r->sealed = sealed;
     r->settle = g ? g->settle : 0;
+    replica_publish_term(s, r);
 }
 
 void replica_start(struct shard *s, struct replica *r,
@@ -463,6 +465,7 @@ void replica_carry(struct shard *s, struct replica *r, struct effects *fx)
     }
     if (!r->raft)
         return;
+    replica_publish_term(s, r);
     r->deadline = group_deadline(r->raft); /* a seal may be taken off */
     if (!r->sealed)
         shard_wake_by(&s->next_deadline, r->deadline);

@@ -357,7 +357,7 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
         /* A new or a deposed leader has not applied all that is committed. */
         const struct request read = {.from = q->from, .deadline = q->deadline,
                                      .operation = *q->operation};
-        (void)readpath_take(s, r, &read, 0, 0, 0, fx);
+        (void)readpath_take(s, r, &read, 0, 0, 0, false, fx);
         return;
     }
     if (answered) {

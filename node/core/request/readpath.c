@@ -197,7 +197,7 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
 
 bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
-                   struct effects *fx)
+                   bool confirmed, struct effects *fx)
 {
     const struct operation *o = &q->operation;
     struct read *x = readpath_new(s, r, q, keyspace, fx);
@@ -205,6 +205,7 @@ bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
     if (!x)
         return false;
     x->slot = slot;
+    x->confirmed = confirmed;
     x->after =
         after > r->done_seq && !PLANTED(READ_OWN_WRITES) ? after : 0;
     if ((read_mode_of(o) == READ_STALE && o->op != OP_WATCH) ||
@@ -225,7 +226,8 @@ bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
 }
 
 void readpath_confirm(struct shard *s, struct replica *r,
-                      const struct request *q, struct effects *fx)
+                      const struct request *q, bool confirmed,
+                      struct effects *fx)
 {
     struct read *x = read_new(&s->read_pool, 0);
 
@@ -234,6 +236,7 @@ void readpath_confirm(struct shard *s, struct replica *r,
         return;
     }
     x->op = OP_BACKUP;
+    x->confirmed = confirmed;
     x->from = q->from;
     x->group = r->group;
     x->deadline = q->deadline;
@@ -331,11 +334,15 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
     struct reads *q = &r->reads;
     uint64_t index;
     unsigned needed;
+    bool forwarded;
 
     if (!r->raft || r->role != GROUP_LEADER || !q->next.n || q->asking.n ||
         !group_read_index(r->raft, &index) || !note_due(s, r, index))
         return; /* marked again when that changes */
-    needed = PLANTED(READ_UNCONFIRMED)
+    forwarded = reads_all_confirmed(q);
+    s->counts.reads[forwarded ? CONFIRMED_BY_FORWARD : CONFIRMED_BY_ROUND] +=
+        q->next.n;
+    needed = forwarded || PLANTED(READ_UNCONFIRMED)
                  ? 0
                  : members_quorum(group_members(r->raft)) - 1;
     reads_start(q, s->now, index, group_term(r->raft), needed);

@@ -19,10 +19,10 @@ struct shard;
 
 /* Take a read, a page of a scan or a watch for this group. It waits for the
  * connection's batch `after`, too (proposed_writes_last(); 0: none). BUSY if
- * too many wait: then false. Copies. */
+ * too many wait: then false. Copies. `confirmed`: see forward_term.h. */
 bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
-                   struct effects *fx);
+                   bool confirmed, struct effects *fx);
 /* For those that wait elsewhere (txn/participant.h). The copy of a request;
  * NULL: it was refused with BUSY. */
 struct read *readpath_new(struct shard *s, const struct replica *r,
@@ -36,9 +36,11 @@ void readpath_ask_store(const struct replica *r, struct read *x,
                         struct effects *fx);
 
 /* Answer `q` with OK when a round has confirmed that this replica still led
- * after it came. Nothing is read. BUSY if too many wait. */
+ * after it came. Nothing is read. BUSY if too many wait. One that is `confirmed`
+ * already waits only for the read index. */
 void readpath_confirm(struct shard *s, struct replica *r,
-                      const struct request *q, struct effects *fx);
+                      const struct request *q, bool confirmed,
+                      struct effects *fx);
 /* The turn ends: begin a round for what waits, unless one is under way. */
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx);
 /* Ask more voters where those that were asked are slow. It comes every

@@ -17,6 +17,7 @@
 #include "node/core/order/wait_slot.h"
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/blocked.h"
+#include "node/core/request/forward_term.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
@@ -91,6 +92,7 @@ static void pass_on(struct shard *s, const struct routed *q,
     s->scans_passed_on += op == OP_SCAN;
     s->awaits_passed_on += op == OP_AWAIT;
     f.seen = p->seen;
+    f.forwarder = forward_term_for(s, p, q);
     if (p->level >= LEVEL_OF_ROUNDS)
         f.sender = (uint32_t)q->from.conn ^
                    (uint32_t)(q->from.conn >> 32) << 20 ^
@@ -205,7 +207,7 @@ static bool serve(struct shard *s, struct replica *r, const struct routed *q,
      * here. */
     readpath_take(s, r, &read, q->keyspace, q->slot,
                   op == OP_WATCH ? 0 : proposed_writes_last(s, q->from.conn, r),
-                  fx);
+                  forward_term_confirms(s, r, q), fx);
     return true;
 }
 
@@ -379,6 +381,7 @@ void requests_forwarded(struct shard *s, struct peer *p,
         .operation = &f->operation,
         .session = &f->session,
         .seen = f->seen,
+        .forwarder = f->forwarder,
         .deadline = instant_add(s->now, MS(f->remaining_ms)),
     };
     enum op op = f->operation.op;

@@ -21,6 +21,7 @@ struct routed {
     uint16_t slot;
     uint32_t group;
     uint32_t seen; /* of a forwarded one */
+    struct replica_term forwarder; /* likewise: forward_term.h */
     enum op asked; /* what `from` asked for; 0: operation->op */
     bool goes_on;  /* a shard that passed it on could not know who has its slot:
                       it is passed on once more */

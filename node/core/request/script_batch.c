@@ -2,6 +2,7 @@
  * it. See script_queue.h. */
 #include "node/core/request/script_queue.h"
 
+#include "node/core/request/forward_term.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
@@ -269,6 +270,15 @@ bool round_is_spoiled(struct round *round)
     return round->spoiled;
 }
 
+static bool all_confirmed(const struct shard *s, const struct replica *r,
+                          const struct round *round)
+{
+    for (unsigned i = 0; i < round->n; i++)
+        if (!forward_term_confirms(s, r, &round->members[i]->held->q))
+            return false;
+    return true;
+}
+
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
                                struct effects *fx)
 {
@@ -292,7 +302,7 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
         round->state = CONFIRMING;
         if (round == round->stage->front)
             let_go(s, round->stage);
-        readpath_confirm(s, r, &confirm, fx);
+        readpath_confirm(s, r, &confirm, all_confirmed(s, r, round), fx);
     }
 }
 

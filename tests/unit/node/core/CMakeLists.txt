@@ -16,7 +16,7 @@ coat_unit_tests(
   replica/snapshots replica/switch
   request/blocked request/large_write request/propose request/readpath
   request/replies request/requests request/script_queue request/slot_hints
-  request/stalled_reads
+  request/forward_term request/stalled_reads
   watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(
@@ -31,7 +31,7 @@ coat_unit_tests(
   move/move_message move/move_pages
   order/chains order/deferred
   peer/discovery peer/hello peer/lineage peer/peer_item
-  replica/clock replica/proposals replica/reads
+  replica/clock replica/proposals replica/reads replica/term_table
   request/forwards request/rounds
   watch/key_events watch/recent watch/watch_index
   LIBS coat_core)
@@ -49,6 +49,7 @@ coat_unit_tests(
   ${root}/node/core/effects.c ${root}/node/core/peer/peer_item.c
   ${root}/node/core/peer/peers.c ${root}/node/core/request/rounds.c
   ${root}/node/core/shard_lookup.c ${root}/node/core/budget.c
+  ${root}/node/core/replica/term_table.c
   LIBS coat_machine coat_raft coat_wal coat_proto)
 coat_unit_tests(
   jobs/jobs

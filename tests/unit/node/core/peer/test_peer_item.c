@@ -145,6 +145,31 @@ static void a_forward_reads_back_as_written(void **state)
     buf_release(&b);
 }
 
+static void a_forward_may_carry_a_term(void **state UNUSED)
+{
+    enum { TERM_BYTES = 20 };
+    struct forward f = sample_forward(), got;
+    struct buf b = {0};
+    struct slice body;
+
+    f.forwarder = (struct replica_term){3, 17, UINT64_C(1) << 40};
+    forward_encode(&b, &f);
+    body = only_item(&b, ITEM_FORWARD);
+    assert_true(forward_decode(body, &got));
+    assert_int_equal(got.sender, 0);
+    assert_int_equal(got.forwarder.group, 3);
+    assert_int_equal(got.forwarder.replica, 17);
+    assert_int_equal(got.forwarder.term, f.forwarder.term);
+    for (unsigned cut = 1; cut < TERM_BYTES; cut++)
+        assert_false(forward_ok(slice_of(body.data, body.size - cut)));
+    buf_clear(&b);
+    f.forwarder.replica = 0;
+    forward_encode(&b, &f);
+    assert_true(forward_decode(only_item(&b, ITEM_FORWARD), &got));
+    assert_int_equal(got.forwarder.replica, 0);
+    buf_release(&b);
+}
+
 static void a_forward_of_an_unknown_kind_is_refused(void **state)
 {
     struct forward f = sample_forward();
@@ -428,6 +453,7 @@ int main(void)
         cmocka_unit_test(a_frame_gives_its_items_in_order),
         cmocka_unit_test(a_cut_frame_says_that_it_is_cut),
         cmocka_unit_test(a_forward_reads_back_as_written),
+        cmocka_unit_test(a_forward_may_carry_a_term),
         cmocka_unit_test(a_forward_of_an_unknown_kind_is_refused),
         cmocka_unit_test(a_forward_with_too_large_a_value_is_refused),
         cmocka_unit_test(a_forward_reply_reads_back_as_written),

@@ -518,7 +518,7 @@ static bool asks_first(struct shard *s, const struct peer *p)
     struct effects fx = {0};
     bool asked;
 
-    readpath_confirm(s, r, &q, &fx);
+    readpath_confirm(s, r, &q, false, &fx);
     readpath_start(s, r, &fx);
     assert_int_equal(s->peers[0].rounds.n_next + s->peers[1].rounds.n_next, 1);
     asked = p->rounds.n_next == 1;

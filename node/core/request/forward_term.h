@@ -1,0 +1,23 @@
+/* forward_term.h - a forwarded read that confirms its leader.
+ *
+ * ReadIndex needs a quorum that was still in the leader's term at some time
+ * after the read was issued. The forwarding node looks up its replica's term
+ * after it has received the read, and the leader compares it with its own later
+ * still. If the two are a quorum, the read needs no round. It still waits for
+ * its read index and keeps its place in the queue. No clock is involved. */
+#ifndef NODE_CORE_REQUEST_FORWARD_TERM_H
+#define NODE_CORE_REQUEST_FORWARD_TERM_H
+
+#include "node/core/request/requests.h"
+
+enum { LEVEL_OF_FORWARD_TERMS = 6 }; /* of the receiving program */
+
+/* What to send to `to` along with `q`. Valid for this attempt only. */
+struct replica_term forward_term_for(const struct shard *s,
+                                     const struct peer *to,
+                                     const struct routed *q);
+/* Does the term that came with `q` replace a round at the leader `r`? */
+bool forward_term_confirms(const struct shard *s, const struct replica *r,
+                           const struct routed *q);
+
+#endif
