@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/queue.h>
+#include <xxhash.h>
 
 /* Whoever chooses scripts for one bucket has these many to look through. */
 enum { BUCKETS = 4096, COUNT_MAX = 16384 };
@@ -12,6 +13,7 @@ struct source {
     LIST_ENTRY(source) in_bucket;
     TAILQ_ENTRY(source) by_use;
     char sha[EVAL_SHA_BYTES];
+    unsigned text_slot;
     size_t size;
     uint8_t text[];
 };
@@ -20,6 +22,7 @@ struct sources {
     pthread_mutex_t lock;
     LIST_HEAD(bucket, source) buckets[BUCKETS];
     TAILQ_HEAD(, source) by_use; /* the last one that was used is last */
+    struct source *by_text[BUCKETS]; /* a cache that saves computing SHAs */
     size_t bytes, bytes_max;
     unsigned n;
 };
@@ -63,6 +66,8 @@ static struct source *use(struct sources *s, const char *sha)
 
 static void drop(struct sources *s, struct source *x)
 {
+    if (s->by_text[x->text_slot] == x)
+        s->by_text[x->text_slot] = NULL;
     LIST_REMOVE(x, in_bucket);
     TAILQ_REMOVE(&s->by_use, x, by_use);
     s->bytes -= x->size;
@@ -80,15 +85,38 @@ static void shrink(struct sources *s, size_t bytes, unsigned n)
     }
 }
 
+static bool use_by_text(struct sources *s, unsigned slot, struct slice source,
+                        char sha[EVAL_SHA_BYTES])
+{
+    const struct source *x;
+    bool found;
+
+    pthread_mutex_lock(&s->lock);
+    x = s->by_text[slot];
+    found = x && slice_equal(slice_of(x->text, x->size), source);
+    if (found) {
+        memcpy(sha, x->sha, sizeof x->sha);
+        use(s, sha);
+    }
+    pthread_mutex_unlock(&s->lock);
+    return found;
+}
+
 void sources_add(struct sources *s, struct slice source,
                  char sha[EVAL_SHA_BYTES])
 {
+    unsigned slot = XXH3_64bits(source.data, source.size) % BUCKETS;
+    struct source *known;
+
+    if (use_by_text(s, slot, source, sha))
+        return;
     sha_of(source, sha);
     pthread_mutex_lock(&s->lock);
     if (source.size <= s->bytes_max / 4 && !use(s, sha)) {
         struct source *x = xcalloc(1, sizeof *x + source.size);
         memcpy(x->sha, sha, sizeof x->sha);
         x->size = source.size;
+        x->text_slot = slot;
         if (source.size)
             memcpy(x->text, source.data, source.size);
         LIST_INSERT_HEAD(bucket_of(s, sha), x, in_bucket);
@@ -97,6 +125,9 @@ void sources_add(struct sources *s, struct slice source,
         s->n++;
         shrink(s, s->bytes_max, COUNT_MAX);
     }
+    known = use(s, sha);
+    if (known) /* another text may have the same SHA */
+        s->by_text[known->text_slot] = known;
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -27,9 +27,26 @@ static void the_one_that_was_not_used_goes(void **state UNUSED)
     buf_release(&found);
 }
 
+/* Would break: the cache by text confuses two sources, or keeps a freed one. */
+static void a_source_always_gets_its_own_sha(void **state UNUSED)
+{
+    struct sources *s = sources_new(12000);
+    char got[EVAL_SHA_BYTES], wanted[EVAL_SHA_BYTES];
+
+    for (uint32_t i = 0; i < 20000; i++) {
+        uint32_t text = i / 2 % 5000;
+        sources_add(s, slice_of(&text, sizeof text), got);
+        sha_of(slice_of(&text, sizeof text), wanted);
+        assert_memory_equal(got, wanted, sizeof got);
+        assert_true(sources_find(s, got, NULL));
+    }
+    sources_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(a_source_always_gets_its_own_sha),
         THEATRE_TEST(the_one_that_was_not_used_goes),
     };
 
