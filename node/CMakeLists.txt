@@ -11,7 +11,7 @@ add_library(coat_shell STATIC
   shell/background.c shell/doors.c shell/failpoint.c
   shell/log/log_json.c shell/log/log_limit.c shell/log/log_writer.c
   shell/loop.c shell/node.c shell/scripts.c shell/start.c
-  shell/libraries.c
+  shell/inline_scripts.c shell/libraries.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/loop_tour.c
   shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c

@@ -427,6 +427,8 @@ static bool take(const struct settings *f, struct config *c)
         !take_level(f->log_level, &c->log_level) ||
         !take_format(f->log_format, &c->log_json) ||
         !take_slow_log(f, o) ||
+        !take_flag("script-threads-only", f->script_threads_only,
+                   &o->script_threads_only) ||
         !take_flag("unsafe-disk", f->unsafe_disk, &o->unsafe_disk) ||
         !take_refused(f->refused_data, &o->refused_data) ||
         !take_skipped(f->skip_entry, o->skipped))

@@ -84,6 +84,8 @@ static const struct argp_option options[] = {
      "milliseconds, or off (default: 100)", 0},
     {"slow-keys", OPT_SLOW_KEYS, NULL, 0,
      "keep keys and the beginnings of values in the slow log", 0},
+    {"script-threads-only", OPT_SCRIPT_THREADS_ONLY, NULL, 0,
+     "run even quick scripts on threads, never on an event loop", 0},
     {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
      "accept a file system on which fsync does not make data durable", 0},
     {"refused-data", OPT_REFUSED_DATA, "HOW", 0,

@@ -40,6 +40,7 @@
     X(LOG_FORMAT, log_format, "log-format", false)                             \
     X(SLOW_MS, slow_ms, "slow-ms", false)                                      \
     X(SLOW_KEYS, slow_keys, "slow-keys", false)                                \
+    X(SCRIPT_THREADS_ONLY, script_threads_only, "script-threads-only", false)  \
     X(UNSAFE_DISK, unsafe_disk, "unsafe-disk", false)                          \
     X(REFUSED_DATA, refused_data, "refused-data", false)                       \
     X(SKIP_ENTRY, skip_entry, "skip-entry", true)                              \

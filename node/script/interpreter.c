@@ -10,6 +10,7 @@
 
 enum {
     KEPT_BYTES = 8 << 20, /* of the state, between scripts */
+    LOOP_KEPT_BYTES = 1 << 20, /* a full collection cannot be interrupted */
     KEPT_SCRIPTS = 1024,
     KEPT_SCRATCH = 64 << 10,
 };
@@ -277,13 +278,18 @@ static int list_functions(lua_State *L)
 static void tidy(struct interpreter *i, bool stopped)
 {
     struct sandbox *s = &i->sandbox;
+    size_t kept = s->on_loop ? LOOP_KEPT_BYTES : KEPT_BYTES;
+    /* A loop runs no functions, whose variables a stop may leave half changed.
+     * For a script, a stop is like any other error. */
+    bool discard = s->spoiled || (stopped && !s->on_loop);
 
     s->context = NULL;
     lua_settop(s->L, 0);
-    if (!stopped && !s->spoiled && s->used > KEPT_BYTES)
+    if (!discard && s->used > (s->on_loop ? 2 * kept : kept)) {
         lua_gc(s->L, LUA_GCCOLLECT, 0);
-    if (stopped || s->spoiled || s->used > KEPT_BYTES ||
-        i->n_compiled > KEPT_SCRIPTS)
+        discard = s->used > kept;
+    }
+    if (discard || i->n_compiled > KEPT_SCRIPTS)
         sandbox_close(s);
     if (s->text.cap > KEPT_SCRATCH)
         buf_release(&s->text);

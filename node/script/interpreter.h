@@ -9,7 +9,7 @@
 #include "node/machine/calls/library_set.h"
 #include "node/machine/calls/script_context.h"
 
-/* Of the thread that runs it. */
+/* Of the thread that runs it, unless its tools watch the stack. */
 enum { INTERPRETER_STACK_BYTES = 16 << 20 };
 
 struct interpreter;

@@ -71,6 +71,8 @@ static int go_on(lua_State *L, size_t bytes)
     struct sandbox *s = sandbox_of(L);
     int n;
 
+    if (bytes > SCRIPT_CONTEXT_LOOP_BYTES)
+        sandbox_need_thread(L);
     sandbox_expect(L, bytes);
     s->grace = 2 * bytes + KEPT_BYTES;
     n = sandbox_guarded(L);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 /* One instruction may compare two strings of many MiB. */
-enum { HOOK_INSTRUCTIONS = 250, CHECK_STEPS = 16 };
+enum { HOOK_INSTRUCTIONS = 250, LOOP_HOOK_INSTRUCTIONS = 32, CHECK_STEPS = 16 };
 
 /* ---- limits ---- */
 
@@ -17,14 +17,22 @@ static void hook_every(lua_State *L, int instructions)
     lua_sethook(L, hook, LUA_MASKCALL | LUA_MASKCOUNT, instructions);
 }
 
+/* The size of a string bounds the time of an instruction. */
+static size_t block_max(const struct sandbox *s)
+{
+    return s->on_loop && !s->grace ? SCRIPT_CONTEXT_LOOP_BYTES
+                                   : SCRIPT_CONTEXT_SLOW_MEMORY;
+}
+
 static void *allocate(void *arg, void *old, size_t old_size, size_t size)
 {
     struct sandbox *s = arg;
 
     if (s->context && size > old_size &&
-        (size > SCRIPT_CONTEXT_SLOW_MEMORY ||
+        (size > block_max(s) ||
          s->used + size - old_size > s->limit + s->grace)) {
         script_context_out_of_memory(s->context);
+        s->spoiled = true; /* its own tables may be what cannot grow */
         return NULL;
     }
     s->used += size - old_size;
@@ -56,6 +64,14 @@ void sandbox_check(lua_State *L)
     lua_error(L);
 }
 
+void sandbox_need_thread(lua_State *L)
+{
+    if (!sandbox_of(L)->on_loop)
+        return;
+    script_context_stop(sandbox_of(L)->context, STATUS_INCOMPLETE, NULL);
+    sandbox_check(L);
+}
+
 void sandbox_step(lua_State *L)
 {
     if (++sandbox_of(L)->steps % CHECK_STEPS == 0)
@@ -65,11 +81,12 @@ void sandbox_step(lua_State *L)
 static void hook(lua_State *L, lua_Debug *where)
 {
     struct sandbox *s = sandbox_of(L);
+    int interval = s->on_loop ? LOOP_HOOK_INSTRUCTIONS : HOOK_INSTRUCTIONS;
 
     (void)where;
     s->running = L; /* where one goes on without a call, builtins.c tells */
-    if (lua_gethookcount(L) != HOOK_INSTRUCTIONS)
-        hook_every(L, HOOK_INSTRUCTIONS);
+    if (lua_gethookcount(L) != interval)
+        hook_every(L, interval);
     if (!s->context)
         return;
     s->grace = 0;
@@ -106,6 +123,7 @@ void sandbox_enter(struct sandbox *s, struct script_context *c)
     s->grace = 0;
     s->running = s->L;
     s->steps = 0;
+    s->on_loop = c->tools->on_loop;
     s->protocol = 2;
     s->random = rng_next(&c->rng);
     s->context = c;

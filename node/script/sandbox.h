@@ -32,6 +32,7 @@ struct sandbox {
     } library;
 
     /* Of the script at hand. */
+    bool on_loop;        /* as its tools say */
     bool read_only;
     int protocol;        /* as redis.setresp() has set it */
     uint64_t random;
@@ -61,6 +62,8 @@ void sandbox_check(lua_State *L);
  * passes. Lua's hash skips bytes of long strings, so one such step may have to
  * go by all strings that there are. */
 void sandbox_step(lua_State *L);
+/* Stop the script if it runs on an event loop. */
+void sandbox_need_thread(lua_State *L);
 /* So many more bytes are going to be needed. */
 void sandbox_expect(lua_State *L, size_t bytes);
 /* `size` more bytes at the end of the scratch `text`. */

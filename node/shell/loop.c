@@ -515,6 +515,17 @@ static void arm(struct loop *l)
     turns_within(&l->turns, instant_since(wake, node_now()).ms);
 }
 
+/* The results of scripts that ran on the loop take a second step, so that those
+ * of all groups share this turn's frames and its log sync. */
+static void step_turn(struct loop *l, struct event *e)
+{
+    loop_step(l, e);
+    if (l->shard && scripts_ran_inline(l)) {
+        e->now = node_now();
+        loop_step(l, e);
+    }
+}
+
 static void turn(void *loop)
 {
     struct loop *l = loop;
@@ -525,14 +536,14 @@ static void turn(void *loop)
     e.now = node_now();
     e.wall_ms = node_wall_ms();
     post_tell_full(l);
-    loop_step(l, &e);
+    step_turn(l, &e);
     if (l->index == 0) {
         links_turn(n);
         conn_set_flush(n->peer_conns); /* followers write while we do */
         conn_set_flush(l->conns);
         if (!disk_gathers(n) && disk_pump(n)) { /* what waited can go now */
             e.now = node_now();
-            loop_step(l, &e);
+            step_turn(l, &e);
         }
         conn_set_flush(n->peer_conns);
     }
@@ -542,6 +553,8 @@ static void turn(void *loop)
     conn_set_flush(l->conns);
     if (l->stores)
         stores_turn(l);
+    if (l->shard)
+        scripts_turn(l);
     arm(l);
 }
 

@@ -73,6 +73,7 @@ struct node_options {
     char admin_socket[108];       /* a path; "": none */
     int64_t slow_us;              /* the slow log's threshold; negative: off */
     bool slow_keys;               /* it keeps arguments */
+    bool script_threads_only;     /* no script runs on a loop */
     bool unsafe_disk;
     enum refused_data refused_data;
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX];

@@ -10,6 +10,7 @@
 #include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
+#include "node/shell/inline_scripts.h"
 #include "node/shell/libraries.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
@@ -51,6 +52,10 @@ struct scripts {
     atomic_uint kills;
     struct sources *sources;
     struct libraries *libraries;
+    struct per_loop {
+        struct inline_scripts *scripts; /* made when it is first needed */
+        bool ran;
+    } loops[LOOPS_MAX];                 /* each is used by its loop only */
 };
 
 static void pool_init(struct pool *p, struct scripts *all)
@@ -199,6 +204,7 @@ static void run_done(struct loop *to, struct post *p)
 {
     struct job *j = CONTAINER_OF(p, struct job, post);
 
+    to->meter.scripts_on_threads += j->script_run->done;
     tell(to, j->script_run);
     job_free(j);
 }
@@ -253,11 +259,59 @@ static bool calls_function(const struct script_run *r)
     return false;
 }
 
+static struct per_loop *own(const struct loop *l)
+{
+    return &l->node->scripts->loops[l->index];
+}
+
+/* False: a thread has to run it. */
+static bool run_inline(struct loop *l, struct store *store,
+                       struct script_run *r)
+{
+    struct store_reader reader = {.store = store,
+                                  .near = stores_inline_reads(l)};
+    struct per_loop *p = own(l);
+    enum inline_outcome outcome;
+
+    if (l->node->o.script_threads_only ||
+        instant_reached(node_now(), r->deadline))
+        return false;
+    if (!p->scripts)
+        p->scripts = inline_scripts_new(INLINE_SCRIPTS_BATCH_US);
+    outcome = inline_scripts_run(p->scripts, r, node_now_us().us,
+                                 store_reader_read, &reader);
+    store_reader_release(&reader);
+    l->meter.script_fallbacks += outcome == INLINE_ABORTED;
+    if (outcome != INLINE_DONE)
+        return false;
+    l->meter.scripts_on_loop += r->done;
+    p->ran = true;
+    tell(l, r);
+    return true;
+}
+
+bool scripts_ran_inline(struct loop *l)
+{
+    if (!own(l)->ran)
+        return false;
+    own(l)->ran = false;
+    return true;
+}
+
+void scripts_turn(struct loop *l)
+{
+    if (own(l)->scripts)
+        inline_scripts_turn(own(l)->scripts);
+}
+
 void scripts_evaluate(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
-    struct job *j = xmalloc(sizeof *j);
+    struct job *j;
 
+    if (store && run_inline(l, store, e->evaluate.script_run))
+        return;
+    j = xmalloc(sizeof *j);
     *j = (struct job){.post.run = run_done, .from = l,
                       .script_run = e->evaluate.script_run,
                       .view = store ? store_view_take(store) : NULL,
@@ -309,4 +363,8 @@ void scripts_stop(struct scripts *s)
     uv_mutex_unlock(&s->lock);
     pool_stop(&s->quick);
     pool_stop(&s->slow);
+    for (unsigned i = 0; i < LOOPS_MAX; i++) {
+        inline_scripts_free(s->loops[i].scripts);
+        s->loops[i].scripts = NULL;
+    }
 }

@@ -1,11 +1,14 @@
 """test_scripts.py - Lua scripts on clusters of real daemons."""
 import hashlib
+import os
 import threading
+from unittest import mock
 
 from cluster import Cluster, expect, wait_until
 from harness import test
 from real_servers import RealRedis
 from resp import Error, Resp
+from scrape import metric
 from test_backup import WAITING, ask, folder, remove
 from test_moves import over
 from test_users import guarded, is_error, redis_as
@@ -29,6 +32,53 @@ def fails(reply, words):
            f"{reply!r:.300} is no error with '{words}'")
 
 
+def also_on_threads(function):
+    """Registers a copy of a test in which no script runs on an event loop."""
+    def copy():
+        with mock.patch.dict(os.environ, COATCHECKD_SCRIPT_THREADS_ONLY="true"):
+            function()
+    copy.__name__ = function.__name__ + "_on_threads"
+    copy.__doc__ = function.__doc__
+    test(copy, full=True)
+    return function
+
+
+@test
+@also_on_threads
+def scripts_act_once_wherever_they_run():
+    """Breaks if quick scripts never run on the loop, or do so against the
+    setting; or if one that moves to a thread writes, publishes or is
+    counted twice."""
+    tails = ("", "for i = 1, 5e5 do end", "pcall(string.rep, 'x', 1e6)",
+             "redis.pcall('keys', '{n}*')")
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        r, listener = Resp(node.redis_port), Resp(node.redis_port)
+
+        def runs(**labels):
+            return metric(node, "coatcheck_script_runs_total", **labels)
+        listener.ask("SUBSCRIBE", "news")
+        same(r.ask("SET", "n", 0), "OK")
+        before = runs()
+        scripts = [("EVAL", "local n = redis.call('incr', KEYS[1]) "
+                    f"redis.call('publish', 'news', n) {tail} return n", 1, "n")
+                   for tail in tails]
+        same([r.ask(*script) for script in scripts], [1, 2, 3, 4])
+        same(runs() - before, 4)
+        same(r.pipeline(scripts), [5, 6, 7, 8])
+        same(r.pipeline([("MULTI",), *scripts, ("EXEC",)])[-1], [9, 10, 11, 12])
+        same([int(listener.read()[2]) for _ in range(12)], list(range(1, 13)))
+        same(listener.ask("PING"), [b"pong", b""])
+        fallbacks = metric(node, "coatcheck_script_fallbacks_total")
+        if "COATCHECKD_SCRIPT_THREADS_ONLY" in os.environ:
+            same((runs(place="loop"), fallbacks), (0, 0))
+        else:
+            expect(fallbacks, "the loop has aborted no batch")
+            before = runs(place="loop")
+            wait_until(lambda: r.ask("EVAL", ADD, 1, os.urandom(8)) == 1 and
+                       runs(place="loop") > before, 30, "one runs on the loop")
+
+
 class Adding(threading.Thread):
     """Pipelines of scripts, and plain INCRs between them, on three keys."""
 
@@ -50,6 +100,7 @@ class Adding(threading.Thread):
 
 
 @test
+@also_on_threads
 def scripts_count_exactly_while_leaders_die():
     """Breaks if a script is executed twice, on what has changed meanwhile or
     out of its pipeline's order; or if hot keys make it fail."""
@@ -81,6 +132,7 @@ def scripts_count_exactly_while_leaders_die():
 
 
 @test
+@also_on_threads
 def loaded_scripts_are_known_everywhere_until_they_are_flushed():
     """Breaks if EVALSHA depends on the node or on its memory; if users see
     where scripts are kept; or if a script's message is lost or doubled."""
@@ -147,6 +199,7 @@ def loaded_scripts_move_with_their_slots_and_come_back_from_backups():
 
 
 @test(full=True)
+@also_on_threads
 def endless_scripts_end_and_hold_up_nobody():
     """Breaks if a script keeps a thread, memory, other scripts or a node that
     is to stop; or if something of one that was ended is written."""
@@ -174,6 +227,7 @@ def endless_scripts_end_and_hold_up_nobody():
 
 
 @test
+@also_on_threads
 def scripts_have_the_rights_of_their_sender():
     """Breaks if keys that a script does not declare are anybody's, at whichever
     node it runs."""
@@ -208,6 +262,7 @@ DELETE_PAGE = ("local p = redis.call('scan', ARGV[1], 'match', 'old:*') "
 
 
 @test
+@also_on_threads
 def scripts_list_keys_atomically_beside_other_writes():
     """Breaks if keys come between a script's KEYS and its writes, if writes to
     other keys make it fail, or if its cursor is good only where it was made."""
@@ -346,6 +401,7 @@ COMMANDS = [("EVAL", source, 1, "k", "7") for source in (
 
 
 @test
+@also_on_threads
 def scripts_answer_as_in_redis():
     """Breaks if patterns, struct or cmsgpack, which are our own, cjson or the
     texts of errors differ from those of a real redis-server."""

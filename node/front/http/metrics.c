@@ -176,6 +176,13 @@ SOURCE(request_errors)
                    s->v->meter.errors[i]);
 }
 
+SOURCE(script_runs)
+{
+    expose(x, LABELS("place", "loop"), s->v->meter.scripts_on_loop);
+    expose(x, LABELS("place", "thread"), s->v->meter.scripts_on_threads);
+}
+
+NUMBER(script_fallbacks, v->meter.script_fallbacks)
 NUMBER(in_flight, v->meter.in_flight)
 
 SOURCE(forwarded)
@@ -413,6 +420,10 @@ static const struct metric metrics[] = {
      "Operations in progress."},
     {"coatcheck_forwarded_total", "counter", forwarded,
      "Operations that this node forwarded and another node answered."},
+    {"coatcheck_script_runs_total", "counter", script_runs,
+     "Completed script runs, by where they ran."},
+    {"coatcheck_script_fallbacks_total", "counter", script_fallbacks,
+     "Batches of scripts that an event loop aborted and gave to a thread."},
     {"coatcheck_slow_requests_total", "counter", slow_requests,
      "Requests that took at least as long as the slow log's threshold."},
     {"coatcheck_request_duration_seconds", "histogram", request_duration,

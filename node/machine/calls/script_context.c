@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/machine/calls/script_scan.h"
+#include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/call_level.h"
 #include "proto/call/key_event.h"
@@ -40,7 +41,7 @@ bool script_context_goes_on(struct script_context *c)
          : c->slow   ? SCRIPT_CONTEXT_SLOW_MS
                      : SCRIPT_CONTEXT_QUICK_MS))
         exceed(c, script_context_too_slow);
-    if (c->slow && t->killed(t->arg))
+    if ((c->slow || t->on_loop) && t->killed(t->arg))
         exceed(c, script_context_killed);
     return c->stop == STATUS_OK;
 }
@@ -131,6 +132,15 @@ static void keep(struct script_context *c, const struct call_words *w,
     c->adds |= w->kind->traits & CALL_ADDS;
 }
 
+static bool may_be_long(struct script_context *c, const struct call_words *w)
+{
+    struct operation o;
+
+    buf_clear(&c->value);
+    call_encode(w, 0, &c->value, &o);
+    return call_may_be_long(&o);
+}
+
 static enum status run_and_keep(struct script_context *c,
                                 const struct call_words *w, uint32_t chance,
                                 struct buf *answer)
@@ -140,6 +150,9 @@ static enum status run_and_keep(struct script_context *c,
 
     for (uint32_t i = 1; i < w->n; i++)
         bytes += w->words[i].size;
+    if (c->tools->on_loop &&
+        (bytes > SCRIPT_CONTEXT_LOOP_BYTES || may_be_long(c, w)))
+        return STATUS_INCOMPLETE;
     st = bytes > VALUE_BYTES_MAX
              ? STATUS_TOO_LARGE
              : scratch_host_run(c->draft, w, chance, c->clock_ms, answer);

@@ -16,6 +16,8 @@ enum {
     SCRIPT_CONTEXT_SLOW_MS = 5000,
     SCRIPT_CONTEXT_QUICK_MEMORY = 16 << 20, /* of the interpreter */
     SCRIPT_CONTEXT_SLOW_MEMORY = 64 << 20,
+    SCRIPT_CONTEXT_LOOP_MEMORY = 256 << 10,
+    SCRIPT_CONTEXT_LOOP_BYTES = 64 << 10, /* of a request, command or reply */
 };
 
 struct script_context;
@@ -26,11 +28,15 @@ struct script_context_tools {
     void *arg;
     /* Since the script run began. Asked very often. */
     uint64_t (*spent_ms)(void *arg);
-    /* Has SCRIPT KILL arrived? Asked as often, but only in slow contexts. */
+    /* Has SCRIPT KILL arrived? Asked as often, but only in slow contexts.
+     * With `on_loop`: must the script leave the loop? */
     bool (*killed)(void *arg);
     /* Bytes for a slow script on this node. Only its effects are logged, so
      * nodes may differ. 0: SCRIPT_CONTEXT_SLOW_MEMORY, SCRIPT_RUN_SLOW_BYTES */
     size_t lua_max, scratch_max;
+    /* A quick run on an event loop. It has lower limits, and stops with
+     * INCOMPLETE before anything that may take long or cannot be undone. */
+    bool on_loop;
 
     void *interpreter;
     /* Run an EVAL_SCRIPT and append its answer, unless the script context
@@ -111,6 +117,8 @@ script_context_slow_memory(const struct script_context_tools *tools)
 
 static inline size_t script_context_memory_max(const struct script_context *c)
 {
+    if (c->tools->on_loop)
+        return SCRIPT_CONTEXT_LOOP_MEMORY;
     return c->memory_max ? c->memory_max
            : c->slow     ? script_context_slow_memory(c->tools)
                          : SCRIPT_CONTEXT_QUICK_MEMORY;

@@ -11,6 +11,8 @@
 
 enum {
     COMMAND_BYTES = 128, /* what an entry has around an EXEC, at most */
+    LOOP_BYTES = 1 << 20, /* of the scratch host, with `on_loop` */
+    LOOP_PAGES = 256,
 };
 
 struct running {
@@ -268,6 +270,7 @@ void script_run_run(struct script_run *r,
                     const struct script_context_tools *tools)
 {
     struct running x = {.r = r, .tools = tools};
+    size_t quick_bytes = tools->on_loop ? LOOP_BYTES : SCRIPT_RUN_QUICK_BYTES;
     size_t slow_bytes =
         tools->scratch_max ? tools->scratch_max : SCRIPT_RUN_SLOW_BYTES;
 
@@ -279,8 +282,9 @@ void script_run_run(struct script_run *r,
         .read = read_record, .walk = walk, .owns = owns, .seen = seen,
         .arg = &x,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
-        .seed = r->seed, .pages_max = CALL_PAGES_MAX,
-        .bytes_max = r->slow ? slow_bytes : SCRIPT_RUN_QUICK_BYTES});
+        .seed = r->seed,
+        .pages_max = tools->on_loop ? LOOP_PAGES : CALL_PAGES_MAX,
+        .bytes_max = r->slow ? slow_bytes : quick_bytes});
     x.context = (struct script_context){.tools = tools,
                                         .draft = x.draft,
                                         .slow = r->slow,
@@ -308,4 +312,17 @@ void script_run_release(struct script_run *r)
     for (unsigned i = 0; i < r->n_writes; i++)
         buf_release(&r->writes[i]);
     free(r->writes);
+}
+
+void script_run_reset(struct script_run *r)
+{
+    for (unsigned i = 0; i < r->n; i++) {
+        buf_clear(&r->takes[i].exec);
+        buf_clear(&r->takes[i].messages);
+        r->takes[i].crosses = false; /* conclude() sets the other results */
+    }
+    buf_clear(&r->elsewhere);
+    r->done = 0;
+    r->logged = false;
+    r->next = STATUS_OK;
 }

@@ -78,8 +78,8 @@ struct script_run {
     unsigned done;
     bool logged;      /* those go to the log; else their answers are enough */
     /* The status of the next one. OK: it is left for another run. INCOMPLETE:
-     * it needs a slow run. BUSY: it has met a lock. Otherwise it is rejected
-     * with this status. */
+     * it needs a slow run, or with `on_loop` a thread. BUSY: it has met a lock.
+     * Otherwise it is rejected with this status. */
     enum status next;
     struct buf elsewhere; /* with CROSS_GROUP: see EVAL_ANYWHERE */
 
@@ -98,6 +98,8 @@ void script_run_run(struct script_run *r,
                     const struct script_context_tools *tools);
 /* Free what came of it. */
 void script_run_release(struct script_run *r);
+/* Discard what came of a run within one group, so that it can run again. */
+void script_run_reset(struct script_run *r);
 
 static inline struct slice take_answer(const struct take *t)
 {

@@ -101,6 +101,9 @@ void meter_merge(struct meter *to, const struct meter *from)
     for (unsigned i = 0; i < METER_LOGINS; i++)
         to->logins[i] += from->logins[i];
     to->denied += from->denied;
+    to->scripts_on_loop += from->scripts_on_loop;
+    to->scripts_on_threads += from->scripts_on_threads;
+    to->script_fallbacks += from->script_fallbacks;
     to->notifications_missing += from->notifications_missing;
     for (unsigned i = 0; i < METER_KINDS; i++)
         latency_buckets_merge(&to->requests[i], &from->requests[i]);

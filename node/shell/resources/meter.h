@@ -31,6 +31,8 @@ struct meter {
     uint64_t logins[METER_LOGINS];
     uint64_t denied; /* for lack of a login or of a right */
     uint64_t notifications_missing; /* gaps in keyspace notifications */
+    uint64_t scripts_on_loop, scripts_on_threads; /* runs with a result */
+    uint64_t script_fallbacks; /* batches that the loop has aborted */
     struct latency_buckets requests[METER_KINDS];
     struct latency_buckets apply; /* the writes of stores */
     struct latency_buckets sync;  /* the log's; on the main loop */

@@ -236,6 +236,11 @@ enum status stores_create(struct node *n, uint32_t group,
     return st;
 }
 
+struct inline_reads *stores_inline_reads(const struct loop *l)
+{
+    return &l->stores->near;
+}
+
 /* ---- effects ---- */
 
 static void want_flush(struct loop *l, uint32_t group)

@@ -31,6 +31,8 @@ MUST_CHECK enum status stores_open_apart(struct node *n, uint32_t group,
 MUST_CHECK enum status stores_create(struct node *n, uint32_t group,
                                      const struct write_set *set, char *error);
 struct store *stores_find(const struct loop *l, uint32_t group);
+/* For reading them on the loop. */
+struct inline_reads *stores_inline_reads(const struct loop *l);
 /* What its tables take, in memory and on disk; 0: there is none. */
 uint64_t stores_bytes(const struct loop *l, uint32_t group);
 /* Put another store in a group's place; gives the one it replaces. NULL: its

@@ -1,0 +1,42 @@
+/* inline_scripts.h - lets an event loop run a batch of quick scripts itself,
+ * which saves two thread switches and a view of the store.
+ *
+ * The loop cannot know in advance whether a batch is quick, so it tries. If a
+ * script exceeds a limit (of time or stack here, or of `on_loop` in
+ * script_context.h), all results are discarded and a thread runs the batch.
+ * Leaky buckets limit the time that such attempts waste, for each source and in
+ * total. See docs/decisions/0098.
+ *
+ * Each loop has one, used on its thread. */
+#ifndef NODE_SHELL_INLINE_SCRIPTS_H
+#define NODE_SHELL_INLINE_SCRIPTS_H
+
+#include "node/machine/calls/script_run.h"
+
+enum {
+    INLINE_SCRIPTS_BATCH_US = 1000,
+    INLINE_SCRIPTS_TURN_BATCHES = 4, /* a turn has time for so many full ones */
+};
+
+enum inline_outcome {
+    INLINE_DONE,
+    INLINE_SKIPPED, /* not tried */
+    INLINE_ABORTED, /* tried; the run is as it was before */
+};
+
+struct inline_scripts;
+
+/* A batch may take `batch_us` of CPU time. */
+struct inline_scripts *inline_scripts_new(uint64_t batch_us);
+/* NULL is legal. */
+void inline_scripts_free(struct inline_scripts *s);
+
+/* `read` returns INCOMPLETE for a record that only a thread may wait for. */
+enum inline_outcome inline_scripts_run(struct inline_scripts *s,
+                                       struct script_run *r, uint64_t now_us,
+                                       scratch_host_read *read, void *arg);
+
+/* A loop iteration has ended. */
+void inline_scripts_turn(struct inline_scripts *s);
+
+#endif
