@@ -65,9 +65,11 @@ instant node_now(void)
     return (instant){node_now_us().us / 1000u};
 }
 
+/* Unlike CLOCK_MONOTONIC, which libuv uses, this clock runs on while the
+ * machine is suspended. Leases depend on that. */
 wal_instant node_now_us(void)
 {
-    uint64_t us = (clock_ns(CLOCK_MONOTONIC) + shift_ns) / 1000u;
+    uint64_t us = (clock_ns(CLOCK_BOOTTIME) + shift_ns) / 1000u;
 
     last_us = (uint32_t)us;
     return (wal_instant){us};

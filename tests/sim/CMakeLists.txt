@@ -7,7 +7,7 @@ add_library(coat_sim STATIC
   cluster_start.c cluster_stream.c course.c disk.c disk_damage.c durable.c
   fail.c faults.c faults_disk.c faults_forge.c faults_loss.c faults_move.c
   faults_network.c faults_node.c faults_slots.c history.c homes.c invariants.c
-  lists.c mem_store.c model.c network.c planted.c promises.c restored.c
+  leases.c lists.c mem_store.c model.c network.c planted.c promises.c restored.c
   row_backup.c row_bank.c row_collection.c row_condition.c row_count.c
   row_cache.c
   row_evaluation.c row_expiry.c row_large.c row_leftover.c row_lock.c
@@ -68,6 +68,7 @@ planted_tests(
   node/core/jobs/members node/core/jobs/members_next node/core/jobs/recover
   node/core/jobs/spread node/core/jobs/tenancy node/core/jobs/verify
   node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce
+  node/core/peer/lease
   node/core/placement node/core/replica/snapshots node/core/request/blocked
   node/core/request/forward_term
   node/core/request/readpath node/core/request/replies

@@ -62,11 +62,17 @@ uint64_t cluster_random(struct cluster *c, uint64_t max)
 
 /* ---- clocks ---- */
 
-enum { MILLION = 1000000 };
+enum { MILLION = 1000000, WALL_PPM_MAX = 20000 };
+
+/* A stopped clock goes on at clock_world_ms. */
+static uint64_t running_for(const struct cluster *c, const struct sim_node *n)
+{
+    return c->now - MIN_OF(c->now, n->clock_world_ms);
+}
 
 instant cluster_clock(const struct cluster *c, const struct sim_node *n)
 {
-    uint64_t passed = c->now - n->clock_world_ms;
+    uint64_t passed = running_for(c, n);
     uint64_t rate = (uint64_t)(MILLION + n->drift_ppm);
 
     return (instant){n->clock_own_ms + passed * rate / MILLION};
@@ -91,9 +97,11 @@ enum { WALL_MS = 1000000 };
 
 uint64_t cluster_wall(const struct cluster *c, const struct sim_node *n)
 {
-    int64_t passed = (int64_t)(c->now - n->clock_world_ms);
+    int64_t passed = (int64_t)running_for(c, n);
+    int64_t ppm = MIN_OF(n->drift_ppm, (int64_t)WALL_PPM_MAX);
 
-    return (uint64_t)((int64_t)c->now + passed * n->drift_ppm / MILLION +
+    ppm = MAX_OF(ppm, -(int64_t)WALL_PPM_MAX);
+    return (uint64_t)((int64_t)c->now + passed * ppm / MILLION +
                       WALL_MS + n->wall_skew_ms);
 }
 
@@ -114,6 +122,14 @@ void cluster_drift(struct cluster *c, struct sim_node *n, int64_t ppm)
     n->clock_own_ms = cluster_clock(c, n).ms;
     n->clock_world_ms = c->now;
     n->drift_ppm = ppm;
+}
+
+void cluster_stop_clock(struct cluster *c, struct sim_node *n, uint64_t ms)
+{
+    cluster_say(c, "the clock of node %u stops", n->id);
+    n->clock_own_ms = cluster_clock(c, n).ms;
+    n->clock_world_ms = c->now + ms;
+    n->paused_until = MAX_OF(n->paused_until, c->now + ms);
 }
 
 /* ---- tasks: a heap by time, then by the order of asking ---- */

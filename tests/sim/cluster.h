@@ -168,7 +168,7 @@ struct sim_node {
     unsigned level;           /* that its program knows; 0: FEATURE_LEVEL */
     bool deaf;               /* what comes to it comes ever later */
     int64_t wall_skew_ms, wall_skew_max;
-    int64_t drift_ppm;        /* of its clocks, monotonic and wall */
+    int64_t drift_ppm;        /* of its clocks; of the wall clock 2% at most */
     uint64_t clock_world_ms, clock_own_ms; /* since when; what it was then */
     unsigned crash_after;     /* dies in front of this effect; 0: does not */
 
@@ -224,6 +224,9 @@ struct cluster_options {
     size_t copy_bytes;       /* of a page of what moves with them, at most;
                                 0: as many as are asked for */
     bool addresses;          /* nodes change their addresses (addresses.h) */
+    bool leases;             /* leases.h; clock rates differ widely */
+    bool clocks_stop;        /* during some pauses */
+    unsigned election_ms;    /* 0: the default */
     bool uneven;             /* each start has caches of another size */
     unsigned level;          /* of the cluster's features; 0: all we know */
     bool restoring;          /* it waits for a backup */
@@ -364,6 +367,8 @@ uint64_t cluster_wall_max(const struct cluster *c, const struct sim_node *n);
 /* Set it ahead, or back. */
 void cluster_skew(struct sim_node *n, int64_t ms);
 void cluster_drift(struct cluster *c, struct sim_node *n, int64_t ppm);
+/* Pause the node, and hide that from its monotonic clock. */
+void cluster_stop_clock(struct cluster *c, struct sim_node *n, uint64_t ms);
 struct sim_node *cluster_node(struct cluster *c, uint32_t id);
 /* Is it no member, or none that others may talk to? */
 static inline bool cluster_is_out(const struct sim_node *n)

@@ -373,6 +373,7 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
             c->o.entry_bytes ? c->o.entry_bytes : SEGMENT_BYTES / 2,
         .group_flush_bytes = c->o.flush_bytes,
         .node_flush_bytes = c->o.flush_bytes * 2,
+        .election = MS(c->o.election_ms),
         .log_trailing = c->o.trailing,
         .recent_bytes_max = c->o.recent_bytes,
         .view_bytes_max = c->o.view_bytes,

@@ -91,6 +91,20 @@ static void draw_lull(struct course *x, uint64_t seed)
         x->lull_ms = 4000 + (unsigned)rng_below(&rng, 12000);
 }
 
+/* With a short election timeout, only promises protect a lease. Without leases,
+ * a clock may even stop. */
+static void draw_leases(struct course *x, uint64_t seed)
+{
+    struct rng rng;
+
+    rng_init(&rng, seed * 0xd1342543de82ef95u + 101);
+    x->o.leases = rng_below(&rng, 2);
+    if (rng_below(&rng, 3))
+        return;
+    x->o.election_ms = x->o.leases ? 200 : 0;
+    x->o.clocks_stop = !x->o.leases;
+}
+
 /* Where disks may be damaged a replica that goes might be one too many. The
  * stream is one that leaves the seeds of planted.txt as they were. */
 static void draw_moves(struct course *x, uint64_t seed, bool always)
@@ -236,6 +250,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     draw_more(&x, seed);
     draw_newest(&x, seed);
     draw_lull(&x, seed);
+    draw_leases(&x, seed);
     if (what == WANDER_TYPES)
         what = draw_types(&x, seed);
     else if (what == WANDER_ACROSS || what == WANDER_EVICT)
@@ -554,7 +569,9 @@ static void storm(struct trial *t, unsigned ms)
     verify(t, true);
     clients_run(&t->clients);
     rows_run(&t->rows);
+    t->leases.storm = true;
     trial_run(t, ms);
+    t->leases.storm = false;
     calm(t);
 }
 
@@ -592,6 +609,8 @@ void course_run(struct trial *t, const struct course *x)
     t->faults.n_skip = x->n_skip;
     t->faults.only = x->losses;
     trial_init(t, &x->o);
+    if (x->o.leases)
+        leases_switch(&t->leases, &t->c);
     t->clients.n = x->clients;
     t->clients.depth = x->depth;
     t->clients.pause_max = x->pause_max;

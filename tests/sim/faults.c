@@ -102,6 +102,8 @@ void rise_later(struct happening *h, struct sim_node *n)
 {
     uint64_t ms = draw(h, 4) ? 50 + draw(h, 1500) : 50 + draw(h, 8000);
 
+    if (h->c->o.leases && !draw(h, 2)) /* while its promises last */
+        ms = 1 + draw(h, 200);
     cluster_later(h->c, NULL, ms, rise, n);
 }
 

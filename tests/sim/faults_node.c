@@ -81,6 +81,8 @@ static void stand_still(struct cluster *c, struct sim_loop *none UNUSED,
     }
     cluster_say(c, "pause node %u for %u", p->node->id, (unsigned)p->ms);
     p->node->paused_until = MAX_OF(p->node->paused_until, c->now + p->ms);
+    if (c->o.clocks_stop && draw(&p->h, 1))
+        cluster_stop_clock(c, p->node, p->ms);
     free(p);
 }
 
@@ -109,7 +111,10 @@ void fault_clock(struct happening *h)
     if (n->place + 1 == h->c->o.nodes && h->c->o.nodes >= 3 && !draw(h, 2))
         ms = INT64_C(366) * 24 * 3600 * 1000;
     cluster_skew(n, ms);
-    cluster_drift(h->c, n, (int64_t)draw(h, 40000) - 20000);
+    /* Rates of 0.87 and 1.15 are just within what leases assume. */
+    cluster_drift(h->c, n,
+                  h->c->o.leases ? (int64_t)draw(h, 4) * 70000 - 130000
+                                 : (int64_t)draw(h, 40000) - 20000);
     cluster_say(h->c, "clock of node %u: %d ms, %d ppm", n->id,
                 (int)n->wall_skew_ms, (int)n->drift_ppm);
 }

@@ -11,6 +11,7 @@ static void on_stepped(void *arg, struct sim_loop *l)
 {
     invariants_stepped(&((struct trial *)arg)->invariants, l);
     promises_stepped(&((struct trial *)arg)->promises, l);
+    leases_stepped(&((struct trial *)arg)->leases, l->cluster, l);
 }
 
 static void on_applying(void *arg, struct sim_node *n, struct sim_replica *r)
@@ -134,6 +135,7 @@ void trial_init(struct trial *t, const struct cluster_options *o)
     homes_init(&t->homes, &t->c);
     t->clients = (struct clients){0};
     t->rows = (struct rows){0};
+    t->leases = (struct leases){0};
     cluster_init(&t->c, o, &judge);
     if (o->moves)
         steward_begin(&t->c);

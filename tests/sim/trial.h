@@ -8,6 +8,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/invariants.h"
+#include "tests/sim/leases.h"
 #include "tests/sim/promises.h"
 #include "tests/sim/rows.h"
 
@@ -19,6 +20,7 @@ struct trial {
     struct promises promises;
     struct faults faults;
     struct homes homes;
+    struct leases leases;
     struct rows rows; /* nobody, until rows_init() */
 };
 

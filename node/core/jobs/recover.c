@@ -153,6 +153,7 @@ void recover_turn(struct shard *s, struct replica *r, struct effects *fx)
         mover_look(s, s->now);
     if (!recover_waits(s, r) || r->settle == UINT64_MAX || !mover_leads(r) ||
         !instant_reached(s->now, r->jobs->recover_again) ||
+        group_promised(r->raft, s->now) || /* a lost leader's lease may last */
         !tell_keyspaces(s, r, fx))
         return;
     if (r->group)

@@ -7,6 +7,7 @@
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/move/mover.h"
+#include "node/core/peer/lease.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/readpath.h"
@@ -96,6 +97,7 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     if (message_decode(body, &m) != STATUS_OK)
         return false;
     quiesce_vouch(s, r);
+    lease_enforce(s, r);
     if (group_receive(r->raft, s->now, m, &s->raft_fx) == STATUS_BAD_MESSAGE)
         log_warn("raft_message_refused", "group=%u node=%u type=%d", h.group,
                  p->node, (int)h.type);
@@ -148,6 +150,10 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return mover_on_item(s, p, body, fx);
     case ITEM_PULSE:
         return quiesce_on_pulse(s, p, body);
+    case ITEM_BIND:
+        return lease_on_bind(s, p, body);
+    case ITEM_BOUND:
+        return lease_on_bound(s, p, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

@@ -38,6 +38,8 @@ enum item_type {
                      GOSSIP_PULSES */
     ITEM_ACCESS_ASK,  /* users and roles: jobs/users.h. Level 4, both */
     ITEM_ACCESS_DATA,
+    ITEM_BIND,  /* leader leases: lease.h. Level 6, both */
+    ITEM_BOUND,
 };
 
 enum { ITEM_HEADER_BYTES = 8 };
@@ -85,6 +87,12 @@ void forward_reply_encode(struct buf *out, uint64_t id, uint32_t refused,
                           const struct reply *r);
 bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
                           struct reply *out);
+
+/* PULSE: u64 series | with leases, to programs of level 6: u64 send time ms |
+ * u64 number of the support that the sender grants, or 0 | u64 send time of the
+ * last pulse that this support covers.
+ * BIND: u32 group | u64 the follower's replica | u64 term | u64 support number.
+ * BOUND: the same bytes, if the follower agrees; a refusal is not sent. */
 
 /* GOSSIP: u64 map epoch | u64 wall clock ms | u32 n | n x {u32 group, u64
  * term}: the groups that the sender leads. A row with group GOSSIP_DISK_FULL,

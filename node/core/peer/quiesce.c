@@ -1,6 +1,7 @@
 /* quiesce.c - see quiesce.h. */
 #include "node/core/peer/quiesce.h"
 
+#include "node/core/peer/lease.h"
 #include "node/core/shard_state.h"
 
 /* ---- pulses that go out ---- */
@@ -14,7 +15,7 @@ static bool wants_pulse(const struct shard *s, const struct peer *p)
 void quiesce_turn(struct shard *s)
 {
     uint64_t every = s->o.heartbeat.ms;
-    uint8_t body[8];
+    uint8_t body[8 + LEASE_PULSE_BYTES];
 
     if (!instant_reached(s->now, s->next_pulse))
         return;
@@ -24,9 +25,12 @@ void quiesce_turn(struct shard *s)
         return;
     }
     put_u64(body, s->series);
-    for (unsigned i = 0; i < s->n_peers; i++)
-        if (wants_pulse(s, &s->peers[i]))
-            peers_tell(&s->peers[i], ITEM_PULSE, slice_of(body, sizeof body));
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct peer *p = &s->peers[i];
+        if (wants_pulse(s, p))
+            peers_tell(p, ITEM_PULSE,
+                       slice_of(body, 8 + lease_pulse(s, p, body + 8)));
+    }
 }
 
 instant quiesce_wake_at(const struct shard *s)
@@ -69,11 +73,12 @@ static void series_ends(struct shard *s, struct peer *p)
         if (s->replicas[i]->raft && s->replicas[i]->rest.node == p->node)
             quiesce_vouch(s, s->replicas[i]);
     p->pulses.since = (instant){0};
+    lease_end_support(s, p);
 }
 
 bool quiesce_on_pulse(struct shard *s, struct peer *p, struct slice body)
 {
-    if (body.size != 8)
+    if (body.size != 8 && body.size != 8 + LEASE_PULSE_BYTES)
         return false;
     if (!p->pulses.since.ms || p->pulses.series != get_u64(body.data)) {
         series_ends(s, p);
@@ -81,6 +86,7 @@ bool quiesce_on_pulse(struct shard *s, struct peer *p, struct slice body)
         p->pulses.since = s->now;
     }
     p->pulses.last = s->now;
+    lease_on_pulse(s, p, slice_of(body.data + 8, body.size - 8));
     return true;
 }
 
@@ -191,6 +197,7 @@ bool quiesce_timer(struct shard *s, struct replica *r)
     bool rested = r->rest.rests;
 
     if (r->role != GROUP_LEADER) {
+        lease_enforce(s, r);
         quiesce_vouch(s, r);
         r->deadline = group_deadline(r->raft);
         return !instant_reached(s->now, r->deadline);

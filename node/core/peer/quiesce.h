@@ -14,8 +14,9 @@
  * failure is detected just as quickly.
  *
  * Safety does not depend on this. A wrong pulse delays an election by at most
- * 15 s, and reads are confirmed by rounds (rounds.h). Earlier releases neither
- * receive nor send pulses, so their groups never quiesce. */
+ * 15 s, and reads are confirmed by rounds (rounds.h) or leases (lease.h).
+ * Earlier releases neither receive nor send pulses, so their groups never
+ * quiesce. */
 #ifndef NODE_CORE_PEER_QUIESCE_H
 #define NODE_CORE_PEER_QUIESCE_H
 

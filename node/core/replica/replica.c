@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/peer/lease.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
@@ -224,6 +225,9 @@ void replica_start(struct shard *s, struct replica *r,
     replica_forget_failures(r);
     r->restart_at = INSTANT_NEVER;
     r->raft = group_new(&options);
+    /* Promises are not stored, and the map may be older than the last one. */
+    if (!PLANTED(LEASE_VOTES_AT_START))
+        group_promise(r->raft, instant_add(s->now, MS(LEASE_PROMISE_MS)));
     if (group_start(r->raft, s->now, &o->raft, &s->raft_fx) != STATUS_OK) {
         group_effects_clear(&s->raft_fx);
         replica_stop(s, r, REPLICA_QUARANTINED,

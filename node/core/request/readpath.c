@@ -7,6 +7,7 @@
 #include "node/core/backup_barrier.h"
 #include "node/core/jobs/users.h"
 #include "node/core/move/mover.h"
+#include "node/core/peer/lease.h"
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/blocked.h"
 #include "node/core/request/replies.h"
@@ -334,15 +335,16 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
     struct reads *q = &r->reads;
     uint64_t index;
     unsigned needed;
-    bool forwarded;
+    enum confirmed_by by;
 
     if (!r->raft || r->role != GROUP_LEADER || !q->next.n || q->asking.n ||
         !group_read_index(r->raft, &index) || !note_due(s, r, index))
         return; /* marked again when that changes */
-    forwarded = reads_all_confirmed(q);
-    s->counts.reads[forwarded ? CONFIRMED_BY_FORWARD : CONFIRMED_BY_ROUND] +=
-        q->next.n;
-    needed = forwarded || PLANTED(READ_UNCONFIRMED)
+    by = reads_all_confirmed(q) ? CONFIRMED_BY_FORWARD
+         : lease_covers(s, r)   ? CONFIRMED_BY_LEASE
+                                : CONFIRMED_BY_ROUND;
+    s->counts.reads[by] += q->next.n;
+    needed = by != CONFIRMED_BY_ROUND || PLANTED(READ_UNCONFIRMED)
                  ? 0
                  : members_quorum(group_members(r->raft)) - 1;
     reads_start(q, s->now, index, group_term(r->raft), needed);

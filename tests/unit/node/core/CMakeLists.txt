@@ -11,7 +11,7 @@ coat_unit_tests(
   move/mover move/restore
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot
-  peer/inbox peer/peers peer/quiesce peer/rejoin
+  peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin
   replica/apply replica/damaged_sender replica/inspect replica/replica
   replica/snapshots replica/switch
   request/blocked request/large_write request/propose request/readpath
