@@ -150,6 +150,7 @@ void founding_status_encode(const struct founding_status *m, struct buf *out)
     SET_NUMBER(f, has_admin, m->has_admin);
     SET_BYTES(f, plan, m->plan);
     SET_NUMBER(f, ready, m->ready);
+    SET_NUMBER(f, threads, m->threads);
     pack(&f.base, out);
 }
 
@@ -165,7 +166,8 @@ enum status founding_status_decode(struct slice bytes,
         *m = (struct founding_status){
             .zone = borrow(bytes, f->zone), .weight = f->weight,
             .map = borrow(bytes, f->map), .has_admin = f->has_admin,
-            .plan = borrow(bytes, f->plan), .ready = f->ready};
+            .plan = borrow(bytes, f->plan), .ready = f->ready,
+            .threads = f->threads};
     return finish(&a, f);
 }
 

@@ -51,6 +51,7 @@ static enum status read_node(struct founder *f, const struct node_status *s)
     row->weight = x.weight;
     f->answered = true;
     f->level = s->level;
+    f->threads = x.threads;
     f->uptime_ms = s->uptime_ms;
     f->has_admin = x.has_admin;
     f->ready = x.ready;
@@ -313,9 +314,40 @@ enum status founding_advance(enum init_state *state, enum init_step step)
 
 /* ---- the first map ---- */
 
-static unsigned groups_of(const struct map_plan *plan, unsigned nodes)
+static uint64_t threads_of(const struct founder *v, unsigned n)
 {
-    return plan->data_groups ? plan->data_groups : 2 * nodes;
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < n; i++)
+        sum += MAX_OF(v[i].threads, 1u);
+    return sum;
+}
+
+static unsigned groups_of(const struct map_plan *plan, const struct founder *v,
+                          unsigned n)
+{
+    uint64_t threads = MIN_OF(threads_of(v, n), (uint64_t)GROUP_COUNT_MAX);
+
+    return plan->data_groups ? plan->data_groups
+                             : MAX_OF((unsigned)threads, 2 * n);
+}
+
+static int compare_leaders(const void *x, const void *y)
+{
+    const struct map_group *a = x, *b = y;
+
+    if (a->replicas[0].node != b->replicas[0].node)
+        return a->replicas[0].node < b->replicas[0].node ? -1 : 1;
+    return a->id < b->id ? -1 : a->id > b->id;
+}
+
+/* Give the groups that a node leads consecutive IDs. A group runs on the loop
+ * of its ID modulo the number of loops, so they are even for any number. */
+static void number_groups_by_leader(struct cluster_map *m)
+{
+    qsort(m->groups + 1, m->n_groups - 1, sizeof *m->groups, compare_leaders);
+    for (unsigned g = 1; g < m->n_groups; g++)
+        m->groups[g].id = g;
 }
 
 enum status founding_map(const struct founder *v, unsigned n,
@@ -328,7 +360,7 @@ enum status founding_map(const struct founder *v, unsigned n,
 
     plan.nodes = rows;
     plan.n_nodes = n;
-    plan.data_groups = groups_of(&plan, n);
+    plan.data_groups = groups_of(&plan, v, n);
     plan.level = FEATURE_LEVEL;
     for (unsigned i = 0; i < n; i++) {
         rows[i] = v[i].row;
@@ -345,6 +377,8 @@ enum status founding_map(const struct founder *v, unsigned n,
         *why = "initial-admin-password-file requires this release on all nodes";
     else
         st = map_initial(&plan, out, why);
+    if (st == STATUS_OK && threads_of(v, n) > n)
+        number_groups_by_leader(*out);
     if (st == STATUS_OK && has_admin)
         (*out)->access_epoch = INITIAL_ACCESS_EPOCH;
     free(rows);
@@ -361,7 +395,7 @@ void founding_describe(const struct founder *v, unsigned n,
         set ^= get_u64(v[i].row.directory);
     snprintf(text, FOUNDING_PLAN_SIZE,
              "%u founders (set %016" PRIx64 "), %u groups, %u replicas, %s "
-             "initial admin", n, set, groups_of(plan, n),
+             "initial admin", n, set, groups_of(plan, v, n),
              plan->replicas ? plan->replicas : 3, has_admin ? "an" : "no");
 }
 

@@ -24,7 +24,7 @@ enum {
 /* See client.proto, Founding. The decoder borrows from its input. */
 struct founding_status {
     struct slice zone, map, plan;
-    uint32_t weight;
+    uint32_t weight, threads;
     bool has_admin, ready;
 };
 
@@ -39,6 +39,7 @@ struct founder {
     bool answered;                 /* if false, the rest is zero */
     struct map_node row;
     unsigned level;
+    unsigned threads;              /* 0: not reported */
     uint64_t uptime_ms;
     enum init_state state;         /* BLANK to ACTIVE */
     uint8_t cluster[ID_BYTES];     /* unless BLANK */
@@ -77,7 +78,8 @@ struct founding_action founding_next(const struct founder *v, unsigned n,
                                      bool declared);
 
 /* map_initial() for these founders. `plan` gives the cluster ID, `restoring`,
- * and the numbers of groups and replicas (0: the default). */
+ * and the numbers of groups and replicas (0: the default). The default is one
+ * group for each thread, and at least twice as many as there are founders. */
 MUST_CHECK enum status founding_map(const struct founder *v, unsigned n,
                                     struct map_plan plan,
                                     struct cluster_map **out, const char **why);

@@ -24,7 +24,7 @@
 /* ---- arguments ---- */
 
 struct init_args {
-    unsigned groups;   /* 0: by the number of nodes */
+    unsigned groups;   /* 0: by the nodes and their threads */
     unsigned replicas; /* 0: min(3, nodes) */
     bool for_restore;
 };
@@ -33,7 +33,8 @@ enum { KEY_FOR_RESTORE = 300 };
 
 static const struct argp_option init_options[] = {
     {"groups", 'g', "N", 0,
-     "Number of data groups, 1 to 1024 (default: two per node)", 0},
+     "Number of data groups, 1 to 1024 (default: one per thread, and at least "
+     "two per node)", 0},
     {"replicas", 'r', "R", 0,
      "Replicas of each group, at most one per node (default: 3, or as many as "
      "there are nodes)", 0},

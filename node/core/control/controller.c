@@ -307,6 +307,16 @@ static unsigned add_stillborn(const struct shard *s, uint64_t clock_ms,
     return n;
 }
 
+/* From the hello of the present connection: a restart may change it. */
+static unsigned loops_of(const struct shard *s, uint32_t node)
+{
+    const struct peer *p = peers_with(s, node, 0);
+
+    if (node == s->o.node)
+        return s->o.shards;
+    return p && p->up[CHANNEL_CONTROL] ? p->shards : 0;
+}
+
 struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
 {
     const struct controller *c = s->jobs->controller;
@@ -320,7 +330,8 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
             .heard_ms = by_clock(s, clock_ms - MIN_OF(clock_ms,
                                                       c->nodes[i].before_ms),
                                  c->nodes[i].at),
-            .free_bytes = c->nodes[i].free_bytes};
+            .free_bytes = c->nodes[i].free_bytes,
+            .loops = loops_of(s, c->nodes[i].node)};
     find_hidden(s, nodes);
     for (unsigned i = 0; i < c->n_groups; i++) {
         groups[i] = c->groups[i].facts;

@@ -3,6 +3,7 @@
 #include "node/core/control/planner.h"
 
 #include "node/core/control/balance.h"
+#include "node/core/control/leader_spread.h"
 #include "node/core/control/planner_groups.h"
 #include "proto/base/planted.h"
 #include "proto/base/sorted.h"
@@ -516,18 +517,19 @@ static struct plan balance(struct thought *t)
 
 static struct plan leaders(struct thought *t)
 {
-    for (unsigned i = 0; i < t->map->n_groups; i++) {
+    struct map_change c = {.kind = MAP_REPLICA_FIRST, .epoch = t->map->epoch};
+    /* First, or balance_leader() could undo half of a swap. */
+    const struct map_replica *r = leader_spread_next(&t->places, &c.group);
+
+    for (unsigned i = 0; !r && i < t->map->n_groups; i++) {
         const struct map_group *g = &t->map->groups[i];
-        const struct map_replica *r =
-            is_settled(g) ? balance_leader(&t->places, g) : NULL;
-        struct map_change c = {.kind = MAP_REPLICA_FIRST, .group = g->id,
-                               .epoch = t->map->epoch};
-        if (!r)
-            continue;
-        c.replica = r->id;
-        return change(c, PLAN_LEADERS);
+        r = is_settled(g) ? balance_leader(&t->places, g) : NULL;
+        c.group = g->id;
     }
-    return (struct plan){0};
+    if (!r)
+        return (struct plan){0};
+    c.replica = r->id;
+    return change(c, PLAN_LEADERS);
 }
 
 static struct plan bytes(struct thought *t)

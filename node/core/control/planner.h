@@ -46,6 +46,7 @@ struct node_facts {
     bool hidden;         /* less than half of the nodes hear it, itself among
                             them: a replica there would wait for the others */
     bool alone;          /* nobody else hears it: it is down, or cut off */
+    unsigned loops;      /* its event loops; 0: unknown */
 };
 
 /* What the leader of a group says of one of its replicas. */

@@ -26,7 +26,7 @@ coat_unit_tests(
   budget effects placement shard_lookup
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check
-  control/space
+  control/leader_spread control/space
   jobs/eviction/eviction_plan jobs/members_next
   move/move_message move/move_pages
   order/chains order/deferred
