@@ -172,15 +172,20 @@ is_blank() { # N
         tail -n 1) == *state=blank* ]]
 }
 
+# The daemon's rule, applied to each node's share of the machine's cores.
+node_threads() {
+    local half
+    half=$(($(nproc) / nodes / 2))
+    echo "${COATCHECKD_THREADS:-$((half < 1 ? 1 : half > 4 ? 4 : half))}"
+}
+
 # Start node N in the background; its output goes to its log. Does not wait.
 # With `join` set it asks these nodes to be let into their cluster.
 start_node() { # N
     local dir threads tls
     dir=$(node_dir "$1")
     mkdir -p "$dir/data"
-    # The nodes share the machine's cores.
-    threads=$(($(nproc) / nodes))
-    threads=$((threads < 1 ? 1 : threads > 16 ? 16 : threads))
+    threads=$(node_threads)
     certify_node "$1"
     touch "$dir/log"
     log_start=$(stat -c %s "$dir/log")

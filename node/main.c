@@ -12,6 +12,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/loop.h"
+#include "node/shell/resources/threads.h"
 #include "node/shell/security/initial_admin.h"
 #include "node/shell/security/plaintext_check.h"
 #include "node/shell/systemd.h"
@@ -45,6 +46,7 @@ static bool check_password(const char *path)
 int main(int argc, char **argv)
 {
     char error[CERTIFICATES_ERROR_SIZE];
+    struct threads_choice threads;
     struct config c;
     int rv;
 
@@ -71,10 +73,13 @@ int main(int argc, char **argv)
 #endif
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN); /* until there is a loop to answer it */
+    threads = threads_configure(&c.node);
     log_writer_open(STDERR_FILENO);
     log_writer_use_json(c.log_json);
     log_set(log_writer_line, c.log_level);
     log_versions();
+    log_info("threads", "count=%u cores=%u reason=%s", threads.loops,
+             threads.cores, threads.reason);
     settings_warn_of_unknown();
     systemd_starting(SYSTEMD_PATIENCE);
     node_clock_shift();

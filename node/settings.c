@@ -122,13 +122,13 @@ static const struct argp_option options[] = {
      "128)", 0},
     {"threads", OPT_THREADS, "N", 0,
      "number of event loop threads; each serves a share of the groups "
-     "(default: 1)", 0},
+     "(default: half of the available cores, from 1 to 4)", 0},
     {"founders", OPT_FOUNDERS, "HOST:PORT,...", 0,
      "client addresses of the nodes that form the cluster once all of them are "
      "running and empty; give the same list to all nodes", 0},
     {"initial-groups", OPT_INITIAL_GROUPS, "N", 0,
-     "number of data groups that the founders create (default: two per "
-     "founder)", 0},
+     "number of data groups that the founders create (default: one per "
+     "thread, and at least two per founder)", 0},
     {"initial-replicas", OPT_INITIAL_REPLICAS, "N", 0,
      "replicas of each group that the founders create (default: 3, or as many "
      "as there are founders)", 0},

@@ -19,7 +19,7 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
-  mem_limit: ${COAT_MEMORY:-1g}
+  mem_limit: ${COAT_MEMORY:-1g} # a node runs at most one thread per GiB
   restart: unless-stopped
   stop_grace_period: 30s
 

@@ -9,6 +9,7 @@
 #include "node/front/logins.h"
 #include "node/shell/doors.h"
 #include "node/shell/post.h"
+#include "node/shell/resources/threads.h"
 #include "proto/base/log.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
@@ -212,7 +213,7 @@ static void thin_out(struct authorizer *g)
     unsigned most = MIN_OF((unsigned)STRANGERS_MAX, n->files.native / 2);
     struct pass *p, *next;
 
-    most = MAX_OF(most / n->n_loops, 1u);
+    most = MAX_OF(most / threads_for_clients(n->n_loops), 1u);
     for (p = TAILQ_FIRST(&g->strangers); p && g->n_strangers > most; p = next) {
         next = TAILQ_NEXT(p, in_strangers);
         if (g->l->ticks - p->since < STRANGER_GRACE_TICKS)

@@ -53,6 +53,8 @@ def setup(build, options=()):
     are each daemon's, before its own."""
     global _root, _options
     _options = options
+    # The same on any machine. A test's own --threads wins.
+    os.environ.setdefault("COATCHECKD_THREADS", "1")
     for base, _, files in os.walk(build):
         for name in ("coatcheckd", "coatcheckd_failpoints", "coatcheck",
                      "hammer", "recorder", "ledger", "candidate",

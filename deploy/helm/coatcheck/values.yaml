@@ -12,7 +12,8 @@ image:
 # The number of nodes: at least `replicationFactor`, or 1 for development.
 replicas: 3
 
-# These two apply only when the cluster is formed.
+# These two apply only when the cluster is formed. Use at least one group for
+# each thread in the cluster.
 groups: 6
 replicationFactor: 3
 
@@ -20,7 +21,9 @@ replicationFactor: 3
 settings:
   log-format: json
 
-# The node sizes its caches by the memory limit.
+# The node sizes its caches by the memory limit. It runs one thread for each two
+# cores and each GiB of its limits, up to four. CPU requests do not count:
+# without a CPU limit, it sees all cores. `settings.threads` overrides this.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}

@@ -16,6 +16,7 @@
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/threads.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "rpc/listener.h"
@@ -455,18 +456,20 @@ static bool start_listening(struct loop *l, char *error)
     struct listener_options o = {
         .address = n->o.client_listen,
         .conns_max = native_places(l),
-        .share = n->n_loops == 1 ? LISTENER_ALONE
-                 : l->index      ? LISTENER_NEXT
-                                 : LISTENER_FIRST,
+        .share = threads_listener_share(n->n_loops, l->index),
         .tls = certificates_accepting(l, TLS_PORT_NATIVE),
     };
 
     native_name_limit(native_of(l));
     o.refusal = buf_slice(&native_of(l)->refusal);
-    native_of(l)->listener =
-        listener_new(l->uv, &o, on_accept, native_of(l), error);
-    if (!native_of(l)->listener || l->index || !n->o.admin_socket[0])
-        return native_of(l)->listener != NULL;
+    if (threads_accepts_clients(n->n_loops, l->index)) {
+        native_of(l)->listener =
+            listener_new(l->uv, &o, on_accept, native_of(l), error);
+        if (!native_of(l)->listener)
+            return false;
+    }
+    if (l->index || !n->o.admin_socket[0])
+        return true;
     native_of(l)->socket =
         pipe_listen(l->uv, n->o.admin_socket, on_local, native_of(l), error);
     return native_of(l)->socket != NULL;

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "node/shell/resources/threads.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "rpc/types.h"
@@ -23,8 +24,9 @@ enum {
 static unsigned clients_max(const struct loop *l)
 {
     const struct node *n = l->node;
+    unsigned loops = threads_for_clients(n->n_loops);
 
-    return (n->files.native + n->n_loops - 1) / n->n_loops;
+    return (n->files.native + loops - 1) / loops;
 }
 
 bool native_is_full(const struct native *d)

@@ -1,6 +1,7 @@
 /* listen.c - see listen.h. */
 #include "node/front/redis/listen.h"
 
+#include "node/shell/resources/threads.h"
 #include "rpc/listener.h"
 
 const struct address *redis_listen_address(const struct loop *l,
@@ -26,14 +27,13 @@ static bool listen_at(struct loop *l, enum redis_port port, char *error)
     struct redis *d = redis_of(l);
     const struct listener_options o = {
         .address = *redis_listen_address(l, port),
-        .share = l->node->n_loops == 1 ? LISTENER_ALONE
-                 : l->index            ? LISTENER_NEXT
-                                       : LISTENER_FIRST,
+        .share = threads_listener_share(l->node->n_loops, l->index),
         .tls = certificates_accepting(l, TLS_PORT_REDIS),
         .refusal = slice_str("-ERR max number of clients reached\r\n"),
     };
 
-    if (!o.address.host[0])
+    if (!o.address.host[0] ||
+        !threads_accepts_clients(l->node->n_loops, l->index))
         return true;
     d->listeners[port] = listener_new(l->uv, &o, on_accept, d, error);
     return d->listeners[port] != NULL;
@@ -58,12 +58,13 @@ void redis_listen_limit(struct loop *l)
 {
     const struct node *n = l->node;
     struct redis *d = redis_of(l);
+    unsigned loops = threads_for_clients(n->n_loops);
 
     d->clients_max = n->files.redis;
     for (unsigned port = 0; port < REDIS_PORTS; port++)
         if (d->listeners[port])
             listener_limit(d->listeners[port],
-                           (d->clients_max + n->n_loops - 1) / n->n_loops);
+                           (d->clients_max + loops - 1) / loops);
 }
 
 void redis_listen_look(const struct loop *l, struct door_look *sum)
@@ -73,7 +74,8 @@ void redis_listen_look(const struct loop *l, struct door_look *sum)
     for (unsigned port = 0; port < REDIS_PORTS; port++) {
         if (!d->listeners[port])
             continue;
-        sum->full |= d->open * l->node->n_loops >= d->clients_max;
+        sum->full |=
+            d->open * threads_for_clients(l->node->n_loops) >= d->clients_max;
         sum->turned_away += listener_refused(d->listeners[port]);
     }
 }

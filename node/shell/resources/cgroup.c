@@ -185,3 +185,41 @@ uint64_t cgroup_memory_limit(const char *root)
 
     return lowest_limit(&g);
 }
+
+/* cpu.max holds the quota, or "max", and the period. */
+static void read_cpu_max(const char *dir, uint64_t *quota, uint64_t *period)
+{
+    FILE *f = open_in(dir, "cpu.max");
+    char line[128], *end;
+
+    if (!f)
+        return;
+    if (fgets(line, sizeof line, f) && isdigit((unsigned char)line[0])) {
+        *quota = strtoull(line, &end, 10);
+        *period = strtoull(end, NULL, 10);
+    }
+    fclose(f);
+}
+
+static uint64_t cpu_limit_in(const char *dir, bool v1)
+{
+    uint64_t quota = CGROUP_UNLIMITED, period = 0;
+
+    if (v1) {
+        quota = read_limit(dir, "cpu.cfs_quota_us", "");
+        period = read_limit(dir, "cpu.cfs_period_us", "");
+    } else {
+        read_cpu_max(dir, &quota, &period);
+    }
+    if (quota == CGROUP_UNLIMITED || period == CGROUP_UNLIMITED || !period)
+        return CGROUP_UNLIMITED;
+    return MAX_OF(quota / period, UINT64_C(1));
+}
+
+uint64_t cgroup_cpu_limit(const char *root)
+{
+    struct cgroup g = {
+        .root = root, .controller = "cpu", .limit_in = cpu_limit_in};
+
+    return lowest_limit(&g);
+}

@@ -88,14 +88,19 @@ bool memory_limit_admits(size_t size)
     return false;
 }
 
+struct memory_inputs memory_limit_inputs(const struct node_options *o)
+{
+    return (struct memory_inputs){.machine = uv_get_total_memory(),
+                                  .limit = cgroup_memory_limit(""),
+                                  .store = o->memory_bytes,
+                                  .blocks = o->cache_bytes,
+                                  .loops = MAX_OF(o->threads, 1u)};
+}
+
 bool memory_limit_start(const struct node_options *o, bool is_new, char *error,
                         size_t error_size)
 {
-    const struct memory_inputs in = {.machine = uv_get_total_memory(),
-                                     .limit = cgroup_memory_limit(""),
-                                     .store = o->memory_bytes,
-                                     .blocks = o->cache_bytes,
-                                     .loops = MAX_OF(o->threads, 1u)};
+    const struct memory_inputs in = memory_limit_inputs(o);
 
     plan = memory_plan_of(&in);
     if (plan.limited && plan.limit < plan.needed) {

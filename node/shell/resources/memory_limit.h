@@ -12,6 +12,9 @@
 
 struct node_options;
 
+/* Those of this process. */
+struct memory_inputs memory_limit_inputs(const struct node_options *o);
+
 /* Call once, before the event loops are made. False, with the cause in `error`:
  * the limit is too low for a node that `is_new`. */
 bool memory_limit_start(const struct node_options *o, bool is_new, char *error,

@@ -3,8 +3,9 @@
  * Where a write is carried out is one decision (`inline_now`): on the loop's
  * thread while syncs are fast and this is the machine's habit, which saves two
  * wake-ups; on the disk thread otherwise, so that a slow disk does not stop the
- * loop. Segment files are made and removed on libuv's workers, one by one, and
- * in no hurry while the reserve is whole.
+ * loop. Several loops always use the disk thread, because their frames pass
+ * through loop 0. Segment files are made and removed on libuv's workers, one by
+ * one, and in no hurry while the reserve is whole.
  *
  * Other loops' persists come by letter, with references to their payloads; what
  * is durable goes back by letter. */
@@ -270,7 +271,8 @@ uint64_t disk_spares(const struct disk *d, uint64_t most)
 
 static bool inline_now(const struct disk *d, uint32_t size)
 {
-    return d->sync_us < INLINE_US_MAX && size <= 256 * 1024;
+    return d->n->n_loops == 1 && d->sync_us < INLINE_US_MAX &&
+           size <= 256 * 1024;
 }
 
 bool disk_gathers(struct node *n)

@@ -28,7 +28,7 @@ coat_unit_tests(
   datadir/datadir datadir/files
   peer/send_limit
   resources/cgroup resources/memory_limit resources/memory_share
-  resources/openfiles resources/usage
+  resources/openfiles resources/threads resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
   store/pinned_views
   wal/group_commit

@@ -131,6 +131,7 @@ static void become(struct daemon *d, int err, pid_t parent)
     snprintf(redis, sizeof redis, "127.0.0.1:%u", d->redis_port);
     for (unsigned i = 0; d->args[i]; i++)
         argv[n++] = d->args[i];
+    setenv("COATCHECKD_THREADS", "1", 1); /* on any machine; `args` win */
     dup2(err, STDERR_FILENO);
     signal(SIGXFSZ, SIG_IGN); /* beyond a limit writes fail, as on a bad disk */
     execv(program, (char *const *)(uintptr_t)argv);

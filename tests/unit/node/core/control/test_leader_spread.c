@@ -1,4 +1,4 @@
-/* test_leader_spread.c - leaders per event loop, in new and changed clusters. */
+/* test_leader_spread.c - leaders per loop, in new and changed clusters. */
 #include "node/core/control/leader_spread.h"
 
 #include <stdlib.h>

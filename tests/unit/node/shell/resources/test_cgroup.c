@@ -78,6 +78,37 @@ static void missing_and_malformed_files_set_no_limit(void **state)
     }
 }
 
+static void v2_takes_the_lowest_cpu_quota_of_all_ancestors(void **state)
+{
+    static const char *const none[] = {"max 100000\n", "", "5\n", "5 0\n",
+                                       "5x 1\n", "-5 1\n"};
+
+    put(*state, "proc/self/cgroup", "0::/pod/a\n");
+    for (size_t i = 0; i < sizeof none / sizeof *none; i++) {
+        put(*state, "sys/fs/cgroup/pod/a/cpu.max", none[i]);
+        assert_int_equal(cgroup_cpu_limit(*state), CGROUP_UNLIMITED);
+    }
+    put(*state, "sys/fs/cgroup/pod/a/cpu.max", "80000 10000\n");
+    assert_int_equal(cgroup_cpu_limit(*state), 8);
+    put(*state, "sys/fs/cgroup/pod/cpu.max", "390000 100000\n");
+    assert_int_equal(cgroup_cpu_limit(*state), 3);
+    put(*state, "sys/fs/cgroup/cpu.max", "50000 100000\n");
+    assert_int_equal(cgroup_cpu_limit(*state), 1);
+}
+
+static void v1_has_the_cpu_quota_in_two_files(void **state)
+{
+    put(*state, "proc/self/cgroup", "6:cpuset:/x\n5:cpu,cpuacct:/a/b\n0::/\n");
+    put(*state, "proc/self/mountinfo",
+        "8 1 0:2 / /cpu rw - cgroup none rw,cpu,cpuacct\n");
+    put(*state, "cpu/a/b/cpu.cfs_quota_us", "-1\n");
+    put(*state, "cpu/a/b/cpu.cfs_period_us", "100000\n");
+    put(*state, "cpu/a/cpu.cfs_quota_us", "300000\n");
+    assert_int_equal(cgroup_cpu_limit(*state), CGROUP_UNLIMITED);
+    put(*state, "cpu/a/cpu.cfs_period_us", "50000\n");
+    assert_int_equal(cgroup_cpu_limit(*state), 6);
+}
+
 #define T(f) cmocka_unit_test_setup_teardown(f, scratch_setup, scratch_teardown)
 
 int main(void)
@@ -87,6 +118,8 @@ int main(void)
         T(a_namespace_has_its_limit_at_the_root),
         T(a_hybrid_system_uses_the_v1_mount_of_the_container),
         T(missing_and_malformed_files_set_no_limit),
+        T(v2_takes_the_lowest_cpu_quota_of_all_ancestors),
+        T(v1_has_the_cpu_quota_in_two_files),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,42 @@
+/* threads.h - how many event loops a node runs, and which accept clients.
+ *
+ * The default takes half of the cores, and leaves the rest to the disk thread,
+ * compactions, workers and the kernel. It adds a loop only where memory, open
+ * files and connections are ample, so whatever fits a node with one loop also
+ * fits the default. Pure, except for threads_configure(). */
+#ifndef NODE_SHELL_RESOURCES_THREADS_H
+#define NODE_SHELL_RESOURCES_THREADS_H
+
+#include "node/shell/resources/memory_share.h"
+#include "rpc/listener.h"
+
+struct node_options;
+
+struct threads_inputs {
+    unsigned setting;            /* `threads`; 0: not set */
+    unsigned affinity;           /* cores in the affinity mask */
+    uint64_t quota;              /* cgroup_cpu_limit() */
+    uint64_t files;              /* the limit of open files */
+    unsigned connections;        /* `connections-max`; 0: not set */
+    struct memory_inputs memory; /* `loops` is ignored */
+};
+
+struct threads_choice {
+    unsigned loops, cores;
+    const char *reason; /* static; one word for the log */
+};
+
+struct threads_choice threads_choose(const struct threads_inputs *in);
+
+/* Choose for this process, set `o->threads`, and size libuv's worker pool. Call
+ * before any thread starts, because it changes the environment. */
+struct threads_choice threads_configure(struct node_options *o);
+
+/* How many of `loops` accept native and Redis connections. From four on, loop 0
+ * does not: it already serves the peers, the log and HTTP. */
+unsigned threads_for_clients(unsigned loops);
+bool threads_accepts_clients(unsigned loops, unsigned index);
+/* For a loop that accepts clients. */
+enum listener_share threads_listener_share(unsigned loops, unsigned index);
+
+#endif
