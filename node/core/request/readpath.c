@@ -246,15 +246,28 @@ void readpath_confirm(struct shard *s, struct replica *r,
     shard_mark(s, r);
 }
 
+/* Is a round in flight that nobody waits for? A hedge leaves one behind. Its
+ * first entry stands for all. */
+static bool has_leftover(const struct shard *s, const struct rounds *q)
+{
+    const struct replica *r =
+        q->in_flight && q->n_asked ? shard_find(s, q->asked->group) : NULL;
+
+    return r && (!r->reads.asking.n || r->reads.asking_seq != q->asked->seq);
+}
+
 /* What it costs to ask `p`, only to compare. A frame costs far more than a
  * group in it, and who is slow costs the wait for the hedge. */
 static uint64_t price_of(const struct shard *s, const struct peer *p)
 {
-    enum { JOINS_ROUND, JOINS_FRAME, OWN_FRAME, SLOW };
+    enum { JOINS_ROUND, JOINS_FRAME, OWN_FRAME, BEHIND_LEFTOVER, SLOW };
     duration lag = rounds_lag(&p->rounds, s->now);
+    bool leftover = has_leftover(s, &p->rounds);
 
     if (lag.ms >= HEDGE_AFTER_MS)
-        return SLOW + lag.ms;
+        return SLOW + lag.ms * (leftover ? 2 : 1);
+    if (leftover)
+        return BEHIND_LEFTOVER;
     if (p->rounds.n_next || p->rounds.in_flight)
         return JOINS_ROUND;
     return p->dirty ? JOINS_FRAME : OWN_FRAME;
@@ -296,15 +309,28 @@ static unsigned voters_of(struct shard *s, const struct replica *r,
     return n;
 }
 
-/* Ask `count` voters about the asking set. */
-static void ask(struct shard *s, struct replica *r, unsigned count)
+static bool is_in_flight(const struct rounds *q, const struct replica *r)
+{
+    for (unsigned i = 0; q->in_flight && i < q->n_asked; i++)
+        if (q->asked[i].group == r->group &&
+            q->asked[i].seq == r->reads.asking_seq)
+            return true;
+    return false;
+}
+
+/* Ask `count` voters about the asking set. `once`: skip those that have yet to
+ * answer about it. */
+static void ask(struct shard *s, struct replica *r, unsigned count, bool once)
 {
     struct voter v[MEMBERS_MAX];
     unsigned n = voters_of(s, r, v);
 
-    for (unsigned i = 0; i < n && i < count; i++)
-        rounds_ask(&v[i].peer->rounds, r->group, v[i].replica,
-                   r->reads.asking_term, r->reads.asking_seq);
+    for (unsigned i = 0; i < n && i < count; i++) {
+        struct rounds *to = &v[i].peer->rounds;
+        if (!once || !is_in_flight(to, r))
+            rounds_ask(to, r->group, v[i].replica, r->reads.asking_term,
+                       r->reads.asking_seq);
+    }
 }
 
 /* After an outage the applied clock is that of the last entry before it. Note
@@ -353,7 +379,7 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
         readpath_run(s, r, fx);
         return;
     }
-    ask(s, r, needed);
+    ask(s, r, needed, false);
     if (!q->listed)
         buf_u32(&s->asking, r->group);
     q->listed = true;
@@ -371,9 +397,9 @@ static void hedge(struct shard *s, struct replica *r)
         shard_wake_by(&s->next_hedge, due);
         return;
     }
+    ask(s, r, MEMBERS_MAX, !q->hedged);
     q->hedged = true;
     q->asked_at = s->now;
-    ask(s, r, MEMBERS_MAX);
     shard_wake_by(&s->next_hedge, instant_add(s->now, MS(ROUND_LOST_MS)));
 }
 

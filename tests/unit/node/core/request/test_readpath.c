@@ -556,6 +556,31 @@ static void the_cheapest_voter_is_asked_first(void **state UNUSED)
     }
 }
 
+/* Broken: a read queues behind a round that the hedge of the last one left. */
+static void a_read_takes_one_round_trip_on_a_slow_network(void **state UNUSED)
+{
+    enum { ONE_WAY_MS = 5, READS = 20 };
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+
+    trial_start(&t, &o);
+    trial_run(&t, 5000); /* leadership has settled */
+    leader = trial_elect(&t, 1);
+    t.c.delay_max = t.c.store_max = 0;
+    for (unsigned i = 0; i < o.nodes * o.nodes; i++)
+        network_lag(&t.c, i / o.nodes, i % o.nodes, ONE_WAY_MS);
+    for (uint64_t i = 0, first = 0; i < READS; i++) {
+        uint64_t begun = t.c.now;
+        size_t get = trial_ask(&t, leader, OP_GET, 0);
+        while (trial_past(&t, get)->state == PAST_PENDING)
+            trial_run(&t, 1);
+        assert_int_equal(trial_past(&t, get)->status, STATUS_NOT_FOUND);
+        first = i ? first : t.c.now - begun;
+        assert_in_range(t.c.now - begun, 2 * ONE_WAY_MS, first);
+    }
+    trial_release(&t);
+}
+
 /* Broken: the clock of the last entry before an outage decides what is due. */
 static void a_key_is_gone_after_an_outage(void **state UNUSED)
 {
@@ -601,6 +626,7 @@ int main(void)
         cmocka_unit_test(a_store_that_cannot_be_read_is_quarantined),
         cmocka_unit_test(a_read_that_was_held_over_a_reopening_is_refused),
         cmocka_unit_test(a_held_read_is_not_of_a_snapshot_or_another_replica),
+        cmocka_unit_test(a_read_takes_one_round_trip_on_a_slow_network),
         cmocka_unit_test(the_cheapest_voter_is_asked_first),
         cmocka_unit_test(a_key_is_gone_after_an_outage),
     };
