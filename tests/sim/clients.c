@@ -183,21 +183,26 @@ static void doubt(struct clients *l, struct sim_node *n, enum op op,
 }
 
 /* Read through every loop that forwards to `old`, whatever replica its node
- * has: a voter, a learner, one that has lost data, or none. */
-static void doubt_forwarders(struct clients *l, const struct sim_node *old,
+ * has: a voter, a learner, one that lost data, or none. False: none does. */
+static bool doubt_forwarders(struct clients *l, const struct sim_node *old,
                              unsigned key)
 {
     uint32_t group = key / KEYS_PER_GROUP + 1;
+    bool any = false;
 
     for (unsigned i = 0; i < l->c->o.nodes; i++) {
         struct sim_node *n = &l->c->nodes[i];
         if (n == old || !n->up || !n->map)
             continue;
-        for (unsigned k = 0; k < n->n_loops; k++)
-            if (shard_leader_node(n->loops[k].shard, group) == old->id)
-                doubt_at(l, (k + 1) * CLUSTER_NODES_MAX + i, &n->loops[k],
-                         OP_GET, key);
+        for (unsigned k = 0; k < n->n_loops; k++) {
+            if (shard_leader_node(n->loops[k].shard, group) != old->id)
+                continue;
+            doubt_at(l, (k + 1) * CLUSTER_NODES_MAX + i, &n->loops[k], OP_GET,
+                     key);
+            any = true;
+        }
     }
+    return any;
 }
 
 /* The term in which a node takes itself for the group's leader, or 0. */
@@ -233,12 +238,14 @@ static unsigned leaders_of(struct clients *l, uint32_t group,
 static void doubt_the_older(struct clients *l, unsigned key)
 {
     struct sim_node *leader[CLUSTER_NODES_MAX];
-    unsigned n = leaders_of(l, key / KEYS_PER_GROUP + 1, leader);
+    uint32_t group = key / KEYS_PER_GROUP + 1;
+    unsigned n = leaders_of(l, group, leader);
 
-    for (unsigned i = 1; i < n; i++) {
-        doubt(l, leader[i], OP_GET, key);
-        doubt_forwarders(l, leader[i], key);
-    }
+    /* Forwarded reads would wait behind a round that a direct read opens. */
+    for (unsigned i = 1; i < n; i++)
+        if (!doubt_forwarders(l, leader[i], key) ||
+            shard_find(loop_of(leader[i], group)->shard, group)->reads.asking.n)
+            doubt(l, leader[i], OP_GET, key);
 }
 
 /* Where two take themselves for the leader, one more write by the newer one. */

@@ -36,8 +36,8 @@ void readpath_ask_store(const struct replica *r, struct read *x,
                         struct effects *fx);
 
 /* Answer `q` with OK when a round has confirmed that this replica still led
- * after it came. Nothing is read. BUSY if too many wait. One that is `confirmed`
- * already waits only for the read index. */
+ * after it came. Nothing is read. BUSY if too many wait. If `confirmed`
+ * already, it waits only for the read index. */
 void readpath_confirm(struct shard *s, struct replica *r,
                       const struct request *q, bool confirmed,
                       struct effects *fx);

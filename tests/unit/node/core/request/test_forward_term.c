@@ -189,6 +189,37 @@ static void a_deposed_leader_is_not_confirmed(void **state UNUSED)
     finish();
 }
 
+/* Two of five are cut off, and their slow clocks keep them from noticing. After
+ * each write, the simulator's clients read through the follower. */
+static void a_minority_of_two_returns_no_stale_value(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+
+    o.nodes = o.replicas = 5;
+    trial_start(&t, &o);
+    trial_run(&t, 8000);
+    leader = trial_elect(&t, 1);
+    follower = trial_other(&t, leader);
+    assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
+    for (unsigned i = 0; i < o.nodes; i++) {
+        if (i == leader->place || i == follower->place) {
+            cluster_drift(&t.c, &t.c.nodes[i], -950000);
+            continue;
+        }
+        network_block(&t.c, leader->place, i, true, true);
+        network_block(&t.c, follower->place, i, true, true);
+    }
+    trial_wait(&t, 4000, has_new_leader, NULL, "another leader");
+    assert_int_equal(trial_answer(&t, trial_elect(&t, 1), OP_SET, 0)->status,
+                     STATUS_OK);
+    assert_int_equal(clients_waiting(&t.clients), 1);
+    trial_run(&t, 100);
+    cluster_drift(&t.c, leader, 0);
+    cluster_drift(&t.c, follower, 0);
+    trial_run(&t, 3000);
+    finish();
+}
+
 /* A forward says nothing about reads that were issued after it. */
 static void other_reads_of_the_batch_get_their_round(void **state UNUSED)
 {
@@ -233,6 +264,7 @@ int main(void)
         cmocka_unit_test(an_older_program_is_sent_no_term),
         cmocka_unit_test(a_term_counts_only_if_everything_matches),
         cmocka_unit_test(a_deposed_leader_is_not_confirmed),
+        cmocka_unit_test(a_minority_of_two_returns_no_stale_value),
         cmocka_unit_test(other_reads_of_the_batch_get_their_round),
         cmocka_unit_test(a_confirmed_read_waits_for_earlier_writes),
     };
