@@ -81,6 +81,7 @@ struct threads_choice threads_configure(struct node_options *o)
 
     o->threads = c.loops;
     snprintf(workers, sizeof workers, "%u", LOOP_WORKERS * c.loops);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread so far */
     setenv("UV_THREADPOOL_SIZE", workers, 0); /* libuv has no call for it */
     return c;
 }
