@@ -81,7 +81,9 @@ static void second_leader(struct forgery *f)
     if (!deliver(f, append(f, (unsigned)draw(f->h, 1))))
         return;
     r = f->n->up ? shard_find(loop_of(f->n, group)->shard, group) : NULL;
-    if (r && r->mode == REPLICA_SERVING)
+    /* A shard that has yet to try its peers drops all messages (rejoin.h). */
+    if (r && r->mode == REPLICA_SERVING &&
+        replica_takes_part(loop_of(f->n, group)->shard, r))
         cluster_fail(f->h->c, "node %u group %u: goes on with a second leader "
                      "in its term",
                      f->n->id, group);

@@ -679,35 +679,10 @@ static void lost_nodes_that_return_serve_nobody(void **state UNUSED)
     end();
 }
 
-/* Broken: clients are served while a lost leader may still hold a lease. */
-static void it_waits_for_its_promise_to_end(void **state UNUSED)
-{
-    struct sim_node *n = &t.c.nodes[0];
-    uint64_t since[CLUSTER_GROUPS_MAX];
-    struct left x;
-
-    start(1, 3);
-    lose_most();
-    seal(&x);
-    go_on(&x, since);
-    assert_ptr_equal(trial_elect(&t, 1), n);
-    assert_true(group_promised(trial_replica(n, 1)->raft,
-                               cluster_clock(&t.c, n)));
-    /* Make it outlast the other steps. */
-    group_promise(trial_replica(n, 1)->raft,
-                  instant_add(cluster_clock(&t.c, n), MS(10000)));
-    settle();
-    trial_wait(&t, 20000, serves, NULL, "groups that serve");
-    assert_false(group_promised(trial_replica(n, 1)->raft,
-                                cluster_clock(&t.c, n)));
-    end();
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_goes_on_with_what_is_left),
-        cmocka_unit_test(it_waits_for_its_promise_to_end),
         cmocka_unit_test(slots_that_moved_have_one_owner),
         cmocka_unit_test(a_retry_finds_its_first_result),
         cmocka_unit_test(who_comes_back_changes_nothing),

@@ -2,6 +2,7 @@
  * every step that no lease outlives an election (tests/sim/leases.h). */
 #include "tests/unit/node/core/core_test.h"
 
+#include "node/core/jobs/recover.h"
 #include "node/core/peer/lease.h"
 #include "node/core/request/script_queue.h"
 #include "proto/call/eval.h"
@@ -263,6 +264,22 @@ static void a_restarted_replica_waits_before_it_votes(void **state UNUSED)
     trial_release(&t);
 }
 
+/* A leader that was declared lost may still hold a lease. */
+static void a_recovery_waits_for_the_promise_to_end(void **state UNUSED)
+{
+    struct replica *r;
+
+    begin();
+    r = trial_replica(leader, 1);
+    r->settle = r->machine.move.last + 1; /* as the map of a recovery says */
+    group_promise(r->raft, instant_add(cluster_clock(&t.c, leader), MS(2000)));
+    trial_run(&t, 1999);
+    assert_true(recover_waits(shard_of(leader), r));
+    trial_run(&t, 1000);
+    assert_false(recover_waits(shard_of(leader), r));
+    trial_release(&t);
+}
+
 static void new_support_needs_a_new_binding(void **state UNUSED)
 {
     begin();
@@ -397,6 +414,7 @@ int main(void)
         cmocka_unit_test(a_late_echo_extends_no_lease),
         cmocka_unit_test(a_bound_follower_stays_out_of_elections),
         cmocka_unit_test(a_restarted_replica_waits_before_it_votes),
+        cmocka_unit_test(a_recovery_waits_for_the_promise_to_end),
         cmocka_unit_test(new_support_needs_a_new_binding),
         cmocka_unit_test(a_transfer_does_not_wait_for_promises),
         cmocka_unit_test(a_failed_transfer_ends_leases_for_the_term),
