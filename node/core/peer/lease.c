@@ -207,13 +207,14 @@ static void bind_voters(struct shard *s, struct replica *r)
 }
 
 /* Does its result only go to a client? The server itself acts on scans (to
- * flush a database), on WATCH's reads and on the stored functions. */
+ * flush a database), on WATCH's reads and on stored scripts and functions. */
 static bool is_plain(const struct read *x)
 {
+    if (x->keyspace == EVAL_SHELF_KEYSPACE)
+        return false;
     if (x->from.conn == ORIGIN_SELF)
         return x->from.tag == SCRIPT_QUEUE_TAG; /* scripts that wrote nothing */
-    return (x->op == OP_GET || x->op == OP_LOOK) && !x->absence &&
-           x->keyspace != EVAL_SHELF_KEYSPACE;
+    return (x->op == OP_GET || x->op == OP_LOOK) && !x->absence;
 }
 
 bool lease_covers(struct shard *s, struct replica *r)

@@ -286,8 +286,10 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
         CONTAINER_OF(e->evaluated.script_run, struct round, script_run);
     const struct script_run *h = &round->script_run;
     struct replica *r = leader_of(s, round->stage);
-    const struct request confirm = {.from = origin_of(round, 0),
-                                    .deadline = INSTANT_NEVER};
+    const struct request confirm = {
+        .from = origin_of(round, 0),
+        .deadline = INSTANT_NEVER,
+        .internal_keyspace = h->keyspace == EVAL_SHELF_KEYSPACE};
 
     round->state = READY;
     wake(s, 0);

@@ -254,6 +254,33 @@ static void a_confirmed_read_waits_for_earlier_writes(void **state UNUSED)
     finish();
 }
 
+/* What it returns is run later, by scripts that write. */
+static void the_script_store_uses_a_forward_but_no_lease(void **state UNUSED)
+{
+    const struct slice sha =
+        slice_str("0123456789012345678901234567890123456789");
+    struct buf value = {0};
+    struct operation source;
+    uint64_t rounds;
+
+    start(3, 3, 1);
+    for (unsigned i = 0; i < 3; i++)
+        shard_of(&t.c.nodes[i])->map->read_leases = true;
+    trial_run(&t, 500);
+    number_of(plain(leader, 0, OP_GET)); /* binds the followers */
+    trial_run(&t, 100);
+    assert_confirmed(leader, CONFIRMED_BY_LEASE);
+    rounds = reads(CONFIRMED_BY_ROUND);
+    eval_encode_shelf(EVAL_SOURCE, &sha, 1, &value, &source);
+    number_of(ask(leader, 0, source, NULL));
+    number_of(ask(follower, 0, source, NULL));
+    assert_int_equal(reads(CONFIRMED_BY_ROUND), rounds + 1);
+    assert_int_equal(reads(CONFIRMED_BY_FORWARD), 1);
+    assert_confirmed(leader, CONFIRMED_BY_LEASE);
+    buf_release(&value);
+    finish();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -267,6 +294,7 @@ int main(void)
         cmocka_unit_test(a_minority_of_two_returns_no_stale_value),
         cmocka_unit_test(other_reads_of_the_batch_get_their_round),
         cmocka_unit_test(a_confirmed_read_waits_for_earlier_writes),
+        cmocka_unit_test(the_script_store_uses_a_forward_but_no_lease),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
