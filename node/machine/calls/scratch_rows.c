@@ -15,8 +15,9 @@ struct undo {
 
 struct scratch_host *scratch_host_new(const struct scratch_host_setup *setup)
 {
-    struct scratch_host *d = xcalloc(1, sizeof *d);
+    struct scratch_host *d = xmalloc(sizeof *d);
 
+    memset(d, 0, offsetof(struct scratch_host, first));
     scratch_host_reset(d, setup);
     return d;
 }

@@ -39,7 +39,7 @@ struct scratch_host {
     size_t undo_call;   /* ... so many bytes: before the last call */
     void *unused[SCRATCH_ROWS_SIZES]; /* lists of memory, by size */
     struct buf outgrown; /* struct known: unused once the last call has ended */
-    _Alignas(16) uint8_t first[16384];
+    _Alignas(16) uint8_t first[16384]; /* last, because it is not zeroed */
 };
 
 uint64_t scratch_rows_hash(const struct scratch_host *d, struct slice key);
