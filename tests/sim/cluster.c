@@ -107,8 +107,10 @@ uint64_t cluster_wall(const struct cluster *c, const struct sim_node *n)
 
 uint64_t cluster_wall_max(const struct cluster *c, const struct sim_node *n)
 {
-    return (uint64_t)((int64_t)(c->now + c->now / 50) + WALL_MS +
-                      n->wall_skew_max);
+    /* Others advance its last known time by their own monotonic clocks. */
+    uint64_t gain = c->now * (c->o.leases ? 15 : 2) / 100;
+
+    return (uint64_t)((int64_t)(c->now + gain) + WALL_MS + n->wall_skew_max);
 }
 
 void cluster_skew(struct sim_node *n, int64_t ms)
