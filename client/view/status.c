@@ -258,6 +258,8 @@ json_t *status_json(const struct survey *s, bool replicas)
         id_format(s->map->cluster, id);
         json_object_set_new(j, "cluster", json_string(id));
         json_object_set_new(j, "epoch", json_u64(s->map->epoch));
+        json_object_set_new(j, "read_leases",
+                            json_boolean(s->map->read_leases));
     } else {
         json_object_set_new(j, "cluster", json_null());
     }

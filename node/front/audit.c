@@ -177,6 +177,16 @@ static const char *keyspace_verb(struct slice value)
                                        : "alter";
 }
 
+static void describe_map_change(const struct map_change *c, char *text,
+                                size_t size)
+{
+    if (c->kind == MAP_READ_LEASES)
+        snprintf(text, size, "read_leases_%s", c->value ? "on" : "off");
+    else
+        snprintf(text, size, "map_change kind=%d node=%u group=%u value=%"
+                 PRIu64, (int)c->kind, c->node, c->group, c->value);
+}
+
 /* False: it is not worth a line. */
 static bool describe(const struct operation *o, char *text, size_t size)
 {
@@ -194,8 +204,7 @@ static bool describe(const struct operation *o, char *text, size_t size)
         snprintf(text, size, "%s name=%s", access_change_name(users.kind),
                  shown(access_change_about(&users), name));
     else if (o->op == OP_MAP && map_change_decode(o->value, &map) == STATUS_OK)
-        snprintf(text, size, "map_change kind=%d node=%u group=%u value=%"
-                 PRIu64, (int)map.kind, map.node, map.group, map.value);
+        describe_map_change(&map, text, size);
     else if (o->op == OP_BACKUP &&
              backup_ask_decode(o->value, &backup) == STATUS_OK &&
              (backup.what == BACKUP_PIN || backup.what == BACKUP_HOLD))

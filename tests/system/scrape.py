@@ -8,18 +8,20 @@ from cluster import BUSY, expect
 
 
 @contextlib.contextmanager
-def http_port(node):
-    """A connection to it, with TLS if it speaks that."""
+def http_port(node, over=None):
+    """A connection to it, with TLS if it speaks that. over: a socket to use,
+    from Cluster.socket()."""
     with contextlib.closing(http.client.HTTPConnection(
             node.host, node.http_port, timeout=30 * BUSY)) as c:
-        c.sock = certificates.connect(node.host, node.http_port, c.timeout)
+        c.sock = certificates.connect(node.host, node.http_port, c.timeout,
+                                      over=over)
         yield c
 
 
-def fetch(node, path):
+def fetch(node, path, over=None):
     """(code, text); the code is 0 if nobody listens."""
     try:
-        with http_port(node) as c:
+        with http_port(node, over) as c:
             c.request("GET", path)
             got = c.getresponse()
             return got.status, got.read().decode()
@@ -34,9 +36,9 @@ def samples(text):
             re.findall(r"^(\w+)(\{.*\}|) (\S+)$", text, flags=re.M)]
 
 
-def metric(node, name, **labels):
+def metric(node, name, over=None, **labels):
     """The sum of its series that have these labels; there has to be one."""
-    code, text = fetch(node, "/metrics")
+    code, text = fetch(node, "/metrics", over)
     expect(code == 200, f"/metrics of node {node.number}: {code} {text}")
     found = [value for n, has, value in samples(text)
              if n == name and labels.items() <= has.items()]

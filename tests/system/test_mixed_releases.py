@@ -118,6 +118,9 @@ def level_6_changes_nothing(c, before):
             done = c.cli(*command, endpoint=n, stdin=RDB)
             expect(done.code and "feature level 6" in done.err,
                    f"{command} through {n}: {done.code} {done.err}")
+        done = c.cli("read-leases", "on", endpoint=n)
+        expect(done.code == 4 and "upgrade" in done.err,
+               f"read-leases through {n}: {done.code} {done.err}")
         if node.daemon != SECOND:
             can_be_observed(c, n)
         expect(dumped(c, n) == before, f"through {n}: {dumped(c, n)}")
@@ -131,7 +134,7 @@ def level_6_works(c):
         got = r.ask(*words)
         expect(got == wanted, f"{words}: {got}")
     r.close()
-    for command in *EVICTING, ("load", "-"):
+    for command in *EVICTING, ("load", "-"), ("read-leases", "on"):
         done = c.cli(*command, stdin=RDB)
         expect(done.code == 0, f"{command}: {done.err}")
     can_be_observed(c, 1)

@@ -279,8 +279,8 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
 
     if (s->map) {
         id_format(s->map->cluster, cluster);
-        fprintf(cli->out, "cluster %s, map epoch %" PRIu64 "\n\n", cluster,
-                s->map->epoch);
+        fprintf(cli->out, "cluster %s, map epoch %" PRIu64 "%s\n\n", cluster,
+                s->map->epoch, s->map->read_leases ? ", read leases on" : "");
     } else if (has_alarm(s, ALARM_NOT_A_MEMBER)) {
         fprintf(cli->out, "no endpoint is a member of the running cluster: "
                           "give one of its nodes with -e\n\n");

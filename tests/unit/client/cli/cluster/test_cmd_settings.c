@@ -62,12 +62,31 @@ static void as_many_are_copied_as_was_said(void **state)
     nodes_stop(t);
 }
 
+/* Broken: "off" only prints the setting, or "on" hides the assumption. */
+static void read_leases_go_on_and_off(void **state UNUSED)
+{
+    struct nodes *t = nodes_start(3);
+
+    e = t->f.endpoints;
+    EXPECT(0, "read leases are off\n", "read-leases");
+    assert_has(RUN("-e", e, "read-leases", "on")->out, "stale data");
+    EXPECT(2, "", "read-leases", "no");
+    EXPECT(2, "", "read-leases", "off", "on");
+    EXPECT(0, "read leases are on\n", "read-leases");
+    EXPECT(0, "{\n  \"read_leases\": true\n}\n", "-o", "json", "read-leases",
+           "on");
+    EXPECT(0, "read leases are off\n", "read-leases", "off");
+    assert_false(t->f.map->read_leases);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(they_may_be_repeated),
         cmocka_unit_test(a_silent_node_gets_the_time_that_is_set),
         cmocka_unit_test(as_many_are_copied_as_was_said),
+        cmocka_unit_test(read_leases_go_on_and_off),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

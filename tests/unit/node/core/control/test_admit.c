@@ -368,6 +368,22 @@ static void cancelling_a_removal_needs_level_6(void **state)
     end();
 }
 
+/* Broken: leases are on beside a release that keeps no promises. */
+static void read_leases_need_level_6(void **state UNUSED)
+{
+    struct map_change c = {.kind = MAP_READ_LEASES, .value = 1};
+
+    start(3, 5);
+    assert_refused(c, STATUS_DENIED, "coatcheck upgrade");
+    end();
+    start(3, 0);
+    assert_int_equal(change(c), STATUS_OK);
+    assert_true(newest()->read_leases);
+    c.value = 2;
+    assert_refused(c, STATUS_INVALID, "on or off");
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -383,6 +399,7 @@ int main(void)
         cmocka_unit_test(a_replica_moves_only_where_it_can_arrive),
         cmocka_unit_test(an_heir_without_majority_is_refused_when_rehearsed),
         cmocka_unit_test(cancelling_a_removal_needs_level_6),
+        cmocka_unit_test(read_leases_need_level_6),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
