@@ -1,7 +1,6 @@
 /* lease.c - see lease.h. */
 #include "node/core/peer/lease.h"
 
-#include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "proto/call/eval.h"
 
@@ -210,11 +209,10 @@ static void bind_voters(struct shard *s, struct replica *r)
  * flush a database), on WATCH's reads and on stored scripts and functions. */
 static bool is_plain(const struct read *x)
 {
-    if (x->keyspace == EVAL_SHELF_KEYSPACE)
-        return false;
     if (x->from.conn == ORIGIN_SELF)
-        return x->from.tag == SCRIPT_QUEUE_TAG; /* scripts that wrote nothing */
-    return (x->op == OP_GET || x->op == OP_LOOK) && !x->absence;
+        return x->may_lease; /* scripts that only read */
+    return (x->op == OP_GET || x->op == OP_LOOK) && !x->absence &&
+           x->keyspace != EVAL_SHELF_KEYSPACE;
 }
 
 bool lease_covers(struct shard *s, struct replica *r)

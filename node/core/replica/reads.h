@@ -39,6 +39,7 @@ struct read {
     bool absence;        /* OPERATION_ABSENCE */
     bool stale;
     bool confirmed;      /* by its forwarder: it needs no round */
+    bool may_lease;      /* of OP_BACKUP: see readpath_confirm() */
     bool wide;           /* it waits for a lock, and has several keys */
     uint16_t locked;     /* of OP_LOCK: slots that its round held */
     uint32_t partial;    /* locks.partial when the store was asked */

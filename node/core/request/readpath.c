@@ -17,7 +17,6 @@
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/base/planted.h"
-#include "proto/call/eval.h"
 #include "proto/call/lookups.h"
 
 static void scan_store(struct read *x, struct effects *fx)
@@ -238,7 +237,7 @@ void readpath_confirm(struct shard *s, struct replica *r,
         return;
     }
     x->op = OP_BACKUP;
-    x->keyspace = q->internal_keyspace ? EVAL_SHELF_KEYSPACE : 0;
+    x->may_lease = q->operation.op == OP_LOOK;
     x->confirmed = confirmed;
     x->from = q->from;
     x->group = r->group;

@@ -37,7 +37,8 @@ void readpath_ask_store(const struct replica *r, struct read *x,
 
 /* Answer `q` with OK when a round has confirmed that this replica still led
  * after it came. Nothing is read. BUSY if too many wait. If `confirmed`
- * already, it waits only for the read index. */
+ * already, it waits only for the read index.
+ * A lease may replace the round if the operation of `q` is OP_LOOK. */
 void readpath_confirm(struct shard *s, struct replica *r,
                       const struct request *q, bool confirmed,
                       struct effects *fx);

@@ -289,7 +289,7 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
     const struct request confirm = {
         .from = origin_of(round, 0),
         .deadline = INSTANT_NEVER,
-        .internal_keyspace = h->keyspace == EVAL_SHELF_KEYSPACE};
+        .operation.op = h->needs_round ? OP_EVAL : OP_LOOK};
 
     round->state = READY;
     wake(s, 0);

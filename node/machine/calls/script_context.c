@@ -198,6 +198,7 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
                             "all nodes to be upgraded: nothing was written");
         return false;
     }
+    c->tried_write |= !call_only_reads(w);
     st = (c->run_call ? c->run_call : run_and_keep)(c, w, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);

@@ -232,6 +232,7 @@ static bool conclude(struct running *x, struct take *t)
         return false;
     /* That a key has expired, and that a message was sent, must stay so. */
     x->r->logged |= t->logged || x->acts || x->ahead;
+    x->r->needs_round |= c->tried_write || c->eval->kind != EVAL_SCRIPT;
     x->r->done++;
     return true;
 }
@@ -323,6 +324,6 @@ void script_run_reset(struct script_run *r)
     }
     buf_clear(&r->elsewhere);
     r->done = 0;
-    r->logged = false;
+    r->logged = r->needs_round = false;
     r->next = STATUS_OK;
 }

@@ -77,6 +77,7 @@ struct script_run {
     /* What came of them. The first `done` have an EXEC. */
     unsigned done;
     bool logged;      /* those go to the log; else their answers are enough */
+    bool needs_round; /* not all are scripts that only read: use no lease */
     /* The status of the next one. OK: it is left for another run. INCOMPLETE:
      * it needs a slow run, or with `on_loop` a thread. BUSY: it has met a lock.
      * Otherwise it is rejected with this status. */

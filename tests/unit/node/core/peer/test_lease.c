@@ -202,7 +202,9 @@ static void only_plain_reads_and_scripts_use_it(void **state UNUSED)
     begin();
     assert_true(covers((struct read){.op = OP_GET}));
     assert_true(covers((struct read){.op = OP_LOOK}));
-    assert_true(covers((struct read){.op = OP_BACKUP, .from = script}));
+    assert_true(covers(
+        (struct read){.op = OP_BACKUP, .from = script, .may_lease = true}));
+    assert_false(covers((struct read){.op = OP_BACKUP, .from = script}));
     for (unsigned i = 0; i < ARRAY_LEN(others); i++)
         assert_false(covers((struct read){.op = others[i]}));
     assert_false(covers((struct read){.op = OP_GET, .absence = true}));
