@@ -96,6 +96,7 @@ bool call_may_be_long(const struct operation *o)
     case CALL_HSCAN: /* a pattern costs its size for each byte, or element */
     case CALL_SSCAN:
     case CALL_ZSCAN:
+    case CALL_SORT:
     case CALL_SORT_RO:
         return o->value.size > PATTERN_BYTES;
     case CALL_SINTER: /* the same pages again and again */
@@ -106,8 +107,17 @@ bool call_may_be_long(const struct operation *o)
     case CALL_ZINTERCARD:
     case CALL_ZUNION:
     case CALL_ZDIFF:
+    case CALL_SINTERSTORE:
+    case CALL_SUNIONSTORE:
+    case CALL_SDIFFSTORE:
+    case CALL_ZINTERSTORE:
+    case CALL_ZUNIONSTORE:
+    case CALL_ZDIFFSTORE:
+    case CALL_BITOP:
     case CALL_PFCOUNT:
+    case CALL_PFMERGE:
     case CALL_GEOSEARCH: /* each member against each vertex */
+    case CALL_GEOSEARCHSTORE:
         return has_more_words(r, SOURCES);
     default:
         return false;

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -101,6 +102,28 @@ static void nor_are_long_patterns_and_many_sources(void **state UNUSED)
     assert_true(call_may_be_long(&o));
 }
 
+/* Would break: a script stalls its loop with the variant that may write. */
+static void nor_are_their_variants_that_write(void **state UNUSED)
+{
+    static const char *const commands[] = {
+        "SINTERSTORE d",    "SUNIONSTORE d",   "SDIFFSTORE d",
+        "ZINTERSTORE d 20", "ZUNIONSTORE d 20", "ZDIFFSTORE d 20",
+        "BITOP OR d",       "PFMERGE d",       "GEOSEARCHSTORE d"};
+    struct operation o = call("ZUNIONSTORE d 2 a b");
+    char text[300];
+
+    assert_false(call_may_be_long(&o));
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        snprintf(text, sizeof text,
+                 "%s z z z z z z z z z z z z z z z z z z z z", commands[i]);
+        o = call(text);
+        assert_true(call_may_be_long(&o));
+    }
+    snprintf(text, sizeof text, "SORT k BY %0200d*", 0);
+    o = call(text);
+    assert_true(call_may_be_long(&o));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,6 +132,7 @@ int main(void)
         cmocka_unit_test(pops_and_deletes_add_nothing),
         cmocka_unit_test(many_random_picks_are_not_for_a_loop),
         cmocka_unit_test(nor_are_long_patterns_and_many_sources),
+        cmocka_unit_test(nor_are_their_variants_that_write),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
