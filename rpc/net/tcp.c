@@ -127,16 +127,15 @@ static uv_buf_t buf_to_write(struct slice bytes)
     return uv_buf_init(at.theirs, (unsigned)bytes.size);
 }
 
+/* send() is also cheaper than libuv's write(): it skips the file layer. */
 static enum status tcp_try_write(struct stream *s, struct slice bytes,
                                  size_t *taken)
 {
     struct tcp *t = tcp_of(s);
-    uv_buf_t buf = buf_to_write(bytes);
-    int n = uv_try_write((uv_stream_t *)&t->handle, &buf, 1);
 
     assert(!t->closing);
-    *taken = n > 0 ? (size_t)n : 0;
-    return n >= 0 || n == UV_EAGAIN ? STATUS_OK : STATUS_CONNECTION;
+    return nosigpipe_try(&t->handle, bytes, taken) ? STATUS_CONNECTION
+                                                   : STATUS_OK;
 }
 
 static void on_written(uv_write_t *req, int result)
@@ -278,16 +277,6 @@ static const struct stream_ops tcp_ops = {
 
 /* ---- dialled: writing without SIGPIPE, as others own the process ---- */
 
-static enum status dialled_try_write(struct stream *s, struct slice bytes,
-                                     size_t *taken)
-{
-    struct tcp *t = tcp_of(s);
-
-    assert(!t->closing);
-    return nosigpipe_try(&t->handle, bytes, taken) ? STATUS_CONNECTION
-                                                   : STATUS_OK;
-}
-
 static void on_sent(struct nosigpipe *q, int result)
 {
     struct tcp *t = CONTAINER_OF(q, struct tcp, quiet);
@@ -340,7 +329,7 @@ static struct stream_look dialled_look(struct stream *s)
 static const struct stream_ops dialled_ops = {
     .read_start = tcp_read_start,
     .read_stop = tcp_read_stop,
-    .try_write = dialled_try_write,
+    .try_write = tcp_try_write,
     .write = dialled_write,
     .shutdown = dialled_shutdown,
     .close = tcp_close,
