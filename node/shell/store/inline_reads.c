@@ -34,17 +34,21 @@ enum status inline_reads_get(struct inline_reads *n, struct store *s,
 {
     enum status st = store_get_some(s, NULL, key, want, STORE_OWN, out);
     uint64_t began, now;
-    long before;
+    bool slept;
 
     if (st != STATUS_INCOMPLETE)
         return st;
     began = node_now_us().us;
     if (!inline_reads_may(n, began))
         return store_get_some(s, NULL, key, want, STORE_CACHE_ONLY, out);
-    before = sleeps();
+    /* Counting is a system call, so consecutive reads share one count. */
+    if (began - n->counted_us > INLINE_READS_SLOW_US) {
+        n->sleeps = sleeps();
+        n->counted_us = began;
+    }
     st = store_get_some(s, NULL, key, want, STORE_SMALL, out);
     now = node_now_us().us;
-    inline_reads_did(n, began, now,
-                     now - began > INLINE_READS_SLOW_US && sleeps() != before);
+    slept = now - began > INLINE_READS_SLOW_US && sleeps() != n->sleeps;
+    inline_reads_did(n, began, now, slept);
     return st;
 }

@@ -22,6 +22,8 @@ enum {
 struct inline_reads {
     uint64_t spent_us;      /* in this turn */
     uint64_t far_until_us;  /* on the clock of node_now_us() */
+    long sleeps;            /* of this thread, */
+    uint64_t counted_us;    /* ... at this time */
 };
 
 /* A loop iteration has ended. */
