@@ -1,4 +1,4 @@
-/* crc.c - CRC32C by ISA-L's accelerated routine; CRC16 by a table. */
+/* crc.c - CRC32C by ISA-L's accelerated routine; CRC16 by shifts. */
 #include "proto/base/crc.h"
 
 #include <assert.h>
