@@ -3,6 +3,7 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/txn/coordinator_private.h"
+#include "proto/backup/backup.h"
 #include "proto/given_up.h"
 #include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
@@ -171,6 +172,28 @@ static void only_one_that_is_too_large_is_refused(void **state UNUSED)
     assert_string_equal(insist(LARGE, 2), "!TOO_LARGE");
 }
 
+static void rounds_resume_after_a_backups_last_hold(void **state UNUSED)
+{
+    const struct backup_ask hold = {.what = BACKUP_HOLD, .group = group_of(X),
+                                    .view = 1};
+    struct operation o = on_key(OP_BACKUP, "-");
+    struct buf value = {0};
+    struct told *x;
+
+    backup_ask_encode(&hold, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(done(X, o)->r.status, STATUS_OK);
+    x = ask(leader_of(X), 1, multi("incr %s; incr %s", Y, Z), 0);
+    for (unsigned i = 0; i < 16; i++) {
+        trial_run(&sim, 200);
+        assert_int_equal(done(X, o)->r.status, STATUS_OK);
+    }
+    assert_false(x->answered);
+    trial_wait(&sim, BACKUP_HOLD_MS + 100, is_told, x, "the transaction");
+    assert_string_equal(x->text, "[1 1]");
+    buf_release(&value);
+}
+
 static void change_keyspace(enum keyspace_action action)
 {
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("jobs")};
@@ -216,6 +239,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_silent_group_stops_only_those_that_need_it, start_without_copies,
             crossing_end),
+        CROSSING_TEST(rounds_resume_after_a_backups_last_hold),
         CROSSING_TEST(decisions_go_with_their_keyspace),
         CROSSING_TEST(only_one_that_is_too_large_is_refused),
     };
