@@ -155,7 +155,8 @@ void promises_received(struct promises *p, struct sim_loop *l,
             continue;
         if (m->type == MESSAGE_VOTE && !m->vote.pre_vote) {
             p->asked[l->node->place][h.group] = (struct vote_asked){
-                m->from, m->term, m->vote.last_index, m->vote.last_term};
+                m->from, m->term, m->vote.last_index, m->vote.last_term,
+                m->vote.disrupt};
         } else if (m->type == MESSAGE_VOTE_RESULT &&
                    m->vote_result.pre_vote && m->vote_result.granted) {
             uint64_t *granted = &p->v[l->node->place][h.group].granted;
@@ -167,15 +168,17 @@ void promises_received(struct promises *p, struct sim_loop *l,
 
 /* Nobody has its vote in the candidate's term, it hears no leader, and its log
  * is no better (thesis, 3.4, 3.6.1, 4.2.3). Members or not does not matter
- * (4.1). */
-static bool should_vote(const struct replica *r, const struct vote_asked *a)
+ * (4.1). A lease promise excuses it, except in a leadership transfer. */
+static bool should_vote(const struct replica *r, const struct vote_asked *a,
+                        instant now)
 {
     uint64_t last = group_last(r->raft), term;
     const struct group_entry *e = group_entry_at(r->raft, last);
 
     if (group_term(r->raft) != a->term || group_vote(r->raft) ||
         group_role(r->raft) != GROUP_FOLLOWER || group_leader(r->raft) ||
-        group_installing(r->raft) || !e)
+        group_installing(r->raft) || !e ||
+        (group_promised(r->raft, now) && !a->disrupt))
         return false;
     term = e->term;
     return a->last_term > term ||
@@ -191,7 +194,7 @@ void promises_stepped(struct promises *p, struct sim_loop *l)
         struct vote_asked *a = &p->asked[n->place][r->group];
         if (!a->from)
             continue;
-        if (r->raft && should_vote(r, a))
+        if (r->raft && should_vote(r, a, l->shard->now))
             cluster_fail(p->c, "node %u group %u: refuses its vote to %" PRIu64
                          " in term %" PRIu64 " without reason",
                          n->id, r->group, a->from, a->term);

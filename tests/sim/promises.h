@@ -27,6 +27,7 @@ struct promise {
 /* A vote that was asked for, and who was asked has not answered yet. */
 struct vote_asked {
     uint64_t from, term, last_index, last_term; /* from 0: none */
+    bool disrupt;
 };
 
 struct promises {
