@@ -3,6 +3,7 @@
 
 #include "node/core/txn/participant.h"
 #include "node/machine/calls/read_call.h"
+#include "proto/backup/backup.h"
 #include "proto/call/pieces.h"
 
 static void others_wait_for_the_commit_only_at_its_slots(void **state UNUSED)
@@ -77,12 +78,29 @@ static void a_late_look_sees_no_half_of_a_commit(void **state UNUSED)
     assert_int_equal(participant_look(r, &x, &piece), STATUS_OK);
 }
 
+static void a_backup_cannot_hold_a_group_with_locks(void **state UNUSED)
+{
+    const struct backup_ask hold = {.what = BACKUP_HOLD, .group = group_of(Y),
+                                    .view = 1};
+    struct operation o = on_key(OP_BACKUP, "-");
+    struct buf value = {0};
+
+    backup_ask_encode(&hold, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(lock(5, Y)[0], LOCK_ABSENT);
+    assert_int_equal(done(Y, o)->r.status, STATUS_NOT_MET);
+    text_of(commit(5, Y, 0, 1, multi("incr %s", Y)));
+    assert_int_equal(done(Y, o)->r.status, STATUS_OK);
+    buf_release(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CROSSING_TEST(others_wait_for_the_commit_only_at_its_slots),
         CROSSING_TEST(a_read_waits_until_the_commit_is_stored),
         CROSSING_TEST(locks_outlast_a_restart_until_they_are_resolved),
+        CROSSING_TEST(a_backup_cannot_hold_a_group_with_locks),
         CROSSING_TEST(a_late_look_sees_no_half_of_a_commit),
     };
 
