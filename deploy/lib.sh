@@ -208,7 +208,8 @@ wait_node() { # N SECONDS
     dir=$(node_dir "$1")
     end=$((SECONDS + $2))
     while ((SECONDS < end)); do
-        if tail -c +$((log_start + 1)) "$dir/log" | grep -q node_ready; then
+        if tail -c +$((log_start + 1)) "$dir/log" |
+            grep node_ready >/dev/null; then
             return 0
         fi
         # Right after the fork it is not the daemon yet: look twice.
