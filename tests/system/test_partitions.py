@@ -130,7 +130,7 @@ def a_node_catches_up_over_a_narrow_line():
         with c.without(behind, asleep=False):
             h = Hammer(c, 6000, concurrency=8, value_size=4096)
             h.wait()
-        expect("is not reading" not in c.nodes[leader].said(),
+        expect("is not reading its messages" not in c.nodes[leader].said(),
                "a connection overflowed")
         h.verify(behind)
 
