@@ -74,7 +74,8 @@ async function alone() {
 }
 
 async function cluster() {
-  const r = new Redis.Cluster([{ host: '127.0.0.1', port }]);
+  const r = new Redis.Cluster([{ host: '127.0.0.1', port }],
+    { slotsRefreshTimeout: 30000 });
   await new Promise((done, fail) => {
     r.once('ready', done);
     r.once('error', fail);
@@ -87,7 +88,8 @@ async function cluster() {
 
 // It starts at an ordinary port, and is sent to the cluster ports.
 async function countsOnce() {
-  const r = new Redis.Cluster([{ host: '127.0.0.1', port }]);
+  const r = new Redis.Cluster([{ host: '127.0.0.1', port }],
+    { slotsRefreshTimeout: 30000 });
   await Promise.all(Array.from({ length: 90 }, (_, i) => r.set(`io${i}`, i)));
   const nodes = r.nodes('master');
   const sizes = await Promise.all(nodes.map((n) => n.dbsize()));
