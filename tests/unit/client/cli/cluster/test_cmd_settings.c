@@ -66,10 +66,13 @@ static void as_many_are_copied_as_was_said(void **state)
 static void read_leases_go_on_and_off(void **state UNUSED)
 {
     struct nodes *t = nodes_start(3);
+    struct = *r;
 
     e = t->f.endpoints;
     EXPECT(0, "read leases are off\n", "read-leases");
-    assert_has(RUN("-e", e, "read-leases", "on")->out, "stale data");
+    r = RUN("-e", e, "read-leases", "on");
+    assert_has(r->out, "stale data");
+    free(r);
     EXPECT(2, "", "read-leases", "no");
     EXPECT(2, "", "read-leases", "off", "on");
     EXPECT(0, "read leases are on\n", "read-leases");
