@@ -31,7 +31,8 @@ async function limits(r, name) {
 
 async function main() {
   const node = { host: '127.0.0.1', port };
-  const clients = { alone: new Redis(node), cluster: new Redis.Cluster([node]) };
+  const cluster = new Redis.Cluster([node], { slotsRefreshTimeout: 30000 });
+  const clients = { alone: new Redis(node), cluster };
   for (const [name, r] of Object.entries(clients)) {
     await locks(r, name);
     await limits(r, name);
