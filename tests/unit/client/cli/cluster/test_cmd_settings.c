@@ -66,7 +66,7 @@ static void as_many_are_copied_as_was_said(void **state)
 static void read_leases_go_on_and_off(void **state UNUSED)
 {
     struct nodes *t = nodes_start(3);
-    struct = *r;
+    struct run *r;
 
     e = t->f.endpoints;
     EXPECT(0, "read leases are off\n", "read-leases");
