@@ -32,7 +32,7 @@ configure_package_config_file(CoatcheckConfig.cmake.in CoatcheckConfig.cmake
   PATH_VARS CMAKE_INSTALL_INCLUDEDIR CMAKE_INSTALL_LIBDIR)
 write_basic_package_version_file(
   ${CMAKE_CURRENT_BINARY_DIR}/CoatcheckConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/CoatcheckConfig.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/CoatcheckConfigVersion.cmake
   DESTINATION ${package_dir} COMPONENT ${development})

@@ -47,7 +47,8 @@ enum { PROTOCOL_VERSION = 1 };
  *      and limits for any keyspace; the calls after CALL_MEMORY, such as those
  *      of consumer groups and field expiry; new options (call_level.h);
  *      functions (function.h); client tracking; backup marks (backup.h);
- *      replies that tell what a script was denied; the cluster port */
-enum { FEATURE_LEVEL = 6 };
+ *      replies that tell what a script was denied; the cluster port
+ *   7  version 0.2: docs/reference/compatibility.md lists what it adds */
+enum { FEATURE_LEVEL = 7 };
 
 #endif

@@ -74,6 +74,7 @@ enum operation_since {
     SINCE_4 = 4,
     SINCE_5 = 5,
     SINCE_6 = 6,
+    SINCE_7 = 7,
 };
 
 /* In the order of their numbers: name, number on the wire and in logs, since,

@@ -81,6 +81,7 @@ static uint32_t known_to(const struct sim_node *n)
                ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC | HELLO_KNOWS_MOVES
            : n->level == 4 ? HELLO_KNOWS_CALLS - 1
            : n->level == 5 ? HELLO_KNOWS_LEVEL_6 - 1
+           : n->level == 6 ? HELLO_KNOWS_LEVEL_7 - 1
                            : HELLO_KNOWS;
 }
 

@@ -96,6 +96,9 @@ static const struct {
     [6] = {HELLO_KNOWS_LEVEL_6,
            "the peer's release is too old for this cluster, which uses feature "
            "level 6: upgrade it"},
+    [7] = {HELLO_KNOWS_LEVEL_7,
+           "the peer's release is too old for this cluster, which uses feature "
+           "level 7: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 
