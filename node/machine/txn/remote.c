@@ -31,6 +31,7 @@ struct remote_row {
     union {
         struct { /* a row under the tree's owner key */
             uint32_t pages, misses, pass;
+            uint32_t element_bytes; /* on average */
         } tree;
         struct {
             struct remote_row *whole; /* of one group's part; else NULL */
@@ -220,6 +221,8 @@ static enum status miss_page(struct remote *t, struct slice name)
             near = (uint32_t)AHEAD_PAGES
                    << MIN_OF(tree->tree.misses - TREE_PASSES,
                              (uint32_t)DOUBLINGS_MAX);
+        /* A large element is a page of its own. */
+        near /= 1 + tree->tree.element_bytes / USUAL_BYTES;
         tree->tree.misses++;
     }
     want_pages(t, tree, page - MIN_OF(page, near),
@@ -431,6 +434,8 @@ static bool note_tree(struct remote *t, const struct remote_row *row)
     if (tree) {
         tree->group = row->group;
         tree->tree.pages = head.pages;
+        tree->tree.element_bytes =
+            (uint32_t)(head.bytes / MAX_OF(head.count, 1));
     }
     return true;
 }
