@@ -570,6 +570,15 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
 
 /* ---- calls ---- */
 
+/* A COMMIT has only calls that succeeded at the coordinator, which may have
+ * learned of the level before this group's leader. */
+static bool allows(struct call *c, unsigned level)
+{
+    const struct apply_host *h = c->on;
+
+    return h->doing->commit || h->doing->s->entry.level >= level;
+}
+
 struct apply_host_mark apply_host_mark(struct apply_host *h)
 {
     const struct machine_step *s = h->doing->s;
@@ -618,7 +627,7 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
     static const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,
         plant,    read_page, write_page, remove_page, tell_key_event,
-        patch_page};
+        patch_page, .allows = allows};
     const struct apply_host_mark mark = apply_host_mark(h);
     struct owning all = {h, w, STATUS_OK};
     struct apply_host_sum done;

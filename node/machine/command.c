@@ -124,14 +124,20 @@ void entry_writer_write(struct entry_writer *w, uint64_t clock_ms, uint8_t *at)
         memcpy(at + w->bytes.size, w->clients.data, w->clients.size);
 }
 
+void entry_mark_level(uint8_t *entry, unsigned level)
+{
+    if (level >= LEVEL_OF_MARKED_ENTRIES)
+        entry[0] = (uint8_t)MIN_OF(level, (unsigned)FEATURE_LEVEL);
+}
+
 /* ---- reading ---- */
 
 struct entry_reader entry_reader_of(struct slice entry)
 {
     struct entry_reader r = {.bytes = reader_of(entry)};
-    uint8_t level = reader_u8(&r.bytes);
     size_t table;
 
+    r.level = reader_u8(&r.bytes);
     r.joins = reader_u8(&r.bytes);
     table = (size_t)reader_u16(&r.bytes) * ENTRY_CLIENT_BYTES;
     r.left = reader_u32(&r.bytes);
@@ -139,7 +145,8 @@ struct entry_reader entry_reader_of(struct slice entry)
     r.position = UINT32_MAX;
     if (r.bytes.failed)
         r.status = STATUS_CORRUPT;
-    else if (level != COMMAND_LEVEL)
+    else if (r.level != COMMAND_LEVEL &&
+             (r.level < LEVEL_OF_MARKED_ENTRIES || r.level > FEATURE_LEVEL))
         r.status = STATUS_WRONG_VERSION;
     else if (table > reader_left(&r.bytes) || r.left > ENTRY_COMMANDS_MAX)
         r.status = STATUS_CORRUPT;

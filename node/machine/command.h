@@ -1,6 +1,6 @@
 /* command.h - the payload of a Raft entry: a batch of commands.
  *
- * Little-endian, level 1:
+ * Little-endian:
  *
  *   entry     u8 level | u8 joins | u16 clients | u32 count |
  *             u64 clock (wall ms) | commands | clients
@@ -12,6 +12,10 @@
  * of the table of clients, which is there once however many commands of one
  * client the entry has. A row's `acknowledged` is the highest of its commands.
  * The operation's bytes are those of proto/op/operation.h.
+ *
+ * `level` is COMMAND_LEVEL until the cluster has feature level 7. From then on
+ * it is the feature level that the leader knew. A command whose result differs
+ * between levels goes by it, so that old entries replay as they first ran.
  *
  * `joins` is 1 if a command is a JOIN (parts.h): what that means depends on the
  * entries before, which have to be applied first; else 0.
@@ -28,6 +32,7 @@
 
 enum {
     COMMAND_LEVEL = 1,
+    LEVEL_OF_MARKED_ENTRIES = 7,
     ENTRY_HEADER_BYTES = 16,
     COMMAND_HEADER_BYTES = 12,
     COMMAND_SESSION_BYTES = 16,
@@ -74,6 +79,8 @@ static inline size_t entry_writer_size(const struct entry_writer *w)
  * at least one command. */
 void entry_writer_write(struct entry_writer *w, uint64_t clock_ms,
                         uint8_t *at);
+/* Record the cluster's feature level in a written entry. */
+void entry_mark_level(uint8_t *entry, unsigned level);
 
 /* Reading an entry, command by command. */
 struct entry_reader {
@@ -84,6 +91,7 @@ struct entry_reader {
     uint64_t clock_ms;
     enum status status;  /* OK, CORRUPT, WRONG_VERSION */
     bool joins;
+    uint8_t level;
 };
 
 /* Start; look at `status` for an unknown level. */

@@ -168,7 +168,8 @@ void layout_keyspace_end(struct buf *out, uint32_t keyspace)
 static unsigned known_flags(uint8_t type)
 {
     return LAYOUT_TREE |
-           (type == LAYOUT_TYPE_HASH ? LAYOUT_FIELD_DEADLINES : 0);
+           (type == LAYOUT_TYPE_HASH ? LAYOUT_FIELD_DEADLINES : 0) |
+           (type == LAYOUT_TYPE_ZSET ? LAYOUT_LONG_MEMBERS : 0);
 }
 
 enum status layout_value_parse(struct slice value, struct layout_value *out)

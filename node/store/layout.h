@@ -236,6 +236,8 @@ enum layout_type {
 enum layout_flag {
     LAYOUT_TREE = 1, /* a collection that has pages; else it is packed */
     LAYOUT_FIELD_DEADLINES = 2, /* a hash with fields that expire; see below */
+    LAYOUT_LONG_MEMBERS = 4, /* a sorted set with members above 4 KiB (feature
+                                level 7) */
 };
 
 struct layout_value {

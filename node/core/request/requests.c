@@ -319,6 +319,10 @@ static void take(struct shard *s, const struct request *q, bool waited,
     backlog_end(s);
 }
 
+#define NEEDS_LEVEL(n)                                                         \
+    "this needs feature level " #n ": upgrade all nodes, then run `coatcheck " \
+    "upgrade`"
+
 /* Replicas that do not know it would stop. (What came with earlier levels is
  * refused by its leader.) */
 static bool level_refuses(struct shard *s, const struct request *q,
@@ -328,10 +332,9 @@ static bool level_refuses(struct shard *s, const struct request *q,
         s->map->level < FEATURE_LEVEL ? operation_level(&q->operation) : 0;
     const struct reply reply = {
         .status = STATUS_WRONG_VERSION,
-        .detail = level == SINCE_5 ? "this needs feature level 5: upgrade all "
-                                     "nodes, then run `coatcheck upgrade`"
-                                   : "this needs feature level 6: upgrade all "
-                                     "nodes, then run `coatcheck upgrade`"};
+        .detail = level == SINCE_5   ? NEEDS_LEVEL(5)
+                  : level == SINCE_6 ? NEEDS_LEVEL(6)
+                                     : NEEDS_LEVEL(7)};
 
     if (level < SINCE_5 || level <= s->map->level)
         return false;

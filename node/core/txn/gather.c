@@ -349,6 +349,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         .keyspace = c->keyspace, .default_ttl_ms = k ? k->default_ttl_ms : 0,
         .clock_ms = clock_stamp(&r->clock, s->now, offset),
         .seed = round->id.random, .bytes_max = s->o.entry_bytes_max,
+        .level = s->map->level < FEATURE_LEVEL ? s->map->level : 0,
         .slow = round->slow, .deadline = INSTANT_NEVER,
         .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
         .n = round->n, .takes = xcalloc(round->n, sizeof(struct take))};

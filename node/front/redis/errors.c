@@ -88,7 +88,7 @@ void redis_status_error(struct buf *out, enum status why)
     case STATUS_WRONG_VERSION:
         redis_error(out,
         "ERR not executed: this command or database is available only after "
-        "all nodes of the cluster have been upgraded");
+        "all nodes of the cluster have been upgraded: run `coatcheck upgrade`");
         return;
     case STATUS_CROSS_GROUP:
         redis_error(out,

@@ -85,6 +85,9 @@ struct call_host {
 
     /* The call has found a hash's field that expires then. May be NULL. */
     void (*relies)(struct call *c, uint64_t deadline);
+    /* May the call store what came with this feature level, 7 or later? If not,
+     * the call fails as it did before, unless the host stops it. NULL: yes. */
+    bool (*allows)(struct call *c, unsigned level);
 
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* Replicas get the call's result by ASSIGN, in at most so many bytes. 0:

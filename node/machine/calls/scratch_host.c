@@ -287,13 +287,24 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
 
 /* ---- calls ---- */
 
+static bool allows(struct call *c, unsigned level)
+{
+    const struct scratch_host *d = c->on;
+
+    if (!d->setup.level || d->setup.level >= level)
+        return true;
+    call_stop(c, STATUS_WRONG_VERSION);
+    return false;
+}
+
 enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                              uint32_t chance, uint64_t clock_ms,
                              struct buf *out)
 {
     static const struct call_host host = {
         read_key, write_meant, remove_key, expire_key, rename_key,
-        plant, read_page, write_page, remove_page, tell, .relies = relies};
+        plant, read_page, write_page, remove_page, tell, .relies = relies,
+        .allows = allows};
     enum status st;
 
     scratch_rows_begin(d);

@@ -44,6 +44,8 @@ struct scratch_host_setup {
                       enum key_event event); /* may be NULL */
     void *arg;
     uint32_t keyspace;
+    unsigned level;     /* the cluster's; 0: the latest. A call that needs a
+                           higher one stops with WRONG_VERSION */
     uint64_t default_ttl_ms; /* the keyspace's; 0: none */
     uint64_t seed;      /* of its table: clients choose the keys */
     size_t bytes_max;   /* that it holds; beyond: TOO_LARGE */

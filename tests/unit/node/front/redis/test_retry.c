@@ -540,7 +540,7 @@ static void what_an_older_node_cannot_do_is_refused_for_good(void **state)
     assert_string_equal((const char *)out.data,
                         "-ERR not executed: this command or database is "
                         "available only after all nodes of the cluster have "
-                        "been upgraded\r\n");
+                        "been upgraded: run `coatcheck upgrade`\r\n");
     buf_release(&out);
 }
 
