@@ -58,7 +58,10 @@ enum eval_flag {
      * an ARRAY of its own answer and the keys of its read-only commands: BYTES
      * with a word for each, or NULL if there were too many. */
     EVAL_TRACKED = 1 << 15,
-    EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED,
+    /* Level 7. Its sender can fetch a long answer from the coordinator, with
+     * DOWNLOAD (proto/op/round.h). */
+    EVAL_LONG_REPLY = 1 << 16,
+    EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY,
 };
 
 /* The script store is this key in a keyspace that no map has, and no name. */

@@ -195,7 +195,9 @@ enum operation_since {
     X(OUTCOME, 45, SINCE_6, 0, 0, NULL)                                        \
     X(DECIDE, 46, SINCE_6, 0, 0, NULL)                                         \
     /* the leader's: keys are evicted: node/machine/state/eviction.h */        \
-    X(EVICT, 47, SINCE_6, 0, 0, NULL)
+    X(EVICT, 47, SINCE_6, 0, 0, NULL)                                          \
+    /* a piece of a script's long reply: round.h; never in a log */            \
+    X(DOWNLOAD, 48, SINCE_7, KIND_READ | KIND_UNORDERED, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

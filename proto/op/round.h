@@ -23,6 +23,16 @@
  *            holds no locks; `version` is 1 if any round does.
  *   RESOLVE  round. Asks the coordinator to finish that round.
  *
+ * From a frontend to the coordinator:
+ *
+ *   DOWNLOAD u32 offset; `argument` is the answer's ID. If the answer to an
+ *            EVAL_LONG_REPLY is too long for one reply, that reply has the ID
+ *            as its `version`, and an error in place of the answer. Replies:
+ *              OK         whole items from that offset on; `version` is the
+ *                         next offset, or 0 at the end
+ *              NOT_FOUND  the answer has expired, or another node has it
+ *            Without an offset, it releases the answer.
+ *
  * Only in logs:
  *
  *   PREPARE  round | slots (slot_set.h); `argument` is the keyspace

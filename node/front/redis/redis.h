@@ -392,6 +392,7 @@ enum redis_tag {
     REDIS_TAG_ACL,
     REDIS_TAG_NOTIFY,
     REDIS_TAG_DEEDS, REDIS_TAG_TRACKING,
+    REDIS_TAG_DOWNLOAD,
     REDIS_TAG_NOBODY,
     REDIS_TAG_AWAIT = 256, /* and the number of its key */
 };

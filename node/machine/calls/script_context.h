@@ -66,6 +66,7 @@ struct script_context {
                                 CROSS_GROUP: the coordinator's are higher */
     bool lists_any;          /* KEYS and SCAN may cover all slots */
     size_t memory_max;       /* 0: by `slow` */
+    size_t long_answer_max;  /* 0: the script's answer must fit in one reply */
     uint64_t limit_ms;       /* 0: by `slow` */
     /* Runs a call on `draft` and keeps what it wrote; as scratch_host_run().
      * NULL: those that write go to `calls`. */

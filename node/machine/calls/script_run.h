@@ -53,6 +53,7 @@ struct take {
                           covers that: it must come right behind the records */
     struct buf messages; /* to be published behind it: u8 sharded, then channel
                             and message as words of proto/call/eval.h */
+    struct buf long_answer; /* txn_run.h: too long for `exec`; or empty */
 };
 
 struct script_run {
