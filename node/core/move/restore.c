@@ -91,7 +91,10 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
 
     copy_head_write(&head, buf_grow(&value, COPY_HEAD_BYTES));
     buf_append(&value, ask->items.data, ask->items.size);
-    if (copy_check(buf_slice(&value), &read) != STATUS_OK)
+    if (value.size > COPY_PAGE_BYTES_MAX)
+        answer(s, q, STATUS_TOO_LARGE,
+               "a page of the backup is larger than the largest record", fx);
+    else if (copy_check(buf_slice(&value), &read) != STATUS_OK)
         answer(s, q, STATUS_CORRUPT, "not valid backup records", fx);
     else if (s->map->level < SINCE_5 && copy_has_types(buf_slice(&value)))
         answer(s, q, STATUS_WRONG_VERSION,

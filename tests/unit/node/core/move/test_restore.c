@@ -283,9 +283,33 @@ static void who_was_recovered_is_not_done(void **state)
     asking_end();
 }
 
+/* Broken: the leader aborts, since the page gets a longer head in its log. */
+static void a_page_that_fills_its_request_is_refused(void **state UNUSED)
+{
+    struct restore_ask a = {.what = RESTORE_PAGE, .group = 1};
+    struct buf head = {0}, items = {0};
+    uint8_t *key = xcalloc(1, OPERATION_PAGE_BYTES_MAX);
+    struct copy_item here = {.kind = COPY_HERE};
+
+    restore_ask_encode(&a, &head);
+    here.key =
+        slice_of(key, OPERATION_PAGE_BYTES_MAX - head.size - COPY_ITEM_BYTES);
+    copy_item_append(&here, &items);
+    a.items = buf_slice(&items);
+    start(true);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(ask(&a)->status, STATUS_TOO_LARGE);
+    assert_int_equal(page("a", 0, 1, false), STATUS_OK);
+    end();
+    buf_release(&head);
+    buf_release(&items);
+    free(key);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_page_that_fills_its_request_is_refused),
         cmocka_unit_test(a_group_gets_each_page_once),
         cmocka_unit_test(a_cluster_in_use_takes_nothing),
         cmocka_unit_test(types_wait_for_their_level),
