@@ -138,11 +138,27 @@ bool call_drains(unsigned number)
            number == CALL_XDEL || number == CALL_XTRIM;
 }
 
+/* Either branch may run. */
+static bool transaction_adds(struct slice value)
+{
+    struct operation inside;
+    struct transaction t;
+
+    if (transaction_decode(value, &t) != STATUS_OK)
+        return true;
+    while (operation_decode(&t.operations, &inside) == STATUS_OK)
+        if (operation_is(inside.op, KIND_ADDS))
+            return true;
+    return false;
+}
+
 bool operation_adds(const struct operation *o)
 {
     struct operation inside;
     struct reader r;
 
+    if (o->op == OP_TRANSACT)
+        return transaction_adds(o->value);
     if (o->op != OP_EXEC)
         return o->op == OP_CALL ? call_adds(o) : operation_is(o->op, KIND_ADDS);
     r = calls_of(o);

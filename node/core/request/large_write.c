@@ -28,6 +28,9 @@
  * replica of the group runs an earlier release, or has not been in contact
  * since this process started, large writes are sent whole.
  *
+ * Parts take space in the store, so a nearly full disk rejects them. A write
+ * that only removes data is then sent whole, too.
+ *
  * Bounds: pending_bytes_max bytes, and ACTIVE writes sending parts at a
  * time. */
 #include "node/core/request/large_write.h"
@@ -40,6 +43,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "proto/call/call_check.h"
 #include "proto/map/map_move.h"
 
 enum {
@@ -304,9 +308,9 @@ void large_write_told(struct shard *s, uint64_t id, const struct reply *r)
         x->told_at = s->now;
         if (!x->under_way)
             rest(s, x);
-    } else {
+    } else if (!x->refused) {
         wait_longer_if_late(s, x);
-        x->refused |= lasts(r->status);
+        x->refused = lasts(r->status);
         pause_after(s, x, r);
     }
     shard_wake_by(&s->large_writes->next, s->now);
@@ -441,6 +445,18 @@ static void join(struct shard *s, struct large_write *x, struct effects *fx)
     requests_route(s, &q, fx);
 }
 
+static bool removes_from_full_disk(const struct large_write *x)
+{
+    return x->why == STATUS_DISK_FULL && !operation_adds(&x->write->operation);
+}
+
+static void send_whole(struct shard *s, struct large_write *x,
+                       struct effects *fx)
+{
+    x->stage = JOINED;
+    requests_route(s, &x->write->q, fx);
+}
+
 static void refuse(struct shard *s, const struct large_write *x,
                    struct effects *fx)
 {
@@ -519,6 +535,8 @@ void large_write_turn(struct shard *s, struct effects *fx)
             begin_anew(s, x);
         if (x->stage == SENDING && x->have == value_of(x).size)
             join(s, x, fx);
+        if (x->stage == SENDING && removes_from_full_disk(x))
+            send_whole(s, x, fx);
         if (x->stage >= JOINED || x->refused ||
             instant_reached(s->now, x->write->q.deadline)) {
             end(s, at, fx);

@@ -179,6 +179,18 @@ bool propose_own_key(struct shard *s, struct replica *r, uint32_t keyspace,
     return add_own(s, r, &c, fx);
 }
 
+/* A JOIN counts as the write that it completes. If its parts are gone, it
+ * executes nothing. */
+static bool may_add(const struct replica *r, const struct operation *o)
+{
+    struct operation whole;
+
+    if (o->op != OP_JOIN)
+        return operation_adds(o);
+    return parts_command(&r->machine.parts, o, UINT64_MAX, &whole) &&
+           operation_adds(&whole);
+}
+
 void propose_write(struct shard *s, struct replica *r, const struct routed *q,
                    struct effects *fx)
 {
@@ -190,7 +202,7 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
 
     if (op == OP_MAP && admit_refuses(s, r, q, fx))
         return;
-    if (s->log_full || (s->nearly_full && operation_adds(q->operation)))
+    if (s->log_full || (s->nearly_full && may_add(r, q->operation)))
         st = STATUS_DISK_FULL;
     if (st == STATUS_OK && q->keyspace != EVAL_SHELF_KEYSPACE)
         st = r->group ? tenancy_admit(s, r, q->keyspace, fx)

@@ -124,9 +124,32 @@ static void nor_are_their_variants_that_write(void **state UNUSED)
     assert_true(call_may_be_long(&o));
 }
 
+static bool branches_add(enum op then, enum op otherwise)
+{
+    struct operation o = {.op = then, .key = slice_str("k")};
+
+    buf_clear(&room);
+    transaction_begin(&room, 0, 1, 1);
+    operation_encode(&o, &room);
+    o.op = otherwise;
+    operation_encode(&o, &room);
+    o.op = OP_TRANSACT;
+    o.value = buf_slice(&room);
+    return operation_adds(&o);
+}
+
+/* FLUSHDB deletes by transactions. */
+static void a_transaction_adds_if_either_branch_does(void **state UNUSED)
+{
+    assert_false(branches_add(OP_DELETE, OP_GET));
+    assert_true(branches_add(OP_DELETE, OP_SET));
+    assert_true(branches_add(OP_INCR, OP_DELETE));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_transaction_adds_if_either_branch_does),
         cmocka_unit_test(every_key_of_a_call_is_looked_at),
         cmocka_unit_test(what_is_no_whole_call_is_refused),
         cmocka_unit_test(pops_and_deletes_add_nothing),

@@ -547,9 +547,70 @@ static void a_memory_limit_admits_one_largest_value(void **state)
     budgets_fit(UINT64_MAX, 1);
 }
 
+/* A transaction of many parts that does `op` to the key k. In `room`. */
+static struct operation padded(enum op op, struct buf *room)
+{
+    const struct operation o = {.op = op, .key = slice_str("k")};
+
+    buf_clear(room);
+    transaction_begin(room, 0, 2, 0);
+    operation_encode(&o, room);
+    operation_encode(
+        &(struct operation){.op = OP_DELETE, .key = buf_slice(&value)}, room);
+    return (struct operation){.op = OP_TRANSACT, .key = o.key,
+                              .value = buf_slice(room)};
+}
+
+static bool leader_has_bytes(struct trial *x, void *bytes)
+{
+    const struct gathered *g =
+        trial_replica(trial_elect(x, 1), 1)->machine.parts.head;
+
+    return (g ? g->have : 0) >= *(size_t *)bytes;
+}
+
+/* The disks fill up when the leader has `percent` of the parts. */
+static enum status fill_during(enum op op, unsigned percent)
+{
+    struct buf room = {0};
+    const struct operation o = padded(op, &room);
+    size_t bytes = o.value.size * percent / 100;
+
+    asking_send(trial_other(&t, trial_elect(&t, 1)), "", &o, NULL);
+    trial_wait(&t, 2000, leader_has_bytes, &bytes, "parts");
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].loops[0].shard->nearly_full = true;
+    set_full(true);
+    trial_wait(&t, 2000, asking_answered, NULL, "an answer");
+    set_full(false);
+    trial_run(&t, PARTS_IDLE_MS);
+    buf_release(&room);
+    return asking.reply.status;
+}
+
+/* Broken: a large delete is refused at its first part, a later one or its
+ * JOIN. */
+static void a_full_disk_takes_one_that_only_removes(void **state UNUSED)
+{
+    const struct operation get = {.op = OP_GET, .key = slice_str("k")};
+    struct sim_node *n;
+
+    start(PART);
+    n = &t.c.nodes[0];
+    for (unsigned percent = 0; percent <= 100; percent += 50) {
+        assert_int_equal(fill_during(OP_SET, percent), STATUS_DISK_FULL);
+        assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+        assert_int_equal(fill_during(OP_DELETE, percent), STATUS_OK);
+        assert_int_equal(ask_op(n, "", get, NULL)->status, STATUS_NOT_FOUND);
+        assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+    }
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_full_disk_takes_one_that_only_removes),
         cmocka_unit_test(a_memory_limit_admits_one_largest_value),
         cmocka_unit_test(it_advances_where_answers_take_seconds),
         cmocka_unit_test(patience_ends_with_the_leader),
