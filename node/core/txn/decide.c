@@ -12,6 +12,18 @@
 
 #include "node/core/request/propose.h"
 #include "proto/call/exec.h"
+#include "raft/entry.h"
+
+/* What a deciding entry holds besides replies and writes, at most. */
+enum {
+    DECISION_BYTES = 2 + DECISION_KEY_BYTES + COMMIT_HEADER_BYTES + 4 +
+                     SEGMENT_HEADER_BYTES,
+    DECIDE_BYTES = 1024 + GROUP_COUNT_MAX * DECISION_BYTES,
+};
+static_assert(TXN_RUN_DECISION_BYTES + DECIDE_BYTES <= ENTRY_PAYLOAD_MAX,
+              "replies and writes fit into one entry");
+static_assert(CALL_ANSWER_MAX + DECIDE_BYTES <= ENTRY_PAYLOAD_MAX,
+              "so does the reply of a large round");
 
 /* ---- keys and calls ---- */
 
@@ -128,14 +140,15 @@ static void fail_round(struct shard *s, struct coordinator *c, enum status why,
         txn_refuse(s, c, round->members[i], why, fx);
 }
 
-/* Append the next segment to its participant's list. */
+/* Append the next segment to its participant's list. Deletes may use the disk's
+ * reserve for that. */
 static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
 {
     struct replica *leader = coordinator_leader(s, c);
     struct txn_round *round = c->round;
     uint8_t key[DECISION_KEY_BYTES];
     struct buf calls = {0}, chunk = {0};
-    struct slice words[3] = {{0}};
+    struct slice words[3] = {{0}}, operations;
     struct partner *p;
     struct reader r;
     uint16_t place;
@@ -149,6 +162,13 @@ static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
         round->state = TXN_READY;
         return;
     }
+    r = reader_of(share_of(round, round->staging));
+    reader_bytes(&r, round->staged);
+    segment_read(&r, &place, &operations);
+    if (s->nearly_full && txn_segment_adds(operations)) {
+        fail_round(s, c, STATUS_DISK_FULL, fx);
+        return;
+    }
     p = partner_of(c, remote_group(round->remote, round->staging)->id);
     p->has_garbage = p->has_staged = true;
     if (leader)
@@ -158,9 +178,7 @@ static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
         p->commit = commit_of(round, round->staging);
         decision_call(CALL_DEL, words, 2, &calls);
     }
-    r = reader_of(share_of(round, round->staging));
-    reader_bytes(&r, round->staged);
-    segment_read(&r, &place, &p->commit.operations);
+    p->commit.operations = operations;
     p->commit.chunk++;
     commit_encode(&p->commit, &chunk);
     words[2] = buf_slice(&chunk);
@@ -397,7 +415,7 @@ void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx)
         txn_round_end(s, c);
     } else if (round->ticket || round->state == TXN_COMMITTING) {
         return;
-    } else if (s->log_full || (round->state == TXN_STAGING && s->nearly_full)) {
+    } else if (s->log_full) {
         fail_round(s, c, STATUS_DISK_FULL, fx);
     } else {
         if (round->state == TXN_STAGING)

@@ -414,7 +414,7 @@ void script_context_steps(struct script_context *c, const struct eval *multi,
     while (operation_decode(&r, &step) == STATUS_OK &&
            script_context_goes_on(c)) {
         run_step(c, &step, &room, answer);
-        if (answer->size > VALUE_BYTES_MAX)
+        if (answer->size > CALL_ANSWER_MAX)
             script_context_too_large(c);
     }
     end_answer(c, answer);

@@ -24,13 +24,39 @@
 enum {
     SEGMENT_BYTES = 128 << 10,
     SEGMENT_WORK = 4096,
-    /* A chunk with one such call is still an element of a list. */
-    CALL_BYTES_MAX = VALUE_BYTES_MAX - 4096,
+    /* The command that stages one such call is 160 bytes larger. */
+    CALL_BYTES_MAX = VALUE_BYTES_MAX - 256,
     NOTHING_BYTES = 4 << 20,
     POP_WORDS_MAX = 8,
 };
 
 /* ---- filing ---- */
+
+/* A DEL of several slots, and a native delete, become ASSIGN calls. */
+static bool may_add(const struct call_words *w)
+{
+    struct assign_head head;
+
+    if (w->kind->number == CALL_ASSIGN &&
+        assign_head_decode(w->words[2], &head))
+        return head.type != ASSIGN_ABSENT;
+    return w->kind->traits & CALL_ADDS;
+}
+
+bool txn_segment_adds(struct slice operations)
+{
+    struct reader r = reader_of(operations);
+    struct buf room = {0};
+    struct call_words w;
+    struct operation o;
+    bool adds = false;
+
+    while (!adds && operation_decode(&r, &o) == STATUS_OK)
+        adds = operation_adds(&o) &&
+               (call_decode(&o, &room, &w) != STATUS_OK || may_add(&w));
+    buf_release(&room);
+    return adds;
+}
 
 void split_file(struct pass *x, const struct operation *o, uint64_t work)
 {
@@ -319,7 +345,8 @@ static enum status replace(struct pass *x, const struct call_words *w,
 struct slots {
     const struct call_words *w;
     uint32_t keyspace;
-    int slot; /* -1: none yet */
+    int slot;        /* -1: none yet */
+    size_t key_size; /* of the first key, which an operation repeats */
 };
 
 static bool is_same_slot(void *arg, uint32_t place, unsigned use)
@@ -328,8 +355,10 @@ static bool is_same_slot(void *arg, uint32_t place, unsigned use)
     int slot = slot_in(s->keyspace, s->w->words[place]);
 
     (void)use;
-    if (s->slot < 0)
+    if (s->slot < 0) {
         s->slot = slot;
+        s->key_size = s->w->words[place].size;
+    }
     return slot == s->slot;
 }
 
@@ -338,12 +367,14 @@ static bool is_replayed(const struct pass *x, const struct call_words *w)
     struct slots s = {w, x->r->keyspace, -1};
     bool each_key = (w->kind->last == -1 && !(w->kind->traits & CALL_STORES)) ||
                     w->kind->number == CALL_MSETEX;
-    size_t bytes = OPERATION_HEADER_BYTES + KEY_BYTES_MAX;
+    size_t bytes = OPERATION_HEADER_BYTES;
 
     for (uint32_t i = 1; i < w->n; i++)
         bytes += 4 + w->words[i].size;
-    return bytes <= (each_key ? SEGMENT_BYTES : CALL_BYTES_MAX) &&
-           call_keys(w, is_same_slot, &s) && !call_reads_any(w);
+    if (each_key && bytes + KEY_BYTES_MAX > SEGMENT_BYTES)
+        return false;
+    return call_keys(w, is_same_slot, &s) &&
+           bytes + s.key_size <= CALL_BYTES_MAX && !call_reads_any(w);
 }
 
 enum status split_call(struct script_context *c, const struct call_words *w,
@@ -374,7 +405,7 @@ enum status split_call(struct script_context *c, const struct call_words *w,
         return st;
     if (++x->calls > TRANSACTION_ITEMS_MAX)
         return STATUS_TOO_LARGE;
-    x->adds = w->kind->traits & CALL_ADDS;
+    x->adds = may_add(w);
     x->drains += call_drains(w->kind->number);
     if (replayed)
         file_call(x, w, chance, scratch_host_work(c->draft));

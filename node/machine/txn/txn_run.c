@@ -250,6 +250,7 @@ static bool run_take(struct pass *x, struct take *t, struct buf *answer)
         t->verdict = TAKE_POSTPONED;
     r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK;
     x->bytes += OUTCOME_BYTES + answer->size;
+    r->large |= x->bytes > TXN_RUN_DECISION_BYTES;
     if (c->stop == STATUS_INCOMPLETE ||
         (x->place && (r->large || x->bytes > r->bytes_max))) {
         r->next = x->place || !c->stop ? STATUS_OK : STATUS_INCOMPLETE;

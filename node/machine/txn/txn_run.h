@@ -16,7 +16,14 @@
 
 #include "node/machine/calls/script_run.h"
 
+/* The most bytes of replies and writes that share a round's deciding entry.
+ * Beyond it the run is `large`, and that entry holds only its one reply. */
+enum { TXN_RUN_DECISION_BYTES = VALUE_BYTES_MAX };
+
 void txn_run(struct script_run *r, const struct script_context_tools *tools);
+
+/* May these operations, a segment of a run's `writes`, add data? */
+bool txn_segment_adds(struct slice operations);
 
 /* The most memory of a round's records, by the most bytes of its writes. */
 static inline size_t txn_records_max(size_t writes_max)

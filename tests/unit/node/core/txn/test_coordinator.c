@@ -227,9 +227,27 @@ static void decisions_go_with_their_keyspace(void **state UNUSED)
     assert_int_equal(asking_rows(victim, group, LAYOUT_DATA), 0);
 }
 
+/* Long keys make these transactions large. A RENAME copies its value. */
+static void a_full_disk_stages_only_removals(void **state UNUSED)
+{
+    struct operation o =
+        multi("mset {%s}%0*d 1 {%s}%0*d 2", Y, LARGE, 0, Z, LARGE, 0);
+
+    assert_string_equal(done(X, o)->text, "[+OK]");
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        sim.c.nodes[i].nearly_full = true;
+    trial_run(&sim, 1000);
+    o = multi("rename {%s}%0*d {%s}%0*d", Y, LARGE, 0, X, LARGE, 0);
+    assert_string_equal(done(X, o)->text, "!DISK_FULL");
+    o = multi("del {%s}%0*d {%s}%0*d", Y, LARGE, 0, Z, LARGE, 0);
+    assert_string_equal(done(X, o)->text, "[2]");
+    assert_string_equal(done(X, o)->text, "[0]");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        CROSSING_TEST(a_full_disk_stages_only_removals),
         CROSSING_TEST(waiting_transactions_share_rounds_in_order),
         CROSSING_TEST(copies_of_a_request_are_executed_once),
         CROSSING_TEST(the_next_coordinator_finishes_a_round),

@@ -116,9 +116,24 @@ static void its_fence_holds_within_and_after_the_round(void **state UNUSED)
     assert_true(rig_holds(rig_of("a"), "a", "1"));
 }
 
+static void it_deletes_on_a_full_disk(void **state UNUSED)
+{
+    const struct operation sets[] = {OP(SET, "a", "1"), OP(SET, "b", "2")};
+    const struct operation deletes[] = {OP(DELETE, "a", ""),
+                                        OP(DELETE, "b", "")};
+
+    both(sets, ARRAY_LEN(sets), STATUS_OK);
+    w.grant.disk_full = true;
+    both(deletes, ARRAY_LEN(deletes), STATUS_OK);
+    add(transaction(NULL, 0, sets, ARRAY_LEN(sets)));
+    round_run();
+    assert_int_equal(reply_of(0).status, STATUS_DISK_FULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ROUNDS_TEST(it_deletes_on_a_full_disk),
         ROUNDS_TEST(it_leaves_what_it_leaves_in_one_group),
         ROUNDS_TEST(it_tells_no_version_that_is_not_known_yet),
         ROUNDS_TEST(its_fence_holds_within_and_after_the_round),

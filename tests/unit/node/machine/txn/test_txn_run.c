@@ -115,9 +115,26 @@ static void a_large_one_has_a_round_of_its_own(void **state UNUSED)
     assert_string_equal(rig_says(rig_of("a"), "get a"), "'3'");
 }
 
+/* Broken: the reply and the writes overflow the entry that decides them. */
+static void writes_are_staged_beside_the_largest_reply(void **state UNUSED)
+{
+    w.run.slow = true;
+    rig_says(rig_of("a"), "setrange a 1000000 x");
+    add_line("get a; incr b");
+    round_run();
+    assert_false(w.run.large);
+    rig_says(rig_of("a"), "setrange a 16777215 x");
+    add_line("get a; incr b");
+    round_run();
+    assert_true(w.run.large);
+    assert_int_equal(reply_of(0).status, STATUS_OK);
+    assert_true(reply_of(0).value.size > VALUE_BYTES_MAX);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ROUNDS_TEST(writes_are_staged_beside_the_largest_reply),
         ROUNDS_TEST(each_sees_the_writes_before_it),
         ROUNDS_TEST(one_that_guesses_leaves_no_writes),
         ROUNDS_TEST(a_lost_group_holds_up_only_those_that_need_it),
