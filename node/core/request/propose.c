@@ -57,6 +57,7 @@ static void submit(struct shard *s, struct replica *r, unsigned limit,
         !may_submit(s, r, limit, proposals_open_bytes(p), &offset))
         return;
     payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
+    entry_mark_level(payload->data, s->map->level);
     if (p->has_checks)
         removals_check(s, r, payload);
     s->pending_bytes -= proposals_open_bytes(p);
@@ -97,6 +98,7 @@ bool propose_ahead(struct shard *s, struct replica *r,
     *stamp = clock_stamp(&r->clock, s->now, offset);
     payload = blob_new(entry_writer_size(entry));
     entry_writer_write(entry, *stamp, payload->data);
+    entry_mark_level(payload->data, s->map->level);
     st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
                       &s->raft_fx);
     blob_unref(payload);

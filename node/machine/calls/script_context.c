@@ -202,6 +202,10 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
     st = (c->run_call ? c->run_call : run_and_keep)(c, w, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);
+    else if (st == STATUS_WRONG_VERSION && c->eval->kind != EVAL_MULTI)
+        script_context_stop(c, STATUS_INVALID,
+                            "ERR Script would store data that requires "
+                            "`coatcheck upgrade`: nothing was written");
     else if (st != STATUS_OK && st != STATUS_NOT_MET)
         script_context_stop(c, st, NULL);
     return c->stop == STATUS_OK;

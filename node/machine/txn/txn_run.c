@@ -296,7 +296,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
         .draft = scratch_host_new(&(struct scratch_host_setup){
             .read = read_record, .walk = walk, .arg = &x, .recycles = true,
             .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
-            .seed = r->seed, .answer_max = most,
+            .seed = r->seed, .answer_max = most, .level = r->level,
             .bytes_max = r->slow ? 3 * most : most})};
     rng_init(&x.context.rng, r->seed);
     remote_pass(r->remote);
