@@ -3,6 +3,7 @@
 Redis 7.0 is Debian's. The others are conda-forge's, installed into the build
 folder when a test first asks for one. That needs micromamba; without it, such
 a test is skipped."""
+import contextlib
 import fcntl
 import os
 import shutil
@@ -72,3 +73,23 @@ class RealRedis:
         self.process.kill()
         self.process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
+
+
+@contextlib.contextmanager
+def real_cluster(masters=3):
+    """A running Redis Cluster; gives a connection to each master."""
+    with contextlib.ExitStack() as servers:
+        nodes, buses = [], [free_base_port(1) + 10 for _ in range(masters)]
+        for i, bus in enumerate(buses):
+            server = servers.enter_context(RealRedis(
+                REDIS_7, "--cluster-enabled", "yes", "--cluster-port", str(bus),
+                "--repl-diskless-sync-delay", "0"))
+            r = Resp(server.port)
+            r.ask("CLUSTER", "ADDSLOTSRANGE", 16384 * i // masters,
+                  16384 * (i + 1) // masters - 1)
+            for other, its_bus in zip(nodes, buses):
+                r.ask("CLUSTER", "MEET", "127.0.0.1", other.port, its_bus)
+            nodes.append(r)
+        wait_until(lambda: all(b"cluster_state:ok" in r.ask("CLUSTER", "INFO")
+                               for r in nodes), 30, "the Redis Cluster is up")
+        yield nodes

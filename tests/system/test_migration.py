@@ -5,7 +5,7 @@ import subprocess
 
 from cluster import Cluster, expect
 from harness import test
-from real_servers import VALKEY_9, RealRedis
+from real_servers import VALKEY_9, RealRedis, real_cluster
 from resp import Error, Resp
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -20,12 +20,22 @@ def captured():
                 for line in f if line.strip() and not line.startswith("#")]
 
 
-def migrate(action, source, target, database=0):
-    """The problems that it reports."""
-    done = subprocess.run(
+def run_migrate(action, source, target, database=0):
+    return subprocess.run(
         ["/usr/bin/python3", MIGRATE, action,
          *(f"redis://127.0.0.1:{r.port}/{database}" for r in (source, target))],
         capture_output=True, text=True, timeout=240, check=False)
+
+
+def refuses(why, source, target):
+    done = run_migrate("compare", source, target)
+    expect(done.returncode == 2 and why in done.stderr and not done.stdout,
+           f"{done}")
+
+
+def migrate(action, source, target, database=0):
+    """The problems that it reports."""
+    done = run_migrate(action, source, target, database)
     expect(not done.stderr, done.stderr)
     problems = sorted(done.stdout.splitlines()[:-1])
     expect(done.returncode == bool(problems), f"exit code {done.returncode}")
@@ -82,3 +92,73 @@ def hashes_with_field_ttls_go_back_to_valkey():
         ask = "HPEXPIRETIME", "h", "FIELDS", len(fields), *fields
         expect(theirs.ask(*ask) == [far if f in (7, 1400) else -1
                                     for f in fields], "the deadlines")
+
+
+@test(full=True, plain=PLAIN)
+def a_redis_cluster_is_verified_and_gets_its_keys_back():
+    """Breaks if a master is left out, a redirection counts as an absent key, or
+    a part of a database passes for all of it."""
+    with real_cluster() as masters, Cluster(3, 3) as c:
+        seed, ours = masters[1], Resp(c.nodes[1].redis_port)
+        for r in masters:  # each one takes its own keys
+            r.pipeline([command for n in range(100) for command in (
+                ["SET", f"s{n}", n, "EX", 9999], ["ZADD", f"{{{n}}}z", n, "m"],
+                ["XGROUP", "CREATE", f"x{n}", "g", 0, "MKSTREAM"])])
+            r.ask("SAVE")
+            folder = r.ask("CONFIG", "GET", "dir")[1].decode()
+            done = c.cli("load", f"{folder}/dump.rdb")
+            expect(done.code == 0, done.err)
+        problems = migrate("compare", seed, ours)
+        expect(not problems, f"{problems}")
+
+        ours.pipeline([["DEL", *(f"s{n}" for n in range(10))],
+                       ["SET", "new", 1]])
+        problems = migrate("compare", seed, ours)
+        expect(problems == ["'new' is only in the target",
+                            *(f"'s{n}' is missing" for n in range(10))],
+               f"{problems}")
+
+        for r in masters:
+            r.ask("FLUSHALL")
+        for action in "copy", "compare":
+            problems = migrate(action, ours, seed)
+            expect(not problems, f"{action}: {problems}")
+        expect(sum(r.ask("DBSIZE") for r in masters) == 291, "all came back")
+
+        refuses("ordinary Redis port", Resp(c.nodes[1].cluster_port), seed)
+        masters[0].ask("CLUSTER", "SETSLOT", 0, "MIGRATING",
+                       seed.ask("CLUSTER", "MYID"))
+        refuses("are moving", seed, ours)
+        seed.ask("CLUSTER", "DELSLOTS", 8000)
+        refuses("slot 8000", seed, ours)
+        masters[2].send("SHUTDOWN", "NOSAVE")
+        expect(not masters[2].file.read(), "SHUTDOWN")
+        masters[0].ask("CLUSTER", "SETSLOT", 0, "STABLE")
+        refuses("did not finish", masters[0], ours)
+
+
+@test(full=True, plain=PLAIN)
+def no_error_counts_as_an_absent_key():
+    """Breaks if a failed command makes a key look absent, different or equal:
+    the guide would have the user delete or overwrite it."""
+    with RealRedis() as one, RealRedis() as other:
+        a, b = Resp(one.port), Resp(other.port)
+        for r in a, b:
+            r.ask("XADD", "k", "1-1", "f", "v")
+        reads = "type", "xrange", "xinfo", "pttl"
+        for action, r, commands, text in (
+                ("compare", a, reads, "was not read from the source"),
+                ("compare", b, reads, "was not read from the target"),
+                ("compare", a, ["exists"], "was not looked up in the source"),
+                ("copy", a, ["dump", "pttl"], "was not read from the source"),
+                ("copy", b, ["restore"], "was not written")):
+            for command in commands:
+                r.ask("ACL", "SETUSER", "default", f"-{command}")
+                problems = migrate(action, a, b)
+                expect([p.split(":")[0] for p in problems] == [f"'k' {text}"],
+                       f"{action} without {command}: {problems}")
+                r.ask("ACL", "SETUSER", "default", "+@all")
+        a.ask("ACL", "SETUSER", "default", "-scan")
+        refuses("scan", a, b)
+        a.ask("REPLICAOF", "127.0.0.1", b.port)
+        refuses("is a replica", a, b)

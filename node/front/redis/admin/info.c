@@ -46,6 +46,8 @@ static void info_server(struct redis_client *c, struct buf *b)
          redis_claims_cluster(c) ? "cluster" : "standalone");
     line(b, "server_name:coatcheck");
     line(b, "coatcheck_version:%s", COAT_VERSION);
+    line(b, "coatcheck_port:%s",
+         c->port == REDIS_PORT_CLUSTER ? "cluster" : "ordinary");
     line(b, "os:%s %s %s", os.sysname, os.release, os.machine);
     line(b, "arch_bits:%u", (unsigned)sizeof(void *) * 8);
     line(b, "process_id:%ld", (long)getpid());
