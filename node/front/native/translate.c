@@ -2,6 +2,7 @@
 #include "node/front/native/translate.h"
 
 #include "proto/codec/codec.h"
+#include "proto/op/keyed_session.h"
 #include "proto/op/scan.h"
 #include "rpc/types.h"
 
@@ -78,6 +79,11 @@ static enum status take_operate(struct slice payload, struct request *q,
     q->keyspace = m.keyspace;
     q->operation = m.operation;
     q->session = m.session;
+    /* It could otherwise read or take another user's idempotency key. */
+    if (m.session.sequence && session_is_keyed(m.session.client)) {
+        *why = "this client ID is reserved for idempotency keys";
+        return STATUS_INVALID;
+    }
     return STATUS_OK;
 }
 

@@ -63,9 +63,15 @@ static void key_write(uint8_t *at, const struct session_client *c,
     at[26] = (uint8_t)r->part;
 }
 
-static size_t record_cost(const struct session_record *r)
+static int64_t record_cost(const struct session_record *r)
 {
-    return r->bytes.size + RECORD_OVERHEAD;
+    return (int64_t)r->bytes.size + RECORD_OVERHEAD;
+}
+
+static void charge(struct sessions *s, struct session_client *c, int64_t bytes)
+{
+    c->bytes += (size_t)bytes;
+    session_count(s, c, bytes);
 }
 
 struct session_record *session_record_append(struct sessions *s,
@@ -80,8 +86,7 @@ struct session_record *session_record_append(struct sessions *s,
     c->tail = r;
     buf_reserve(&r->bytes, RECORD_USUAL);
     memset(buf_grow(&r->bytes, RECORD_HEADER), 0, RECORD_HEADER);
-    s->bytes += record_cost(r);
-    c->bytes += record_cost(r);
+    charge(s, c, record_cost(r));
     return r;
 }
 
@@ -102,8 +107,7 @@ static void head_drop(struct sessions *s, uint32_t client,
     }
     key_write(key, c, r);
     write_set_delete_once(set, slice_of(key, sizeof key));
-    s->bytes -= record_cost(r);
-    c->bytes -= record_cost(r);
+    charge(s, c, -record_cost(r));
     c->head = r->next;
     if (c->unindexed == r)
         c->unindexed = r->next;
@@ -156,12 +160,22 @@ void session_touch(struct sessions *s, uint32_t client, uint64_t acknowledged)
     c->told = MAX_OF(c->told, acknowledged);
 }
 
-static bool full(const struct sessions *s, uint32_t client)
+bool sessions_share_is_full(const struct sessions *s, const struct session *q)
 {
-    if (s->bytes >= s->bytes_max)
+    return session_is_keyed(q->client) &&
+           (s->keyed_bytes >= s->bytes_max / 2 ||
+            s->user_bytes[session_user_bucket(q->client)] >= s->bytes_max / 4);
+}
+
+static bool full(const struct sessions *s, const struct session *q,
+                 uint32_t client)
+{
+    if (session_is_keyed(q->client))
+        return sessions_share_is_full(s, q);
+    if (s->bytes - s->keyed_bytes >= s->bytes_max)
         return true;
     if (client == SESSION_NOBODY)
-        return !s->wide && s->n_clients >= s->clients_max;
+        return !s->wide && s->n_clients - s->keyed_clients >= s->clients_max;
     return s->clients[client].bytes >= s->client_bytes_max;
 }
 
@@ -213,7 +227,7 @@ enum status sessions_look(struct sessions *s, const struct session *q,
         if (q->sequence < s->clients[client].acknowledged)
             return STATUS_STALE_REQUEST;
     }
-    return full(s, client) ? STATUS_BUSY : STATUS_OK;
+    return full(s, q, client) ? STATUS_BUSY : STATUS_OK;
 }
 
 struct buf *sessions_remember(struct sessions *s, const struct session *q)
@@ -234,8 +248,7 @@ struct buf *sessions_remember(struct sessions *s, const struct session *q)
         if (!c->open)
             c->open = r;
     }
-    s->bytes -= record_cost(r); /* counted again when it is whole */
-    c->bytes -= record_cost(r);
+    charge(s, c, -record_cost(r)); /* counted again when it is whole */
     s->result_at = r->bytes.size;
     buf_u64(&r->bytes, q->sequence);
     buf_u64(&r->bytes, q->not_after);
@@ -259,8 +272,7 @@ void sessions_remembered(struct sessions *s, const struct session *q)
     c->sequence_max = MAX_OF(c->sequence_max, q->sequence);
     r->sequence_max = MAX_OF(r->sequence_max, q->sequence);
     r->not_after = MAX_OF(r->not_after, q->not_after);
-    s->bytes += record_cost(r);
-    c->bytes += record_cost(r);
+    charge(s, c, record_cost(r));
 }
 
 /* ---- the end of an entry ---- */
@@ -351,7 +363,8 @@ void sessions_leave(struct sessions *s, const uint8_t *id,
 {
     uint32_t client = session_find(s, id);
 
-    if (client == SESSION_NOBODY || s->clients[client].touched)
+    if (client == SESSION_NOBODY || s->clients[client].touched ||
+        s->clients[client].keyed)
         return;
     while (s->clients[client].head)
         head_drop(s, client, set);
@@ -461,8 +474,7 @@ enum status sessions_load(struct sessions *s, struct slice key,
                value.size - RECORD_HEADER);
     memcpy(r->bytes.data, value.data, RECORD_HEADER);
     trim(&r->bytes);
-    s->bytes += value.size - RECORD_HEADER;
-    c->bytes += value.size - RECORD_HEADER;
+    charge(s, c, (int64_t)value.size - RECORD_HEADER);
     c->acknowledged = MAX_OF(c->acknowledged, get_u64(value.data + 8));
     c->not_after_max = MAX_OF(c->not_after_max, get_u64(value.data + 16));
     session_later(s, client);

@@ -21,6 +21,9 @@
  * A result is dropped only when it is acknowledged or past not_after, or when
  * its client has left (OP_LEAVE). A full table refuses (BUSY) and never evicts.
  *
+ * Keyed sessions (proto/op/keyed_session.h) have a share of their own: half of
+ * bytes_max, of which one user may take half. They count toward no other limit.
+ *
  * Full is also a table of SESSION_CLIENTS_MAX clients, until it has been
  * widened: that was the rule of earlier programs, and their logs are applied as
  * they were. The record of it is the first of all: client 0, index 0, part 0 ->
@@ -40,6 +43,7 @@ enum {
     SESSION_CLIENTS_MAX = 16384,          /* in one group */
     SESSION_TABLE_BYTES_MAX = 64 << 20,
     SESSION_CLIENT_BYTES_MAX = 16 << 20,  /* of one client, of many */
+    SESSION_USER_BUCKETS = 64,
 };
 
 struct session_record;
@@ -63,6 +67,9 @@ struct sessions {
     bool wide;                      /* not bounded by clients_max */
     uint32_t clients_max;           /* as above; tests take less */
     size_t bytes_max, client_bytes_max;
+    uint32_t keyed_clients;         /* part of n_clients */
+    size_t keyed_bytes;             /* part of bytes */
+    size_t user_bytes[SESSION_USER_BUCKETS]; /* keyed_bytes, by hash of user */
 };
 
 void sessions_init(struct sessions *s, uint64_t seed);
@@ -91,6 +98,9 @@ MUST_CHECK enum status sessions_look(struct sessions *s,
                                      const struct session *q, uint64_t clock,
                                      struct slice *reply);
 
+/* Is this a keyed session whose share has no room for another result? */
+bool sessions_share_is_full(const struct sessions *s, const struct session *q);
+
 /* The remembered reply of this write, until the next call; empty: none.
  * Changes no state. */
 struct slice sessions_recall(struct sessions *s, const struct session *q);
@@ -100,7 +110,8 @@ struct slice sessions_recall(struct sessions *s, const struct session *q);
 struct buf *sessions_remember(struct sessions *s, const struct session *q);
 void sessions_remembered(struct sessions *s, const struct session *q);
 
-/* This client has left: forget it. Not in the entry that has a write of it. */
+/* This client has left: forget it. Not in the entry that has a write of it.
+ * A keyed session stays. */
 void sessions_leave(struct sessions *s, const uint8_t *id,
                     struct write_set *set);
 /* From now on only bytes are counted. */

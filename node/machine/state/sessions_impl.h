@@ -4,6 +4,7 @@
 
 #include "node/machine/state/sessions.h"
 #include "proto/base/planted.h"
+#include "proto/op/keyed_session.h"
 
 enum {
     RECORD_FORMAT = 1,
@@ -45,6 +46,7 @@ struct session_client {
     size_t bytes;
     uint32_t time_at;            /* place in the heap */
     uint32_t next_free;          /* place + 1 */
+    bool keyed;
     bool touched;
 };
 
@@ -55,6 +57,22 @@ struct session_row {
     uint32_t offset;             /* of the result's header in the bytes */
     struct session_record *record; /* NULL: an empty row */
 };
+
+static inline unsigned session_user_bucket(const uint8_t *id)
+{
+    return id[KEYED_USER_AT] % SESSION_USER_BUCKETS;
+}
+
+/* The table grows by `bytes`, or shrinks, because of this client. */
+static inline void session_count(struct sessions *s,
+                                 const struct session_client *c, int64_t bytes)
+{
+    s->bytes += (size_t)bytes;
+    if (c->keyed) {
+        s->keyed_bytes += (size_t)bytes;
+        s->user_bytes[session_user_bucket(c->id)] += (size_t)bytes;
+    }
+}
 
 /* ---- sessions.c ---- */
 

@@ -152,7 +152,8 @@ uint32_t session_add(struct sessions *s, const uint8_t *id)
     struct session_client *c = &s->clients[at];
 
     *c = (struct session_client){
-        .hash = XXH3_64bits_withSeed(id, 16, s->seed)};
+        .hash = XXH3_64bits_withSeed(id, 16, s->seed),
+        .keyed = session_is_keyed(id)};
     memcpy(c->id, id, 16);
     if ((s->n_clients + 1) * 2 > s->by_id_size)
         ids_grow(s);
@@ -160,7 +161,8 @@ uint32_t session_add(struct sessions *s, const uint8_t *id)
     s->by_time[s->n_clients] = at;
     s->n_clients++;
     time_up(s, s->n_clients - 1);
-    s->bytes += CLIENT_OVERHEAD;
+    s->keyed_clients += c->keyed;
+    session_count(s, c, CLIENT_OVERHEAD);
     s->last = at + 1;
     return at;
 }
@@ -180,7 +182,8 @@ void session_remove(struct sessions *s, uint32_t client)
     }
     c->next_free = s->free_client;
     s->free_client = client + 1;
-    s->bytes -= CLIENT_OVERHEAD;
+    s->keyed_clients -= c->keyed;
+    session_count(s, c, -CLIENT_OVERHEAD);
     s->last = 0;
 }
 

@@ -8,6 +8,7 @@
 #include "node/front/native/translate.h"
 #include "proto/codec/codec.h"
 #include "rpc/types.h"
+#include "proto/op/keyed_session.h"
 
 static struct buf b;
 
@@ -134,12 +135,33 @@ static void a_reply_has_the_form_of_its_request(void **state)
     buf_release(&b);
 }
 
+/* Broken: a native client could read or take an HTTP user's idempotency key. */
+static void client_ids_of_idempotency_keys_are_refused(void **state)
+{
+    const struct operate_request m = {
+        .operation = {.op = OP_DELETE, .key = slice_str("k")},
+        .session = {.client = KEYED_PREFIX, .sequence = 1, .not_after = 1}};
+    struct request request = {0};
+    struct buf bytes = {0};
+    const char *reason;
+    enum status status;
+
+    (void)state;
+    operate_request_encode(&m, &bytes);
+    assert_true(translate_request(MESSAGE_OPERATE, buf_slice(&bytes), &request,
+                                  &status, &reason));
+    assert_int_equal(status, STATUS_INVALID);
+    assert_non_null(strstr(reason, "reserved"));
+    buf_release(&bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_become_operations),
         cmocka_unit_test(bad_requests_are_refused_with_a_reason),
         cmocka_unit_test(a_reply_has_the_form_of_its_request),
+        cmocka_unit_test(client_ids_of_idempotency_keys_are_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

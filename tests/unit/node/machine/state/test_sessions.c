@@ -620,6 +620,83 @@ static void a_record_with_some_rows_goes_with_just_those(void **state)
     bench_release(&b);
 }
 
+static struct session keyed(uint8_t user, unsigned name)
+{
+    struct session q = {.client = KEYED_PREFIX, .sequence = 1};
+
+    q.client[KEYED_USER_AT] = user;
+    put_u32(q.client + KEYED_NAME_AT, name);
+    return q;
+}
+
+/* Returns how many keys the user got. */
+static unsigned fill_share(struct bench *b, uint8_t user)
+{
+    unsigned n = 0;
+
+    while (run(b, keyed(user, n), "r") == STATUS_OK)
+        n++;
+    return n;
+}
+
+static unsigned fill_table(struct bench *b)
+{
+    unsigned n = 0;
+
+    while (run(b, by(n, 1), "r") == STATUS_OK)
+        n++;
+    return n;
+}
+
+/* Broken: HTTP users would take room from other clients, under either limit. */
+static void keyed_sessions_take_no_room_from_others(void **state)
+{
+    (void)state;
+    for (unsigned clients_max = 5; clients_max <= 500; clients_max *= 100) {
+        unsigned room[2];
+        for (unsigned with_keys = 0; with_keys < 2; with_keys++) {
+            struct bench b;
+            bench_init(&b);
+            b.s.bytes_max = 20000;
+            b.s.clients_max = clients_max;
+            if (with_keys)
+                assert_true(fill_share(&b, 1) > 5);
+            restart(&b);
+            room[with_keys] = fill_table(&b);
+            bench_release(&b);
+        }
+        assert_int_equal(room[0], room[1]);
+    }
+}
+
+/* Broken: keys would grow without bound, one user would take all room, or a key
+ * would be forgotten before its time. */
+static void a_full_share_refuses_new_keys_until_they_expire(void **state)
+{
+    const struct session first = keyed(1, 0);
+    struct bench b;
+    unsigned n;
+
+    (void)state;
+    bench_init(&b);
+    b.s.bytes_max = 20000;
+    n = fill_share(&b, 1);
+    assert_in_range(b.s.bytes, 5000, 5500);
+    assert_true(fill_share(&b, 2) > 0);
+    restart(&b);
+    assert_int_equal(fill_share(&b, 3), 0);
+    assert_in_range(b.s.bytes, 10000, 10500);
+    sessions_leave(&b.s, first.client, &b.set);
+    b.clock += MINUTE;
+    for (unsigned i = 0; i < n; i++)
+        assert_int_equal(run(&b, keyed(1, i), "r"), STATUS_EXISTS);
+    b.clock++;
+    entry_end(&b);
+    assert_int_equal(b.s.keyed_bytes + b.s.keyed_clients, 0);
+    assert_int_equal(fill_share(&b, 1), n);
+    bench_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -640,6 +717,8 @@ int main(void)
         cmocka_unit_test(replicas_agree_and_nothing_runs_twice),
         cmocka_unit_test(results_get_rows_when_an_old_number_is_asked_for),
         cmocka_unit_test(a_record_with_some_rows_goes_with_just_those),
+        cmocka_unit_test(keyed_sessions_take_no_room_from_others),
+        cmocka_unit_test(a_full_share_refuses_new_keys_until_they_expire),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
