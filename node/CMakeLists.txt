@@ -59,6 +59,7 @@ add_library(coat_front STATIC
   front/http/authenticate.c front/http/exchange.c front/http/intake.c
   front/http/json_text.c front/http/probes.c front/http/sessions.c
   front/http/metrics.c front/http/process.c front/http/routes.c
+  front/http/idempotency.c front/http/submission.c
   front/http/redis/commands.c front/http/redis/handler.c
   front/http/redis/reply.c front/http/redis/request.c
   front/native/activity.c
@@ -110,7 +111,7 @@ include(front/http/console/console.cmake)
 target_sources(coat_front PRIVATE
   front/http/kv/format.c front/http/kv/key.c front/http/kv/openapi.c
   front/http/kv/pool.c front/http/kv/query.c front/http/kv/scan.c
-  front/http/kv/streams.c front/http/kv/watch.c)
+  front/http/kv/streams.c front/http/kv/watch.c front/http/kv/keyed_write.c)
 target_link_libraries(coat_front PRIVATE coat_client)
 set(openapi ${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml)
 set_source_files_properties(front/http/kv/openapi.c PROPERTIES

@@ -49,6 +49,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/keep_ttl"
+        - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         content: {application/octet-stream: {}}
       responses:
@@ -65,6 +66,7 @@ paths:
           schema: {type: integer, format: int64}
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/keep_ttl"
+        - $ref: "#/components/parameters/idempotency_key"
       responses:
         "200":
           description: The new value.
@@ -78,6 +80,8 @@ paths:
     delete:
       operationId: deleteKey
       summary: Delete a key of any type
+      parameters:
+        - $ref: "#/components/parameters/idempotency_key"
       responses:
         "204": {description: Deleted.}
         "404": {$ref: "#/components/responses/Error"}
@@ -183,6 +187,7 @@ paths:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
         - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
         content:
@@ -200,6 +205,7 @@ paths:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
         - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
         content:
@@ -217,6 +223,7 @@ paths:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
         - $ref: "#/components/parameters/encoding"
+        - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         required: true
         content:
@@ -247,6 +254,8 @@ paths:
       operationId: redisPath
       summary: Run a Redis command; a body is one more argument
       description: SUBSCRIBE, PSUBSCRIBE and MONITOR return server-sent events.
+      parameters:
+        - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         content: {application/octet-stream: {}}
       responses:
@@ -309,6 +318,17 @@ components:
       in: query
       description: A Redis database, instead of `keyspace`.
       schema: {type: integer, minimum: 0}
+    idempotency_key:
+      name: Idempotency-Key
+      in: header
+      description: >-
+        For 270 seconds, the same user can repeat the request at any node without
+        executing it twice. A different write with the same key gets 422. Below
+        feature level 7, the status is 501. A pipeline with a key runs as a
+        transaction.
+      schema:
+        type: string
+        pattern: '^("?)[!#-+\--\[\]-~]{1,255}\1$'
     encoding:
       name: Upstash-Encoding
       in: header

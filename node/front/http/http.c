@@ -238,6 +238,7 @@ static void tick(struct loop *l)
     for (unsigned i = 0; i < s->n_modules; i++)
         if (s->modules[i].module->tick)
             s->modules[i].module->tick(s->modules[i].state);
+    submissions_tick(l);
     if (s->collector)
         collector_tick(s->collector);
 }
@@ -394,6 +395,7 @@ static void look(const struct loop *l, struct door_look *sum)
 
 static void release(struct loop *l)
 {
+    submissions_release(l);
     if (server_of(l)->collector)
         collector_free(server_of(l)->collector);
 }
@@ -405,6 +407,7 @@ const struct door http_door = {
     .listen = start_listening,
     .files_changed = files_changed,
     .rights_changed = rights_changed,
+    .reply = submissions_reply,
     .turn = turn,
     .wants_turn = wants_turn,
     .tick = tick,

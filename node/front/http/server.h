@@ -10,6 +10,7 @@
 #include "node/front/http/process.h"
 #include "node/front/http/routes.h"
 #include "node/front/http/sessions.h"
+#include "node/front/http/submission.h"
 #include "rpc/conn.h"
 #include "rpc/text/http_body.h"
 
@@ -75,6 +76,7 @@ struct exchange {
     /* Receives the result of that check instead, if it is set. */
     void (*on_login)(struct exchange *x, enum status st, const char *why);
     char cookie_name[32];
+    bool cookie_secure;
 };
 
 struct http_server {
@@ -90,6 +92,7 @@ struct http_server {
     struct process process;
     struct collector *collector; /* NULL without http-api */
     struct console_sessions sessions;
+    struct submissions submissions;
     struct {
         const struct exchange_module *module;
         void *state;

@@ -112,7 +112,8 @@ bool redis_may_escalate(struct redis_cmd *cmd, uint32_t part, enum status why)
     struct operation o;
 
     if ((why != STATUS_CROSS_GROUP && why != STATUS_TOO_LARGE) ||
-        cmd->crosses || !redis_has_rounds(cmd->client->door->l))
+        cmd->crosses || redis_is_keyed(cmd) ||
+        !redis_has_rounds(cmd->client->door->l))
         return false;
     redis_part_operation(cmd, part, &o);
     if (!round_takes(&o) || o.flags & OPERATION_IF_VERSION)

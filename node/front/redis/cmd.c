@@ -427,6 +427,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         w->crosses = cmd->crosses;
         redis_write_session(&c->door->senders, w, group, now,
                             shard_clock(l->shard), &q.session);
+        if (redis_is_keyed(cmd))
+            q.session = c->gateway.session;
     }
     if (o->op == OP_EVAL && !cmd->write.lost)
         q.operation.argument |= EVAL_FIRST;

@@ -20,6 +20,7 @@
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/op/keyed_session.h"
 
 enum {
     RETRY_MS = 5000,
@@ -150,6 +151,9 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     if (cmd->op.flags & OPERATION_PIECES && redis_pieces_take(cmd, answer))
         return;
     r.status = redis_outcome(w, answer);
+    if (redis_is_keyed(cmd) && cmd->client->gateway.repeated &&
+        keyed_is_inconclusive(&r))
+        r.status = STATUS_UNKNOWN;
     if (w && identity_is_decided(answer->status, answer->clock))
         identity_answered(w->by, &w->id, answer->status);
     else if (w && is_open(r.status))
@@ -269,7 +273,8 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
         redis_part_operation(cmd, parts[i], &o);
         if (!cmd->is_read) {
             struct redis_write *w = redis_write_place(cmd, parts[i]);
-            w->voided |= forsaken || verdict == REDIS_RETRY_VOID;
+            w->voided |= (forsaken || verdict == REDIS_RETRY_VOID) &&
+                         !redis_is_keyed(cmd);
             if (w->voided)
                 o = given_up_void_of(&o, &room);
         }

@@ -31,6 +31,14 @@ void redis_retry_ends(struct redis_cmd *cmd);
 
 /* ---- dedup.c: each write at most once ---- */
 
+/* Is it the write of a request with an idempotency key (admin/gateway.h)? Other
+ * nodes may be sending it too, so it is never voided or rerouted. */
+static inline bool redis_is_keyed(const struct redis_cmd *cmd)
+{
+    return cmd->client->over_http && cmd->client->gateway.session.sequence &&
+           (cmd->what->call || cmd->crosses);
+}
+
 void redis_senders_release(struct redis_senders *s);
 /* What goes with a write for this group now; the same each time. `clock_ms`:
  * the cluster's time as far as is known. */

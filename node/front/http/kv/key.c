@@ -2,7 +2,9 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
+#include "node/front/http/kv/keyed_write.h"
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/kv/pool.h"
 #include "node/front/http/kv/query.h"
@@ -98,12 +100,9 @@ static const char *take_headers(struct key_request *k,
     return NULL;
 }
 
-static enum coat_status submit(struct key_request *k, const struct kv_query *q,
-                               struct slice body)
+static struct coat_write options_of(const struct key_request *k,
+                                    const struct kv_query *q)
 {
-    struct coat_client *c = k->client->library;
-    struct coat_bytes key = kv_bytes(q->text[KV_KEY]);
-    struct coat_call how = {.timeout = (unsigned)q->number[KV_TIMEOUT_MS]};
     struct coat_write with = {
         .flags = (k->match.any ? COAT_IF_PRESENT : 0) |
                  (k->match.count ? COAT_IF_VERSION : 0) |
@@ -112,15 +111,47 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
         .ttl = (uint64_t)q->number[KV_TTL_MS],
     };
 
+    if (q->number[KV_KEEP_TTL] && k->operation == KV_PUT)
+        with.flags |= COAT_KEEP_TTL;
+    else if (q->number[KV_KEEP_TTL] && with.ttl)
+        with.flags |= COAT_EXPIRE_NX;
+    return with;
+}
+
+/* The library's flags are those of operations: client/operate.c asserts it. */
+static struct operation write_of(const struct key_request *k,
+                                 const struct kv_query *q, struct slice body)
+{
+    struct coat_write with = options_of(k, q);
+
+    return (struct operation){
+        .op = k->operation == KV_PUT    ? OP_SET
+              : k->operation == KV_POST ? OP_INCR
+                                        : OP_DELETE,
+        .flags = with.flags | (with.ttl ? OPERATION_TTL : 0),
+        .argument = (uint64_t)q->number[KV_INCR],
+        .key = q->text[KV_KEY],
+        .value = k->operation == KV_PUT ? body : slice_str(""),
+        .expire = with.ttl,
+        .if_version = with.if_version,
+    };
+}
+
+static enum coat_status submit(struct key_request *k, const struct kv_query *q,
+                               struct slice body)
+{
+    struct coat_client *c = k->client->library;
+    struct coat_bytes key = kv_bytes(q->text[KV_KEY]);
+    struct coat_call how = {.timeout = (unsigned)q->number[KV_TIMEOUT_MS]};
+    struct coat_write with = options_of(k, q);
+
     /* Concurrent requests have no order. On a shared lane, a write that is
      * retried would delay others to its key, or fail once they overtake it. */
     how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
     switch (k->operation) {
     case KV_PUT:
-        with.flags |= q->number[KV_KEEP_TTL] ? COAT_KEEP_TTL : 0;
         return coat_set_with(c, key, kv_bytes(body), &with, &how, on_reply, k);
     case KV_POST:
-        with.flags |= q->number[KV_KEEP_TTL] && with.ttl ? COAT_EXPIRE_NX : 0;
         return coat_incr(c, key, q->number[KV_INCR], &with, &how, on_reply, k);
     case KV_DELETE:
         return coat_delete_with(c, key, &with, &how, on_reply, k);
@@ -129,16 +160,24 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
     }
 }
 
-/* False: the request was answered with an error. */
+/* False: the request was answered with an error, or continues without `k`. */
 static bool start(struct key_request *k, const struct http_request *r,
                   struct kv_query *q)
 {
     const char *why =
         kv_query_parse(r, k->operation, q) ? take_headers(k, r) : q->error;
+    struct slice idempotency_key;
     enum coat_status st;
 
+    if (!why)
+        why = idempotency_key_parse(r, &idempotency_key);
     if (why) {
         kv_fail(k->x, COAT_INVALID, why);
+        return false;
+    }
+    if (idempotency_key.size && k->operation != KV_GET) {
+        struct operation o = write_of(k, q, r->body);
+        kv_keyed_write(k->x, idempotency_key, q, &o);
         return false;
     }
     k->client = kv_pool_acquire(k->x, kv_query_string(q, KV_KEYSPACE));

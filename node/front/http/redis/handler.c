@@ -5,10 +5,12 @@
  * HTTP client has room for them. */
 #include "node/front/http/redis/handler.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/queue.h>
 
 #include "node/core/budget.h"
+#include "node/front/http/idempotency.h"
 #include "node/front/http/redis/request.h"
 #include "node/front/redis/admin/gateway.h"
 #include "rpc/net/stream.h"
@@ -18,6 +20,7 @@ enum {
     BUFFERED_MAX = 64 << 10, /* a longer response is streamed */
     SMALL_BYTES = 4 << 10,   /* such a body is never refused for memory */
     HEARTBEAT_TICKS = 150,
+    CLAIM_MS = 10000,
 };
 
 /* One request. It is freed when its stream has closed. */
@@ -215,16 +218,96 @@ static void start(struct jobs *all, struct exchange *x, struct stream *s,
         lose(j);
 }
 
+/* Takes q->resp. `o` has only the fields for an idempotency key. */
+static void run(struct jobs *all, struct exchange *x, struct upstash_request *q,
+                struct redis_gateway_options o)
+{
+    struct stream *s;
+    enum status st;
+
+    o.client = exchange_conn(x);
+    o.read_only = q->read_only;
+    o.events = q->format.kind == UPSTASH_EVENTS;
+    if (q->format.kind == UPSTASH_TRANSACTION || q->format.wrapped)
+        o.transaction = q->resp.size;
+    st = redis_gateway_connect(exchange_loop(x), exchange_pass(x),
+                               slice_str(q->keyspace), o, &s);
+    if (st == STATUS_OK) {
+        start(all, x, s, q);
+        q->resp = (struct buf){0};
+        return;
+    }
+    buf_release(&q->resp);
+    exchange_fail(x, st, NULL);
+}
+
+/* A request that waits for the claim of its idempotency key. */
+struct keyed_job {
+    struct claim claim;
+    struct jobs *all;
+    struct upstash_request request;
+    size_t unsent;
+    enum redis_gateway_plan plan;
+};
+
+static void keyed_job_free(void *job)
+{
+    struct keyed_job *k = job;
+
+    k->all->unsent -= k->unsent;
+    claim_release(&k->claim);
+    buf_release(&k->request.resp);
+    free(k);
+}
+
+static void on_claimed(struct claim *c, bool granted)
+{
+    struct keyed_job *k = CONTAINER_OF(c, struct keyed_job, claim);
+    struct redis_gateway_options o = {.repeated = c->repeated};
+
+    if (k->plan != REDIS_GATEWAY_FIRST_ONLY)
+        o.session = c->session;
+    if (granted && k->plan == REDIS_GATEWAY_TRANSACTION)
+        upstash_request_wrap(&k->request);
+    if (granted)
+        run(k->all, c->submission.x, &k->request, o);
+    keyed_job_free(k);
+}
+
+/* Takes q->resp. */
+static void run_keyed(struct jobs *all, struct exchange *x,
+                      const struct upstash_request *q, struct slice key,
+                      enum redis_gateway_plan plan)
+{
+    static const struct exchange_events events = {.cancel = keyed_job_free};
+    struct keyed_job *k = xmalloc(sizeof *k);
+    uint8_t form = (uint8_t)q->format.kind;
+
+    *k = (struct keyed_job){.all = all, .request = *q, .unsent = q->resp.size,
+                            .plan = plan};
+    all->unsent += k->unsent;
+    claim_add(&k->claim, slice_of(&form, 1));
+    claim_add(&k->claim, slice_str(q->keyspace[0] ? q->keyspace : "default"));
+    claim_add(&k->claim, buf_slice(&q->resp));
+    exchange_defer(x, &events, k);
+    claim_start(&k->claim, x, key, MS(CLAIM_MS), on_claimed);
+}
+
 void upstash_handle(struct exchange *x, const struct http_request *r)
 {
     static const struct exchange_module module = {.make = make, .tick = tick,
                                                   .stop = free};
     struct jobs *all = exchange_loop_state(x, &module);
-    struct redis_gateway_options o;
+    enum redis_gateway_plan plan = REDIS_GATEWAY_READS;
     struct upstash_request q;
-    struct stream *s;
-    enum status st;
+    struct slice key;
+    const char *why = idempotency_key_parse(r, &key);
 
+    if (why) {
+        snprintf(q.error, sizeof q.error, "ERR %s", why);
+        exchange_error(x, 400, "INVALID", q.error, false);
+        return;
+    }
     if (r->body.size > SMALL_BYTES &&
         all->unsent > budget(BUDGET_REDIS_ARGUMENTS)) {
         exchange_error(x, 503, "BUSY", "TRYAGAIN not executed: too many "
@@ -235,17 +318,10 @@ void upstash_handle(struct exchange *x, const struct http_request *r)
         exchange_error(x, q.code, "INVALID", q.error, false);
         return;
     }
-    o = (struct redis_gateway_options){
-        .client = exchange_conn(x),
-        .read_only = q.read_only,
-        .events = q.format.kind == UPSTASH_EVENTS,
-        .transaction = q.format.kind == UPSTASH_TRANSACTION ? q.resp.size : 0};
-    st = redis_gateway_connect(exchange_loop(x), exchange_pass(x),
-                               slice_str(q.keyspace), o, &s);
-    if (st == STATUS_OK) {
-        start(all, x, s, &q);
-        return;
-    }
-    buf_release(&q.resp);
-    exchange_fail(x, st, NULL);
+    if (key.size && !q.read_only)
+        plan = redis_gateway_plan(exchange_loop(x), buf_slice(&q.resp));
+    if (plan == REDIS_GATEWAY_READS)
+        run(all, x, &q, (struct redis_gateway_options){0});
+    else
+        run_keyed(all, x, &q, key, plan);
 }

@@ -17,7 +17,7 @@ static bool is_list(const struct upstash_reply *r)
 
 static bool in_preamble(const struct upstash_reply *r)
 {
-    return r->format.kind == UPSTASH_TRANSACTION &&
+    return (r->format.kind == UPSTASH_TRANSACTION || r->format.wrapped) &&
            r->preamble < r->format.commands + 2;
 }
 
@@ -248,19 +248,24 @@ static size_t take_line(struct upstash_reply *r, struct slice resp,
 size_t upstash_reply_feed(struct upstash_reply *r, struct slice resp,
                           struct buf *out)
 {
-    size_t used = 0, before = out->size;
+    size_t used = 0, hidden = 0, before = out->size;
 
     while (used < resp.size && !r->done && !r->malformed) {
         struct slice rest = slice_of(resp.data + used, resp.size - used);
+        bool preamble = in_preamble(r);
         size_t n =
             r->in_string ? take_string(r, rest, out) : take_line(r, rest, out);
         if (!n)
             break;
         used += n;
+        hidden = preamble ? used : hidden;
     }
     if (r->format.resp) {
         out->size = before;
-        buf_append(out, resp.data, used);
+        if (r->done && hidden == used && used)
+            resp_error(out, buf_slice(&r->error));
+        else if (used)
+            buf_append(out, resp.data + hidden, used - hidden);
     }
     return used;
 }

@@ -18,6 +18,7 @@ enum upstash_kind {
 struct upstash_format {
     enum upstash_kind kind;
     uint32_t commands; /* at least 1; without MULTI and EXEC */
+    bool wrapped;      /* a command or pipeline that runs as a transaction */
     bool base64;
     bool resp; /* the replies are passed on unchanged */
 };

@@ -9,6 +9,9 @@
 
 enum { DATABASES = 16 };
 
+static const char multi[] = "*1\r\n$5\r\nMULTI\r\n";
+static const char exec[] = "*1\r\n$4\r\nEXEC\r\n";
+
 /* A command that is given as a URL. */
 struct words {
     struct buf resp, decoded;
@@ -153,10 +156,10 @@ static bool from_json(struct upstash_request *q, struct slice body)
     if (q->read_only)
         return refuse(q, 405, "send commands in JSON with POST");
     if (kind == UPSTASH_TRANSACTION)
-        json_text_raw(&q->resp, "*1\r\n$5\r\nMULTI\r\n");
+        json_text_raw(&q->resp, multi);
     c = upstash_commands_parse(body, kind != UPSTASH_COMMAND, &q->resp);
     if (kind == UPSTASH_TRANSACTION)
-        json_text_raw(&q->resp, "*1\r\n$4\r\nEXEC\r\n");
+        json_text_raw(&q->resp, exec);
     q->format.commands = c.count;
     if (!c.error)
         return true;
@@ -190,4 +193,17 @@ bool upstash_request_parse(const struct http_request *r,
     if (!ok)
         buf_release(&out->resp);
     return ok;
+}
+
+void upstash_request_wrap(struct upstash_request *q)
+{
+    size_t size = q->resp.size;
+
+    if (q->format.kind == UPSTASH_TRANSACTION)
+        return;
+    q->format.wrapped = true;
+    buf_grow(&q->resp, sizeof multi - 1);
+    memmove(q->resp.data + sizeof multi - 1, q->resp.data, size);
+    memcpy(q->resp.data, multi, sizeof multi - 1);
+    json_text_raw(&q->resp, exec);
 }

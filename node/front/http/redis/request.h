@@ -20,5 +20,7 @@ struct upstash_request {
  * `out->resp`. Otherwise `code` and `error` are set. */
 MUST_CHECK bool upstash_request_parse(const struct http_request *r,
                                       struct upstash_request *out);
+/* Makes it run as a transaction, without changing the form of its response. */
+void upstash_request_wrap(struct upstash_request *q);
 
 #endif

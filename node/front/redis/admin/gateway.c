@@ -1,6 +1,8 @@
 /* gateway.c - see gateway.h. */
 #include "node/front/redis/admin/gateway.h"
 
+#include "node/front/redis/call.h"
+#include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "rpc/net/memory.h"
 
@@ -56,12 +58,69 @@ static bool changes_connection(const struct redis_command *what,
            what->now == redis_reset || what->now == redis_quit;
 }
 
+static bool has_effects(const struct redis_command *what)
+{
+    return !only_reads(what) && !is_of_events(what) &&
+           !is_of_transactions(what) && what->now != redis_cluster;
+}
+
+static enum redis_gateway_plan plan_of(struct loop *l,
+                                       const struct redis_args *a)
+{
+    const struct redis_command *what = redis_command_of(a);
+
+    if (!what || !redis_arity_fits(what, a->n) || !has_effects(what))
+        return REDIS_GATEWAY_READS;
+    if (what->flags & REDIS_SCRIPT)
+        return REDIS_GATEWAY_TRANSACTION;
+    if (!what->call || (what->flags & REDIS_BLOCKING &&
+                        redis_would_block(redis_of(l), what, a)))
+        return REDIS_GATEWAY_FIRST_ONLY;
+    if (redis_keys_move(what) || call_is_restore(what->call))
+        return REDIS_GATEWAY_TRANSACTION;
+    return what->first == what->last || a->n == 2 ? REDIS_GATEWAY_ONE_KEY
+                                                  : REDIS_GATEWAY_TRANSACTION;
+}
+
+enum redis_gateway_plan redis_gateway_plan(struct loop *l,
+                                           struct slice commands)
+{
+    enum redis_gateway_plan plan = REDIS_GATEWAY_READS;
+    struct resp_parser parser = {0};
+    size_t size = 0;
+
+    for (size_t at = 0; at < commands.size && !plan; at += size) {
+        struct slice rest = slice_of(commands.data + at, commands.size - at);
+        plan = resp_parse(&parser, rest, &size) == RESP_COMMAND
+                   ? plan_of(l, &(struct redis_args){&parser, parser.n_args})
+                   : REDIS_GATEWAY_TRANSACTION;
+    }
+    resp_parser_release(&parser);
+    return plan && size < commands.size ? REDIS_GATEWAY_TRANSACTION : plan;
+}
+
+/* Would it take effect again in a repeated request? A queued command is asked
+ * about again if it runs outside of the transaction's write. */
+static bool is_unrepeatable(const struct redis_client *c,
+                            const struct redis_command *what)
+{
+    if (!has_effects(what) || redis_multi_is_open(c))
+        return false;
+    if (what->call)
+        return !c->gateway.session.sequence;
+    return !(what->flags & REDIS_PUBSUB && c->multi && c->multi->published);
+}
+
 const char *redis_gateway_refusal(const struct redis_client *c,
                                   const struct redis_command *what,
                                   const struct redis_args *a)
 {
     const struct redis_gateway_options *o = &c->gateway;
 
+    if (o->repeated && is_unrepeatable(c, what))
+        return "UNKNOWN not repeated: an earlier request with this "
+               "Idempotency-Key may have executed the command, and its reply "
+               "is not kept";
     if (o->transaction && (!c->taken || c->ends == o->transaction))
         return NULL; /* the gateway's own MULTI and EXEC */
     if (o->transaction && !redis_multi_is_open(c))

@@ -8,6 +8,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
+#include "proto/op/operation.h"
 
 struct conn;
 struct loop;
@@ -27,7 +28,23 @@ struct redis_gateway_options {
     bool read_only;     /* commands with side effects fail with READONLY */
     bool events;        /* it may subscribe and monitor */
     size_t transaction; /* its bytes, from MULTI to EXEC; 0: there is none */
+    /* With an idempotency key: */
+    struct session session; /* of its one write; zero: it has none */
+    bool repeated;          /* an earlier request had the same key */
 };
+
+/* How a request with an idempotency key has to run. All its copies must reach
+ * the same session table, so this depends on nothing but its commands. */
+enum redis_gateway_plan {
+    REDIS_GATEWAY_READS,       /* it changes nothing, and needs no key */
+    REDIS_GATEWAY_ONE_KEY,     /* with a session, in its key's group */
+    REDIS_GATEWAY_TRANSACTION, /* with a session, between MULTI and EXEC */
+    REDIS_GATEWAY_FIRST_ONLY,  /* without a session: a repetition is refused */
+};
+
+/* `commands` are in RESP. */
+enum redis_gateway_plan redis_gateway_plan(struct loop *l,
+                                           struct slice commands);
 
 /* Like doors_connect(). `keyspace` may be any keyspace, not only a numbered
  * database; empty: the default one. Fails with NO_KEYSPACE or

@@ -2,6 +2,7 @@
 #include "node/front/redis/commands/multi.h"
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
 
 enum {
@@ -63,6 +64,8 @@ static bool crosses(const struct redis_client *c)
     size_t bytes = redis_multi_bytes(m);
     bool tokens = m->writes && redis_watches_spread(c, &s);
 
+    if (c->over_http && c->gateway.session.sequence)
+        return true; /* its route must not depend on the map */
     return s.several || bytes > VALUE_BYTES_MAX ||
            MAX_OF(m->n_calls + m->n_messages, m->watches.n) > EXEC_ITEMS_MAX ||
            (tokens && (m->scripts || bytes > REDIS_LARGE_BYTES));
@@ -101,7 +104,8 @@ static bool answer_later(struct redis_cmd *cmd, const struct operation_reply *r,
     if (r->status != STATUS_OK ||
         (r->value.size && r->value.data[0] != ANSWER_ARRAY)) /* of scripts */
         return answer_all(cmd, r, out);
-    m->published = r->argument & EXEC_PUBLISHED;
+    m->published = r->argument & EXEC_PUBLISHED ||
+                   (m->writes && redis_is_keyed(cmd));
     if (keep_answers(m, r->value))
         m->phase = REDIS_REPLYING;
     else

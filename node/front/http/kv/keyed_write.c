@@ -1,0 +1,94 @@
+/* keyed_write.c - see keyed_write.h. */
+#include "node/front/http/kv/keyed_write.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/http/idempotency.h"
+#include "node/front/http/kv/format.h"
+#include "proto/op/keyed_session.h"
+
+struct keyed_write {
+    struct claim claim;
+    struct submission write;
+    char keyspace[KEYSPACE_NAME_MAX + 1];
+};
+
+static void release(void *user)
+{
+    struct keyed_write *w = user;
+
+    claim_release(&w->claim);
+    submission_cancel(&w->write);
+    blob_unref(w->write.request.memory);
+    free(w);
+}
+
+static void respond(struct exchange *x, enum op op, const struct reply *r)
+{
+    char fields[sizeof KV_SANDBOX + 32] = KV_SANDBOX;
+
+    if (r->version && op != OP_DELETE)
+        snprintf(fields, sizeof fields, KV_SANDBOX "ETag: \"%" PRIu64 "\"\r\n",
+                 r->version);
+    exchange_respond(x, (struct http_response){
+        .code = op == OP_INCR ? 200 : 204, .fields = fields,
+        .body = op == OP_INCR ? r->value : slice_str("")});
+}
+
+static void on_written(struct submission *s, const struct reply *r)
+{
+    struct keyed_write *w = CONTAINER_OF(s, struct keyed_write, write);
+
+    if (r->status == STATUS_OK)
+        respond(s->x, s->request.operation.op, r);
+    else if (r->status == STATUS_EXPIRED ||
+             (w->claim.repeated && keyed_is_inconclusive(&r->operation)))
+        kv_fail(s->x, COAT_UNKNOWN, "");
+    else
+        kv_fail(s->x, (enum coat_status)r->status, r->detail ? r->detail : "");
+    release(w);
+}
+
+static void on_claimed(struct claim *c, bool granted)
+{
+    struct keyed_write *w = CONTAINER_OF(c, struct keyed_write, claim);
+
+    if (!granted) {
+        release(w);
+        return;
+    }
+    w->write.request.session = c->session;
+    w->write.request.deadline = c->submission.request.deadline;
+    submission_start(&w->write);
+}
+
+void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
+                    const struct kv_query *q, const struct operation *o)
+{
+    static const struct exchange_events events = {.cancel = release};
+    const char *why = NULL;
+    enum status st = operation_check(o, &why);
+    struct request copy = {.operation = *o};
+    struct keyed_write *w;
+
+    if (st != STATUS_OK) {
+        kv_fail(x, (enum coat_status)st, why ? why : "");
+        return;
+    }
+    w = xcalloc(1, sizeof *w);
+    snprintf(w->keyspace, sizeof w->keyspace, "%s",
+             kv_query_string(q, KV_KEYSPACE));
+    copy.keyspace = slice_str(w->keyspace);
+    copy.memory = blob_new(operation_bytes(o));
+    operation_write(o, copy.memory->data);
+    copy.operation.key.data = copy.memory->data + OPERATION_HEADER_BYTES;
+    copy.operation.value.data = copy.operation.key.data + o->key.size;
+    w->write = (struct submission){.x = x, .request = copy, .done = on_written};
+    claim_add(&w->claim, copy.keyspace);
+    claim_add(&w->claim, blob_slice(copy.memory));
+    exchange_defer(x, &events, w);
+    claim_start(&w->claim, x, idempotency_key,
+                MS((uint64_t)q->number[KV_TIMEOUT_MS]), on_claimed);
+}

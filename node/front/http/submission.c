@@ -1,0 +1,137 @@
+/* submission.c - see submission.h. */
+#include "node/front/http/submission.h"
+
+#include <stdlib.h>
+
+#include "node/front/http/server.h"
+#include "node/shell/post.h"
+#include "node/shell/resources/memory_limit.h"
+#include "proto/identity.h"
+
+enum {
+    ATTEMPT_MS = 3000,       /* then the leader may be another node */
+    LARGE_BYTES = 240 << 10, /* the shard itself resends such a write */
+    REFUSALS_MAX = 5,        /* each one also frees expired sessions */
+};
+
+/* To the shard, each attempt is a connection, so attempts have no order. */
+struct submission_place {
+    struct submission *submission; /* NULL: free */
+    uint32_t generation, next_free;
+};
+
+static uint64_t conn_of(const struct submissions *all, uint32_t place)
+{
+    return origin_conn(all->places[place].generation, place, DOOR_HTTP);
+}
+
+static void finish(struct submission *s, struct reply r)
+{
+    if (s->lost && !identity_is_decided(r.status, r.clock))
+        r = (struct reply){.status = STATUS_UNKNOWN};
+    submission_cancel(s);
+    s->done(s, &r);
+}
+
+static void take_reply(struct submission *s, struct reply r)
+{
+    enum retry retry = status_retry(r.status);
+    bool final = retry == RETRY_NO || r.status == STATUS_EXPIRED ||
+                 r.status == STATUS_DISK_FULL;
+
+    s->lost |= !final && retry == RETRY_UNSAFE;
+    if (r.status == STATUS_BUSY && r.clock && ++s->refusals >= REFUSALS_MAX) {
+        r.detail = "too many idempotency keys are in use: try again when older "
+                   "ones have expired";
+        final = true;
+    }
+    if (final || exchange_loop(s->x)->closing)
+        finish(s, r);
+    else
+        s->waiting = true;
+}
+
+static void attempt(struct submission *s)
+{
+    struct submissions *all = &s->x->server->submissions;
+    struct loop *l = exchange_loop(s->x);
+    struct request q = s->request;
+    struct reply refusal = {0};
+    uint32_t place = s->place - 1;
+    instant now = node_now();
+
+    if (instant_reached(now, q.deadline)) {
+        finish(s, (struct reply){.status = STATUS_TIMEOUT});
+        return;
+    }
+    s->waiting = false;
+    all->places[place].generation++;
+    q.from = (struct origin){.conn = conn_of(all, place), .id = place};
+    if (q.operation.value.size <= LARGE_BYTES)
+        q.deadline = instant_min(q.deadline, instant_add(now, MS(ATTEMPT_MS)));
+    turns_within(&l->turns, 0); /* the next turn proposes it */
+    if (l->closing || !l->shard)
+        refusal.status = STATUS_UNAVAILABLE;
+    else if (post_behind(l->node) ||
+             !memory_limit_admits(q.operation.value.size))
+        refusal.status = STATUS_BUSY;
+    else if (q.internal_keyspace)
+        authorize_own(l, &q, now);
+    else
+        refusal.status =
+            authorize_request(exchange_pass(s->x), &q, now, &refusal.detail);
+    if (refusal.status != STATUS_OK)
+        take_reply(s, refusal);
+}
+
+void submission_start(struct submission *s)
+{
+    struct submissions *all = &s->x->server->submissions;
+
+    if (!all->free) {
+        all->free = ++all->count;
+        all->places = xrealloc(all->places, all->count * sizeof *all->places);
+        all->places[all->free - 1] = (struct submission_place){0};
+    }
+    s->place = all->free;
+    all->free = all->places[s->place - 1].next_free;
+    all->places[s->place - 1].submission = s;
+    attempt(s);
+}
+
+void submission_cancel(struct submission *s)
+{
+    struct submissions *all;
+
+    if (!s->place)
+        return;
+    all = &s->x->server->submissions;
+    all->places[s->place - 1].submission = NULL;
+    all->places[s->place - 1].next_free = all->free;
+    all->free = s->place;
+    s->place = 0;
+}
+
+void submissions_reply(struct loop *l, const struct effect *e)
+{
+    const struct submissions *all = &server_of(l)->submissions;
+    uint32_t place = (uint32_t)e->reply.to.id;
+    struct submission *s = all->places[place].submission;
+
+    if (s && e->reply.to.conn == conn_of(all, place))
+        take_reply(s, e->reply.reply);
+}
+
+void submissions_tick(struct loop *l)
+{
+    const struct submissions *all = &server_of(l)->submissions;
+
+    for (uint32_t i = 0; i < all->count; i++)
+        if (all->places[i].submission && all->places[i].submission->waiting)
+            attempt(all->places[i].submission);
+}
+
+void submissions_release(struct loop *l)
+{
+    free(server_of(l)->submissions.places);
+}
