@@ -95,6 +95,16 @@ bool access_is_browser(const struct http_request *r)
     return field_after(r, "user-agent", "mozilla/", &rest);
 }
 
+bool access_says_https(const struct http_request *r)
+{
+    struct slice value;
+
+    if (http_field(r, "origin", &value))
+        return field_after(r, "origin", "https://", &value);
+    return http_field(r, "x-forwarded-proto", &value) &&
+           http_is(http_cut(&value, ','), "https");
+}
+
 const char *access_denies_anonymous(const struct arrival *a)
 {
     return a->loopback || a->insecure

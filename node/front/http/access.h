@@ -21,6 +21,9 @@ bool access_origin_is_ours(const struct http_request *r);
  * Images, scripts and links send no Origin. */
 bool access_is_cross_site(const struct http_request *r);
 bool access_is_browser(const struct http_request *r);
+/* Does the browser, or else a proxy, say that the page uses TLS? Any client can
+ * say so, so this may only restrict. */
+bool access_says_https(const struct http_request *r);
 
 /* Why a cluster without users does not serve its API here, or NULL. */
 const char *access_denies_anonymous(const struct arrival *a);

@@ -112,7 +112,8 @@ static enum status by_header(struct exchange *x, const struct http_request *r,
 
 /* ---- cookies ---- */
 
-/* Also sets x->cookie_name. */
+/* Also sets x->cookie_name and x->cookie_secure. The name does not follow a
+ * proxy's TLS, of which a GET may have no sign. */
 static struct console_session *session_of(struct exchange *x,
                                           const struct http_request *r)
 {
@@ -122,6 +123,7 @@ static struct console_session *session_of(struct exchange *x,
 
     access_cookie_name(r, arrival->encrypted, x->cookie_name,
                        sizeof x->cookie_name);
+    x->cookie_secure = arrival->encrypted || access_says_https(r);
     if (!login_takes_secret(arrival) ||
         !http_cookie(r, x->cookie_name, &cookie))
         return NULL;
@@ -229,7 +231,7 @@ static void describe_session(struct exchange *x, const char *cookie)
         snprintf(field, sizeof field,
                  "Set-Cookie: %s=%s; Path=/; HttpOnly; SameSite=Strict%s%s\r\n",
                  x->cookie_name, cookie,
-                 x->pass.arrival.encrypted ? "; Secure" : "",
+                 x->cookie_secure ? "; Secure" : "",
                  cookie[0] ? "" : "; Max-Age=0");
     exchange_respond(x, (struct http_response){
         .code = 200, .type = EXCHANGE_JSON, .fields = field,
