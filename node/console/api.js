@@ -50,6 +50,26 @@ export async function request(path, options = {}) {
   throw new ApiError(status, error.code, error.message, error.maybe_executed);
 }
 
+/**
+ * A request that may write data. Browsers resend a request if its connection
+ * breaks, so it carries an idempotency key.
+ * @param {string} path
+ * @param {RequestInit & {headers: Record<string, string>}} options
+ */
+export async function requestOnce(path, options) {
+  // crypto.randomUUID() is missing on pages without TLS.
+  const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  const headers = { ...options.headers, "Idempotency-Key": key };
+  try {
+    return await request(path, { ...options, headers });
+  } catch (error) {
+    // Below feature level 7, the node refuses the key and executes nothing.
+    if (error instanceof ApiError && error.status === 501)
+      return request(path, options);
+    throw error;
+  }
+}
+
 /** @param {string} path @param {AbortSignal} [signal] */
 export async function getJson(path, signal) {
   return (await request(path, { signal })).json();

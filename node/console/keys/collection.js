@@ -88,8 +88,10 @@ function rowActions({ keyspace, key, change }, type, row) {
     keyspace.mayWrite(key) && [
       edit && row[last].length <= VALUE_MAX && button("Edit", () => {
         const input = inputFor(columns[last], row[last]);
+        const submit = () =>
+          input.read() === row[last] || write(edit(key, row, input.read()));
         return change(`Edit ${noun}`, [last > 0 && name(), input.element],
-          { verb: "Save", submit: () => write(edit(key, row, input.read())) });
+          { verb: "Save", submit });
       }),
       button("Remove", () => change(`Remove this ${noun}?`, name(), {
         verb: "Remove",

@@ -31,14 +31,16 @@ import { COLLECTIONS, typeBadge } from "./types.js";
  * @property {Child} body
  */
 
-/** @param {OpenKey} open */
-function expire({ keyspace, key, change }) {
-  const ttl = ttlInput("Empty: never expires");
+/** @param {OpenKey} open @param {number} remainingMs 0: no expiry. */
+function expire({ keyspace, key, change }, remainingMs) {
+  const ttl = ttlInput("Empty: never expires", remainingMs);
   return change("Set expiry", ttl.element, {
     verb: "Save",
-    submit() {
+    async submit() {
+      // Saving the time that is shown would postpone the expiry.
+      if (!ttl.edited()) return;
       const ms = ttl.read();
-      return keyspace.run(ms ? ["PEXPIRE", key, ms] : ["PERSIST", key]);
+      await keyspace.run(ms ? ["PEXPIRE", key, ms] : ["PERSIST", key]);
     },
   });
 }
@@ -51,6 +53,8 @@ const remove = ({ keyspace, key, change }) => change("Delete this key?",
 
 /** @param {OpenKey} open @param {string} type @param {number} ttl */
 async function render(open, type, ttl) {
+  const end = Date.now() + ttl;
+  const remaining = () => ttl < 0 ? 0 : Math.max(end - Date.now(), 1);
   const load = type in COLLECTIONS ? loadCollection : loadString;
   // A key whose content cannot be shown can still be deleted.
   const content = await load(open, COLLECTIONS[type]).catch((error) =>
@@ -65,7 +69,7 @@ async function render(open, type, ttl) {
       }),
       inline(open.keyspace.mayWrite(open.key) ? [
         content.action,
-        button("Set expiry", () => expire(open)),
+        button("Set expiry", () => expire(open, remaining())),
         button("Delete", () => remove(open), { class: "small danger" }),
       ] : badge("plain", "Read-only"))),
     h("div", { class: "stack tight key-content" }, content.body),

@@ -126,11 +126,17 @@ export function valueInput(label, bytes = "") {
 export const inputFor = (label, bytes = "") =>
   (label === "Value" ? valueInput : lineInput)(label, bytes);
 
-/** Reads milliseconds, or 0 if left empty. @param {string} placeholder */
-export function ttlInput(placeholder) {
+/**
+ * Reads milliseconds, or 0 if left empty.
+ * @param {string} placeholder @param {number} initialMs Shown if positive.
+ */
+export function ttlInput(placeholder, initialMs = 0) {
   /** @type {Record<string, number>} */
   const units = { ms: 1, s: 1e3, m: 6e4, min: 6e4, h: 36e5, d: 864e5 };
-  const input = h("input", { ...VERBATIM, placeholder });
+  const value = initialMs > 0 ? `${Math.ceil(initialMs / 1e3)}s` : "";
+  let edited = false;
+  const input = h("input",
+    { ...VERBATIM, placeholder, value, oninput: () => (edited = true) });
 
   function read() {
     const text = input.value.trim();
@@ -141,5 +147,6 @@ export function ttlInput(placeholder) {
     throw new Error("Enter a time to live such as 90s, 15m, 12h or 7d.");
   }
 
-  return { element: field("Time to live (90s, 15m, 12h, 7d)", input), read };
+  const element = field("Time to live (90s, 15m, 12h, 7d)", input);
+  return { element, read, edited: () => edited };
 }

@@ -1,6 +1,6 @@
 // The requests of the key browser: /v1/kv and /redis, within one keyspace.
 
-import { ApiError, request } from "../api.js";
+import { ApiError, request, requestOnce } from "../api.js";
 import * as format from "../format.js";
 import {
   fromArray, fromField, fromText, percentEncode, toArray,
@@ -125,7 +125,7 @@ export class Keyspace {
    */
   async putIf(key, value, headers, expiry) {
     try {
-      await request(this.keyUrl(key, expiry),
+      await requestOnce(this.keyUrl(key, expiry),
         { method: "PUT", headers, body: toArray(value), signal: this.signal });
       return true;
     } catch (error) {
@@ -140,7 +140,7 @@ export class Keyspace {
    */
   async run(command, { limit = REPLY_MAX, signal = this.signal } = {}) {
     const words = command.map((word) => ({ base64: btoa(String(word)) }));
-    const response = await request(this.url("/redis"), {
+    const response = await requestOnce(this.url("/redis"), {
       method: "POST",
       headers:
         { "Content-Type": "application/json", "Upstash-Encoding": "base64" },

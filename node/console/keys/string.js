@@ -19,6 +19,7 @@ export async function loadString({ keyspace, key, change }) {
     return change("Edit value", input.element, {
       verb: "Save",
       async submit() {
+        if (input.read() === value) return;
         const saved = await keyspace.putIf(key, input.read(),
           { "If-Match": etag }, { keep_ttl: 1 });
         if (!saved) throw new Error(CONFLICT);

@@ -135,7 +135,6 @@ export const COLLECTIONS = {
     edit: (key, [member], value) => ["EVAL", `
       local key, old, new = KEYS[1], unpack(ARGV)
       if redis.call('SISMEMBER', key, old) == 0 then return 0 end
-      if new == old then return 1 end
       if redis.call('SADD', key, new) == 0 then
         return redis.error_reply('ERR this member already exists')
       end

@@ -15,6 +15,10 @@ async function strings(keys) {
   assert.ok(expiry > 0);
   await keys.change("Edit", { Value: "é\n" });
   await holds("GET s", "\xc3\xa9\n");
+  await button(keys.page, "Set expiry").click();
+  assert.match(await keys.dialog.getByRole("textbox").inputValue(), /^\d{4}s$/);
+  await keys.submit();
+  await keys.idle();
   await holds("PEXPIRETIME s", expiry);
 
   allow(/status of 412/);
@@ -26,7 +30,7 @@ async function strings(keys) {
   assert.equal(await keys.value.textContent(), "theirs");
   await keys.change("Set expiry", { Time: "1.5d" });
   assert.equal(Math.round(await redis("TTL", "s") / 3600), 36);
-  await keys.change("Set expiry");
+  await keys.change("Set expiry", { Time: "" });
   await holds("TTL s", -1);
   await keys.change("Delete");
   await shows(keys.detail, "does not exist");
@@ -120,9 +124,36 @@ async function stream(keys) {
   await shows(keys.dialog, HTML);
 }
 
+/** Every request reaches the node twice, as if the browser had resent it. */
+async function resent(keys) {
+  await keys.page.evaluate(() => {
+    const once = window.fetch;
+    window.fetch = (...args) => once(...args).then(() => once(...args));
+  });
+  assert.equal(await keys.command("INCRBY credit 100"), "(integer) 100");
+  await keys.idle();
+  await keys.change("New key", { Key: "s", Value: "a" });
+  await keys.change("Edit", { Value: "b" });
+  await untouched(keys, "s");
+  await keys.change("New key", { Key: "l", Type: "list", Value: "a" });
+  await keys.change("Add element", { Value: "b" });
+  await holds("LRANGE l 0 -1", ["a", "b"]);
+  await untouched(keys, "l", keys.rows.nth(0));
+  await holds("DEL credit s l", 3);
+  await keys.page.reload();
+}
+
+/** Saving without an edit must not give the key a new version. */
+async function untouched(keys, key, scope) {
+  await redis("WATCH", key);
+  await keys.change("Edit", {}, scope);
+  await redis("MULTI");
+  await holds("EXEC", []);
+}
+
 await run(async (page) => {
   const keys = await KeysPage.visit(page);
   await shows(keys.list, "This keyspace is empty");
-  for (const step of [strings, exactBytes, hash, list, sets, stream])
+  for (const step of [resent, strings, exactBytes, hash, list, sets, stream])
     await step(keys);
 });
