@@ -26,7 +26,7 @@ coat_unit_tests(
   redis/admin/acl_rules
   redis/commands/block_args redis/commands/cursor
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
-  redis/pubsub/slow_peers
+  redis/pubsub/notify_positions redis/pubsub/slow_peers
   redis/tracking/feed redis/tracking/key_table redis/tracking/prefixes
   LIBS coat_front)
 coat_unit_tests(
