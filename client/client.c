@@ -121,6 +121,7 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
     pthread_once(&forks_once, watch_forks);
     c->forks = forks;
     c->loop = loop;
+    engine_read_clock(c);
     rng_init(&c->rng, c->settings.seed ? c->settings.seed : random_seed(c));
     make_identity(c);
     conn.gate_reads = false; /* the side that asks always reads */
@@ -345,6 +346,7 @@ enum coat_status operate_submit(struct coat_client *c,
         c->why = detail_or_usual(rv, c->why);
         return (enum coat_status)rv;
     }
+    engine_read_clock(c);
     r = request_take(&c->pool);
     r->consistency = write || o.op == OP_LOOK ? CONSISTENCY_LINEARIZABLE
                                               : consistency_of(c, how);

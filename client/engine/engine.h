@@ -172,6 +172,7 @@ struct coat_client {
     uv_timer_t tick;
     bool ticking;
     unsigned ticks;
+    instant submitted_at;  /* see engine_read_clock() */
     uint64_t away_ms;      /* in all, that its loop did not run: session.c */
     atomic_bool cancelled; /* coat_session_cancel() */
     bool closing;
@@ -192,13 +193,23 @@ struct outcome {
 
 static inline instant engine_now(const struct coat_client *c)
 {
-    return (instant){uv_now(c->loop)};
+    uint64_t cached = uv_now(c->loop);
+
+    return (instant){MAX_OF(cached, c->submitted_at.ms)};
+}
+
+/* Call this before starting a timeout for the application: its loop may not
+ * have run for a long time. uv_update_time() would change the loop's own time,
+ * which lets a slow repeating timer starve I/O in libuv before 1.45. */
+static inline void engine_read_clock(struct coat_client *c)
+{
+    c->submitted_at.ms = uv_hrtime() / 1000000;
 }
 
 /* A clock that stands while a session's caller does something else. */
 static inline instant engine_active_now(const struct coat_client *c)
 {
-    return (instant){uv_now(c->loop) - c->away_ms};
+    return (instant){engine_now(c).ms - c->away_ms};
 }
 
 /* Where it goes. Scans and watches know it themselves. */

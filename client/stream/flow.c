@@ -9,6 +9,7 @@ enum status flow_open(struct flow *s, struct coat_client *c)
 {
     if (c->closing || c->forks != client_forks())
         return STATUS_CLOSED;
+    engine_read_clock(c);
     s->client = c;
     s->born = c->failures;
     s->prev = NULL;
@@ -81,6 +82,7 @@ enum status flow_submit(struct coat_client *c, enum request_op op,
     if (op == REQUEST_WATCH ? c->watches >= CLIENT_WATCHES_MAX
                             : c->outstanding >= c->settings.requests_max)
         return STATUS_BUSY;
+    engine_read_clock(c);
     r = request_take(&c->pool);
     r->op = op;
     r->operation = OP_GET; /* whatever OPERATE asks for here may be repeated */

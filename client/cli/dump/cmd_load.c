@@ -422,7 +422,6 @@ static int library_write(struct load *l)
     if (l->failed)
         return EXIT_DONE;
     code = library_row_load(l->cli, &l->rows.fields, l->rows.line);
-    uv_update_time(&l->loop);
     return code ? code : row_made(l);
 }
 
@@ -519,7 +518,6 @@ static bool await_input(void *arg, int fd)
         uv_run(&l->loop, UV_RUN_NOWAIT);
         wait = coat_outstanding(l->client) ? 1 : 100;
     }
-    uv_update_time(&l->loop);
     return !l->failed && !load_interrupted();
 }
 

@@ -379,7 +379,6 @@ static bool write_library(struct load *l)
              l->in.file.offset);
     l->library_code =
         library_install(l->cli, buf_slice(&l->in.file.text), what);
-    uv_update_time(&l->loop);
     l->libraries += !l->library_code;
     return !l->library_code;
 }

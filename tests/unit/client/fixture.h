@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "client/engine/engine.h"
 #include "tests/unit/client/fake_cluster.h"
 
 struct fixture {
@@ -73,6 +74,16 @@ static inline struct fixture *begin_with(unsigned nodes, struct coat_options o)
 static inline struct fixture *begin(unsigned nodes)
 {
     return begin_with(nodes, (struct coat_options)COAT_OPTIONS);
+}
+
+/* Once the client is idle, make it look as if the loop had not run for longer
+ * than the default timeout. */
+static inline void stay_quiet(struct fixture *t)
+{
+    while (t->c->ticking)
+        uv_run(&t->loop, UV_RUN_NOWAIT);
+    t->loop.time -= 7000;
+    t->c->submitted_at.ms -= 7000;
 }
 
 static inline void set_start(struct fixture *t, const char *key,

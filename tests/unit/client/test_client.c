@@ -326,6 +326,20 @@ static void closing_goes_on_when_a_connection_fails_meanwhile(void **state)
     stop(t);
 }
 
+/* Broken: an executed write would end UNKNOWN in the loop's first turn. */
+static void timeouts_count_from_the_submission(void **state)
+{
+    struct fixture *t = begin_once(1);
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    stay_quiet(t);
+    assert_int_equal(set(t, "k", "w").status, COAT_OK);
+    stay_quiet(t);
+    assert_int_equal(get(t, "k").status, COAT_OK);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +355,7 @@ int main(void)
         cmocka_unit_test(wrong_options_give_no_client),
         cmocka_unit_test(without_memory_the_library_says_so),
         cmocka_unit_test(closing_goes_on_when_a_connection_fails_meanwhile),
+        cmocka_unit_test(timeouts_count_from_the_submission),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -559,6 +559,23 @@ static void it_ends_when_the_client_goes_to_another_cluster(void **state)
     stop(t);
 }
 
+/* Broken: its first pages would time out in the loop's first turn. */
+static void a_scan_works_after_a_quiet_period(void **state)
+{
+    struct fixture *t = begin(1);
+    struct seen s = {0};
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    stay_quiet(t);
+    assert_int_equal(coat_scan_start(t->c, NULL, on_entry, on_end, &s, &s.scan),
+                     COAT_OK);
+    run_until(&t->loop, &s.done);
+    assert_int_equal(s.status, COAT_OK);
+    assert_int_equal(s.n, 1);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -582,6 +599,7 @@ int main(void)
         cmocka_unit_test(a_stale_scan_takes_what_it_gets_in_the_end),
         cmocka_unit_test(a_node_without_the_group_costs_a_stale_scan_no_try),
         cmocka_unit_test(it_ends_when_the_client_goes_to_another_cluster),
+        cmocka_unit_test(a_scan_works_after_a_quiet_period),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
