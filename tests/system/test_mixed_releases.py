@@ -13,7 +13,7 @@ BUILD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases",
                      "build")
 NO_HISTORY = 3  # BUILD's exit code
 MANY = 10**9  # more than is ever written: it is interrupted
-FIRST, SECOND = "coatcheckd of release 1", "coatcheckd of release 2"
+FIRST, SECOND, THIRD = (f"coatcheckd of release {n}" for n in (1, 2, 3))
 LIBRARY = "#!lua name=a\nredis.register_function('f', function() return 7 end)"
 # A sample of each family of level 6, and its reply after the upgrade.
 CALLS = [
@@ -36,7 +36,7 @@ EVICTING = [
 
 
 def build_release(number):
-    """Known as FIRST or SECOND to nodes from then on."""
+    """Known as FIRST, SECOND or THIRD to nodes from then on."""
     done = subprocess.run([BUILD, str(number)], stdin=subprocess.DEVNULL,
                           text=True, capture_output=True, timeout=1200)
     if done.returncode == NO_HISTORY:
@@ -253,6 +253,51 @@ def a_cluster_of_the_second_release_is_upgraded_under_load():
         expect(got == [e.encode() for e in pushed], f"the list: {got}")
         level_6_works(c)
         c.wait_healthy()
+
+
+def transfer_through_each(c, done):
+    """Transactions, scripts and reads across groups. Returns the new count."""
+    keys = [f"count{i}" for i in range(8)]
+    for node in c.nodes.values():
+        r = Resp(node.redis_port)
+        got = r.pipeline([
+            ("MULTI",), *(("INCR", key) for key in keys), ("EXEC",),
+            ("EVAL", "for i = 0, 7 do redis.call('incr', 'count' .. i) end", 0),
+            ("MGET", *keys)])
+        r.close()
+        done += 2
+        expect(got[-3:] == [[done - 1] * 8, None, [b"%d" % done] * 8],
+               f"through node {node.number}: {got}")
+    return done
+
+
+@test(full=True)
+def a_cluster_of_the_third_release_is_upgraded_under_load():
+    """Breaks if that release and today's cannot run transactions and backups
+    together, if `status` cannot tell them apart, or if the nodes cannot all go
+    back before `upgrade`."""
+    build_release(3)
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = THIRD
+        c.start()
+        hammer, count = Hammer(c, keys=MANY, concurrency=2), 0
+        for daemon in "coatcheckd", THIRD, "coatcheckd":
+            for number in c.nodes:
+                change(c, number, daemon)
+                count = transfer_through_each(c, count)
+                if number != 2:
+                    continue
+                upgrade_is_refused(c, 1 if daemon == THIRD else 3)
+                shown = c.cli("status").text
+                expect(" 0.1.0 " in shown and " 0.2.0 " in shown, shown)
+                done = c.cli("backup", os.path.join(c.folder, f"copy{count}"))
+                expect(done.code == 0, f"backup: {done.err}")
+        done = c.cli("upgrade")
+        expect(done.code == 0, f"upgrade: {done.code} {done.err}")
+        transfer_through_each(c, count)
+        hammer.interrupt()
+        hammer.verify()
 
 
 @test(slow=True, plain="it makes its own users")

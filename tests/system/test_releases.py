@@ -17,6 +17,8 @@ from namespaces import NetCluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BASE_PORT = 18800
+# Of releases 2 and 3.
+ADMIN = ("COATCHECK_USER=admin", "COATCHECK_PASSWORD=sample-password")
 # Of collections-level-5.
 USER, PASSWORD = "root", "of the stored data"
 LIVING_TREES = 28
@@ -144,8 +146,7 @@ def data_of_release_1_opens_whole():
 def data_of_release_2_opens_whole():
     """Breaks as for release 1, also for collections, scripts, settings, users
     and a group that was added later."""
-    login = ("COATCHECK_USER=admin", "COATCHECK_PASSWORD=sample-password")
-    with Released("2", login, groups=7) as c:
+    with Released("2", ADMIN, groups=7) as c:
         c.check("at the first start")
         done = c.cli("keyspace", "alter", "default", "--multi-key", "atomic")
         expect(done.code and "needs feature level 6" in done.err, done.err)
@@ -170,28 +171,54 @@ def data_of_release_2_opens_whole():
         c.check("after upgrade, when all were killed")
 
 
-def copy_of_release_2_is_whole(command, name, **how):
+@test
+def data_of_release_3_opens_whole():
+    """Breaks as for release 2, also for consumer groups, field deadlines,
+    functions, eviction, leases and logged transactions across groups."""
+    with Released("3", ADMIN, groups=7) as c:
+        c.check("at the first start")
+        done = c.cli("upgrade")
+        expect(done.code == 0, f"upgrade: {done.code} {done.err}")
+        c.kill_all_and_start()
+        c.wait_healthy()
+        c.check("after upgrade, when all were killed")
+
+
+def copy_is_whole(number, command, name, **how):
     """A new cluster takes that backup or dump in with this command."""
-    release = os.path.join(HERE, "releases", "2")
+    release = os.path.join(HERE, "releases", str(number))
     with Cluster(nodes=1, groups=2, **how) as c:
         with tarfile.open(os.path.join(release, "copies.tar.xz")) as archive:
             archive.extractall(c.folder)
         done = c.cli(command, os.path.join(c.folder, name))
         expect(done.code == 0, f"{command}: {done.code} {done.err}")
         run_script(c, release, "check.sh", "copy", when=f"after {command}")
-        none_is_atomic(c)
+        if number == 2:
+            none_is_atomic(c)
 
 
 @test
 def a_backup_of_release_2_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
-    copy_of_release_2_is_whole("restore", "backup", init=("--for-restore",))
+    copy_is_whole(2, "restore", "backup", init=("--for-restore",))
 
 
 @test
 def a_dump_of_release_2_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
-    copy_of_release_2_is_whole("load", "dump.jsonl")
+    copy_is_whole(2, "load", "dump.jsonl")
+
+
+@test
+def a_backup_of_release_3_is_restored_whole():
+    """Breaks if backups that users keep can no longer be restored."""
+    copy_is_whole(3, "restore", "backup", init=("--for-restore",))
+
+
+@test
+def a_dump_of_release_3_is_loaded_whole():
+    """Breaks if dumps that users keep can no longer be loaded."""
+    copy_is_whole(3, "load", "dump.jsonl")
 
 
 @test(full=True)
