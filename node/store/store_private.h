@@ -76,6 +76,7 @@ struct store_base {
     atomic_uint refs;
     struct store *store; /* outlives it */
     const rocksdb_snapshot_t *snapshot;
+    struct key_gaps *gaps;
     rocksdb_readoptions_t *read_any;
     rocksdb_readoptions_t *read_cache;
 };

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/store/rocks/key_gaps.h"
 #include "node/store/store_private.h"
 
 struct store_base *store_base_new(struct store *s)
@@ -13,6 +14,7 @@ struct store_base *store_base_new(struct store *s)
     atomic_init(&b->refs, 1);
     b->store = s;
     b->snapshot = rocksdb_create_snapshot(s->db);
+    b->gaps = key_gaps_new();
     b->read_any = rocksdb_readoptions_create();
     rocksdb_readoptions_set_snapshot(b->read_any, b->snapshot);
     b->read_cache = rocksdb_readoptions_create();
@@ -34,6 +36,7 @@ void store_base_unref(struct store_base *b)
     rocksdb_readoptions_destroy(b->read_any);
     rocksdb_readoptions_destroy(b->read_cache);
     rocksdb_release_snapshot(b->store->db, b->snapshot);
+    key_gaps_free(b->gaps);
     free(b);
 }
 

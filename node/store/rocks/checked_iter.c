@@ -3,10 +3,12 @@
 
 #include <errno.h>
 
+#include "node/store/rocks/key_gaps.h"
 #include "node/store/rocks/sst_bounds.h"
 #include "node/store/store_private.h"
 
 enum { REREAD_KEYS_MAX = 256 }; /* a deleted range may have millions */
+enum { GAP_KEYS_MIN = 32 };     /* fewer are not worth remembering */
 
 /* They borrow the bounds. */
 static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
@@ -34,6 +36,7 @@ void checked_iter_open(struct checked_iter *w, struct store *s,
     rocksdb_readoptions_set_snapshot(w->options, base->snapshot);
     rocksdb_readoptions_set_readahead_size(w->options, ahead);
     w->it = rocksdb_create_iterator(w->store->db, w->options);
+    w->gaps = base->gaps;
     w->edges = sst_bounds_take(w->store);
 }
 
@@ -170,11 +173,26 @@ static void arrive(struct checked_iter *w)
 
 void checked_iter_seek(struct checked_iter *w, struct slice key, bool back)
 {
+    const uint64_t newer = count(w, rocksdb_internal_recent_skipped_count);
+    struct slice from, to;
+
     w->back = back;
-    w->edge = sst_bounds_before(w->edges, key, back);
     leave(w, key);
-    seek(w->it, buf_slice(&w->from), back);
+    key_gaps_skip(w->gaps, &w->from, back);
+    from = buf_slice(&w->from);
+    w->edge = sst_bounds_before(w->edges, from, back);
+    errno = 0;
+    seek(w->it, from, back);
     arrive(w);
+    if (w->status != STATUS_OK ||
+        count(w, rocksdb_internal_recent_skipped_count) - newer < GAP_KEYS_MIN)
+        return;
+    /* Beyond its bounds, it has seen nothing. */
+    if (slice_compare(from, w->o.lower) < 0 ||
+        slice_compare(from, w->o.upper) > 0)
+        return;
+    to = w->key.size ? w->key : back ? w->o.lower : w->o.upper;
+    key_gaps_add(w->gaps, back ? to : from, back ? from : to);
 }
 
 void checked_iter_last(struct checked_iter *w)

@@ -25,6 +25,7 @@ struct checked_iter {
     enum status status; /* of the first error */
 
     struct store *store;
+    struct key_gaps *gaps;
     struct store_iter_options o;
     bool reads_ahead;
     rocksdb_iterator_t *it;
