@@ -136,7 +136,7 @@ def a_bank_adds_up_in_a_consistent_backup():
         wait_until(lambda: all(t.moved > 20 or t.wrong for t in tellers), 60,
                    "money moves")
         try:
-            ask(c, "backup", path, "--consistent")
+            ask(c, "backup", path)
             done = [t.moved for t in tellers]
             wait_until(lambda: all(t.moved > m or t.wrong for t, m in
                                    zip(tellers, done)), 60, "it goes on")
@@ -168,6 +168,7 @@ def begin(c, *arguments):
 def end(child, what):
     said = child.communicate(timeout=120)[0].decode()
     expect(child.returncode == 0, f"{what}: {child.returncode} {said}")
+    return said
 
 
 def lose_leader(c, group):
@@ -206,8 +207,10 @@ def backups_and_restores_outlive_leaders():
         leader.kill()
         child.send_signal(signal.SIGCONT)
         expect(child.poll() is None, "it was still at it")
-        end(child, "backup")
-        ask(c, "backup", "verify", path)
+        expect("warning: a group lost its view" in end(child, "backup"),
+               "it warns of the fallback")
+        expect("not consistent" in ask(c, "backup", "verify", path),
+               "the manifest records the fallback")
         os.rename(hammer.journal, path + ".journal")
     try:
         with Cluster(3, 2, init=WAITING) as c:

@@ -21,6 +21,7 @@ enum {
     KEEP_MS = 15000,      /* a view that waits is asked for so often */
     AGAIN_MS = 100,       /* before views are pinned again */
     AGAIN_MAX = 200,
+    REST_FACTOR = 4,      /* groups run this much longer than a slow try took */
     ASK_MS = 60000,       /* a leader may have to be elected first */
     LET_GO_MS = 1000,
     PAGE_BYTES_MIN = 4096,
@@ -45,6 +46,8 @@ struct source {
     uint64_t asked;     /* a question that is out; 0: none */
     enum backup_what what;
     bool stale;         /* ... of a try that was given up */
+    bool reached;       /* its leader has answered in this try */
+    uint64_t hold;      /* the HOLD that needs a RELEASE; 0: none */
     bool marked;        /* backup_proof.h; and `known` is set */
     instant told;       /* when it was asked last */
     uint64_t known;     /* versions that the base has */
@@ -63,6 +66,8 @@ struct taking {
     bool fresh;         /* ... and on_views() has not heard of these */
     bool heard;         /* it has of some, since all began */
     uint64_t hold;      /* our number for holding still */
+    instant held_at;    /* when this try's HOLDs were sent */
+    instant failing_since; /* the barrier's first failed try; 0: none */
     instant not_before; /* rate, pauses */
     struct progress progress;
     int code;           /* it failed */
@@ -112,7 +117,7 @@ static void ask(struct source *s, enum backup_what what)
     struct taking *x = s->of;
     bool holds = what == BACKUP_HOLD || what == BACKUP_RELEASE;
     const struct backup_ask a = {.what = what, .group = s->file.row.group,
-                                 .view = holds ? x->hold : s->view.id,
+                                 .view = holds ? s->hold : s->view.id,
                                  .known = holds ? s->view.version : s->known,
                                  .at = buf_slice(&s->at),
                                  .bytes = page_bytes(x->t)};
@@ -129,6 +134,8 @@ static void ask(struct source *s, enum backup_what what)
     rv = flow_submit(x->client, REQUEST_OPERATE, s->file.row.group, s->slot,
                      CONSISTENCY_LINEARIZABLE, buf_slice(&payload), ASK_MS, 0,
                      on_answer, s, &s->asked);
+    if (rv == STATUS_OK && what == BACKUP_RELEASE)
+        s->hold = 0;
     if (rv != STATUS_OK && rv != STATUS_BUSY) /* busy: the next tick asks */
         fail(x, (enum coat_status)rv, "", s);
     buf_release(&value);
@@ -137,12 +144,21 @@ static void ask(struct source *s, enum backup_what what)
 
 /* ---- beginning again ---- */
 
-/* Nobody waits for the answer. */
-static void drop_view(struct source *s)
+static void send_and_forget(struct source *s, enum backup_what what)
 {
-    ask(s, BACKUP_DROP);
+    ask(s, what);
     flow_forget(s->of->client, s->asked);
     s->asked = 0;
+}
+
+/* Also resumes the group's writes, if they are held. */
+static void drop_view(struct source *s)
+{
+    if (s->hold) {
+        s->view.version = 0; /* coordinators stay paused for the next try */
+        send_and_forget(s, BACKUP_RELEASE);
+    }
+    send_and_forget(s, BACKUP_DROP);
 }
 
 /* A view that is on its way is waited for, to drop it: else it would be kept
@@ -159,6 +175,7 @@ static void forget(struct source *s)
     if (s->state != NO_VIEW && s->state != WRITTEN)
         drop_view(s);
     s->state = NO_VIEW;
+    s->reached = false;
     buf_clear(&s->at);
 }
 
@@ -171,14 +188,51 @@ static void count_again(struct taking *x, const struct source *s,
     x->not_before = instant_add(engine_now(x->client), MS(AGAIN_MS));
 }
 
-static void all_again(struct taking *x, const char *why)
+static void forget_all(struct taking *x)
 {
     x->all = x->heard = false;
     x->hold++;
     map_fetch_want(x->client);
     for (unsigned i = 0; i < x->n; i++)
         forget(&x->sources[i]);
+}
+
+static void all_again(struct taking *x, const char *why)
+{
+    forget_all(x);
     count_again(x, NULL, why);
+}
+
+static void fall_back(struct backup_create *t, const char *why)
+{
+    t->consistent = false;
+    t->fallback = why;
+}
+
+/* A refused HOLD has met a transaction, which usually ends in milliseconds. A
+ * refused RELEASE means that writes were held for long, so they get a rest. */
+static void barrier_failed(struct taking *x, enum backup_what refused)
+{
+    static const char why[] =
+        "the groups could not all be paused at the same time";
+    instant now = engine_now(x->client);
+    uint64_t held_ms = MIN_OF(instant_since(now, x->held_at).ms,
+                              (uint64_t)BACKUP_HOLD_MS);
+    uint64_t failing_ms, rest_ms;
+
+    forget_all(x);
+    if (!x->failing_since.ms)
+        x->failing_since = now;
+    failing_ms = instant_since(now, x->failing_since).ms;
+    rest_ms = MIN_OF(1 + failing_ms / 2, (uint64_t)AGAIN_MS);
+    if (refused == BACKUP_RELEASE)
+        rest_ms += REST_FACTOR * held_ms;
+    if (failing_ms < x->t->barrier_timeout.ms)
+        x->not_before = instant_add(now, MS(rest_ms));
+    else if (x->t->may_fall_back)
+        fall_back(x->t, why);
+    else
+        fail(x, COAT_UNAVAILABLE, why, NULL);
 }
 
 /* The view has gone, with its leader or because nobody asked. */
@@ -186,6 +240,8 @@ static void lost(struct source *s)
 {
     struct taking *x = s->of;
 
+    if (x->t->consistent && x->t->may_fall_back && x->all && x->n > 1)
+        fall_back(x->t, "a group lost its view, usually by a leader change");
     if (x->t->consistent || !x->all) {
         all_again(x, "leaders keep changing");
         return;
@@ -293,9 +349,9 @@ static void on_answer(const struct coat_reply *reply, void *user)
     struct slice value = slice_of(reply->value.data, reply->value.size);
 
     s->asked = 0;
-    if (x->over)
+    if (x->over && s->state != NO_VIEW)
         return;
-    if (s->stale) {
+    if (s->stale || x->over) {
         s->stale = false;
         if (!reply->status && backup_view_decode(value, &s->view) == STATUS_OK)
             drop_view(s);
@@ -306,13 +362,15 @@ static void on_answer(const struct coat_reply *reply, void *user)
     else if (reply->status == COAT_INVALID) /* it was removed */
         all_again(x, "groups keep being added or removed");
     else if (reply->status == COAT_NOT_MET)
-        all_again(x, "the groups could not all be paused at the same time");
+        barrier_failed(x, s->what);
     else if (reply->status)
         fail(x, reply->status, reply->detail, s);
     else if (s->what == BACKUP_PIN || s->what == BACKUP_HOLD)
         take_view(s, value);
     else if (s->what == BACKUP_RELEASE)
         s->state = RELEASED;
+    else if (s->what == BACKUP_DROP)
+        s->reached = true;
     else if (s->what == BACKUP_PAGE)
         take_page(s, value);
     step(x);
@@ -383,15 +441,41 @@ static bool find_sources(struct taking *x)
     return true;
 }
 
+/* No group is held while a connection is made or another group elects its
+ * leader. A DROP of no view is a linearizable read without an effect. */
+static bool reach_leaders(struct taking *x)
+{
+    bool all = true;
+
+    for (unsigned i = 0; i < x->n && !x->over; i++) {
+        struct source *s = &x->sources[i];
+        all &= s->reached;
+        if (!s->reached && !s->asked) {
+            s->view.id = 0;
+            ask(s, BACKUP_DROP);
+        }
+    }
+    return all;
+}
+
+static void pin(struct source *s)
+{
+    struct taking *x = s->of;
+
+    s->hold = x->t->consistent ? x->hold : 0;
+    x->held_at = engine_now(x->client);
+    ask(s, x->t->consistent ? BACKUP_HOLD : BACKUP_PIN);
+}
+
 /* Until the views are as they have to be: RELEASEs go out when all groups hold
  * still. */
 static void gather(struct taking *x)
 {
-    enum backup_what pin = x->t->consistent ? BACKUP_HOLD : BACKUP_PIN;
     enum state last = x->t->consistent ? RELEASED : PINNED;
     bool pinned;
 
     if (!count_in(x, NO_VIEW) && count_in(x, last) == x->n) {
+        x->failing_since = (instant){0};
         if (is_covered(x))
             x->all = true;
         else
@@ -400,13 +484,15 @@ static void gather(struct taking *x)
     }
     if (count_in(x, NO_VIEW) == x->n && !find_sources(x))
         return;
+    if (x->t->consistent && !reach_leaders(x))
+        return;
     pinned = !count_in(x, NO_VIEW);
     for (unsigned i = 0; i < x->n && !x->over; i++) {
         struct source *s = &x->sources[i];
         if (s->asked)
             continue;
         if (s->state == NO_VIEW)
-            ask(s, pin);
+            pin(s);
         else if (s->state == PINNED && pinned)
             ask(s, BACKUP_RELEASE);
     }
@@ -553,6 +639,8 @@ static void keep_rows(struct taking *x)
 
     m->groups = xcalloc(x->n, sizeof *m->groups);
     m->n_groups = x->n;
+    if (x->t->consistent)
+        m->flags |= BACKUP_CONSISTENT;
     for (unsigned i = 0; i < x->n; i++) {
         m->groups[i] = x->sources[i].file.row;
         m->version = MAX_OF(m->version, m->groups[i].version);

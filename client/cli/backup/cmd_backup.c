@@ -20,12 +20,13 @@
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
 
-enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_KEEP, KEY_RATE };
+enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_NO_CONSISTENT, KEY_KEEP, KEY_RATE };
 enum { CONFIRM_MS_MAX = 15000 }; /* nobody asks for the views meanwhile */
+enum { BARRIER_MS_MIN = 20000 };
 
 struct backup_args {
     const char *path, *base;
-    bool verify, consistent;
+    bool verify, consistent, no_consistent;
     uint64_t rate, keep;
 };
 
@@ -34,9 +35,11 @@ static const struct argp_option options[] = {
      "Make an incremental backup of the values written since the backup in "
      "OLD; a restore needs both", 0},
     {"consistent", KEY_CONSISTENT, NULL, 0,
-     "Capture all groups at one point in time: if a write is in the backup, so "
-     "is every write acknowledged before it began. Writes pause for a few "
-     "milliseconds", 0},
+     "Fail if the groups cannot be captured at one point in time (default: "
+     "warn, and continue as with --no-consistent)", 0},
+    {"no-consistent", KEY_NO_CONSISTENT, NULL, 0,
+     "Capture each group at its own point in time. Writes do not pause, but "
+     "the backup may contain half of a transaction across groups", 0},
     {"keep", KEY_KEEP, "N", 0,
      "Write the backup to a subdirectory of DIR that is named by the time, "
      "verify it, and delete all but the newest N such backups", 0},
@@ -55,6 +58,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_CONSISTENT:
         a->consistent = true;
+        return 0;
+    case KEY_NO_CONSISTENT:
+        a->no_consistent = true;
         return 0;
     case KEY_KEEP:
         if (!parse_u64(arg, &a->keep) || !a->keep)
@@ -76,7 +82,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "missing backup directory");
         if (a->keep && a->base)
             argp_error(state, "--keep takes full backups: leave out --base");
-        if (a->verify && (a->base || a->consistent || a->rate || a->keep))
+        if (a->consistent && a->no_consistent)
+            argp_error(state, "give either --consistent or --no-consistent");
+        if (a->verify && (a->base || a->consistent || a->no_consistent ||
+                          a->rate || a->keep))
             argp_error(state, "verify takes only a directory");
         return 0;
     default:
@@ -89,6 +98,8 @@ static const struct argp argp = {
     "Back up the whole cluster into the new directory DIR. The backup can be "
     "restored into a cluster of any size. `verify` reads a backup and reports "
     "any damage.\v"
+    "All groups are captured at one point in time, which pauses writes for a "
+    "few milliseconds. "
     "A backup contains all keyspaces with their settings, all keys with "
     "deadlines and versions, fencing tokens, the sessions that let clients "
     "retry writes safely, loaded scripts, function libraries, "
@@ -350,14 +361,16 @@ static int write_to(struct making *k, const struct backup_args *a,
 
     t->dir = &d;
     d.m = *m;
-    if (a->consistent)
-        d.m.flags |= BACKUP_CONSISTENT;
     if (!code)
         code = backup_create(t);
     if (!code)
         code = check_list(k);
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
+    if (!code && t->fallback)
+        fprintf(cli->err, "coatcheck: backup: warning: %s: the backup is "
+                "complete but not consistent, and may contain half of a "
+                "transaction across groups\n", t->fallback);
     if (!code && t->unproven)
         fputs("coatcheck: backup: some groups could not confirm that their "
               "data continues from the base backup (after a rollback, or if "
@@ -375,8 +388,11 @@ static int make(struct cli *cli, const struct backup_args *a)
 {
     struct backup_manifest m = {0};
     struct backup_chain bases = {0};
-    struct making k = {.take = {.cli = cli, .consistent = a->consistent,
-                                .rate = a->rate, .on_views = keep_keyspaces}};
+    struct making k = {.take = {
+        .cli = cli, .consistent = !a->no_consistent,
+        .may_fall_back = !a->consistent,
+        .barrier_timeout = MS(MAX_OF(cli->timeout, (unsigned)BARRIER_MS_MIN)),
+        .rate = a->rate, .on_views = keep_keyspaces}};
     int code = begin(&k, &m);
 
     if (!code && a->base)
@@ -430,7 +446,8 @@ static void tell_whole(struct cli *cli, const struct backup_chain *c)
         fprintf(cli->out, "%s is intact: %" PRIu64 " keys from %u group%s, %s, "
                 "taken %s%s%s\n", c->dirs[0].path, keys, m->n_groups,
                 m->n_groups == 1 ? "" : "s", size, when,
-                m->flags & BACKUP_CONSISTENT ? ", at one point in time" : "",
+                m->flags & BACKUP_CONSISTENT ? ", at one point in time"
+                                             : ", not consistent across groups",
                 c->n > 1 ? "; its base backups are intact too" : "");
         return;
     }

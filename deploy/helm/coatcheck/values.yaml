@@ -92,8 +92,9 @@ backup:
   schedule: "17 3 * * *"
   # The number of backups to keep.
   keep: 7
-  # Capture all groups at the same point.
-  consistent: true
+  # Capture all groups at one point in time. "auto": warn and continue if that
+  # fails; true: fail the job instead; false: do not try.
+  consistent: auto
   # A backup that takes longer is stopped.
   deadlineSeconds: 21600
   # The volume for backups. By default, the chart creates one.

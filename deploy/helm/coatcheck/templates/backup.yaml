@@ -25,8 +25,8 @@ spec:
                 - backup
                 - /mnt/{{ include "coatcheck.name" . }}
                 - --keep={{ .Values.backup.keep }}
-                {{- if .Values.backup.consistent }}
-                - --consistent
+                {{- if kindIs "bool" .Values.backup.consistent }}
+                - {{ ternary "--consistent" "--no-consistent" .Values.backup.consistent }}
                 {{- end }}
               {{- include "coatcheck.container" . | nindent 14 }}
                 - {name: backups, mountPath: /mnt}

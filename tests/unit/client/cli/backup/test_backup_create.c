@@ -2,7 +2,36 @@
  * folder. */
 #include "client/cli/backup/backup_chain.h"
 #include "client/cli/backup/backup_create.h"
+#include "proto/backup/backup.h"
 #include "tests/unit/client/cli/backup_rig.h"
+
+/* Faults of group 2, and what group 1 was sent. */
+static struct faults {
+    unsigned refused_holds, lost_views;
+    unsigned sent[BACKUP_WHAT_LAST + 1];
+} faults;
+
+void real_encode(const struct backup_ask *a,
+                 struct buf *out) __asm__("__real_backup_ask_encode");
+void faulty_encode(const struct backup_ask *a,
+                   struct buf *out) __asm__("__wrap_backup_ask_encode");
+
+void faulty_encode(const struct backup_ask *a, struct buf *out)
+{
+    struct backup_ask changed = *a;
+
+    if (a->group == 1) {
+        faults.sent[a->what]++;
+    } else if (a->what == BACKUP_HOLD && faults.refused_holds) {
+        faults.refused_holds--;
+        changed.what = BACKUP_RELEASE; /* NOT_MET, as with locks */
+        changed.known = 0;
+    } else if (a->what == BACKUP_PAGE && faults.lost_views) {
+        faults.lost_views--;
+        changed.view = 0;
+    }
+    real_encode(&changed, out);
+}
 
 static int take(struct backup_create *t, struct cli *cli, struct backup_dir *d,
                 const char *path)
@@ -23,7 +52,8 @@ static int take(struct backup_create *t, struct cli *cli, struct backup_dir *d,
 static void each_key_is_taken_once(void **state)
 {
     for (unsigned consistent = 0; consistent < 2; consistent++) {
-        struct backup_create t = {.consistent = consistent};
+        struct backup_create t = {.consistent = consistent,
+                                  .barrier_timeout = MS(30000)};
         struct slot_set all = {0};
         struct backup_dir d;
         struct cli cli;
@@ -86,6 +116,67 @@ static void all_begin_again_if_asked(void **state)
     SAYS(shared, 0, NULL, "del", "later");
 }
 
+/* Returns the exit code. A backup that succeeds is complete, and its manifest
+ * says whether it is consistent. Every HOLD is released. */
+static int take_with(struct faults f, struct backup_create *t, const char *path)
+{
+    static struct backup_dir d;
+    static struct cli cli;
+    int code;
+
+    faults = f;
+    t->consistent = true;
+    code = take(t, &cli, &d, path);
+    if (!code) {
+        assert_int_equal(t->keys, RIG_KEYS);
+        assert_int_equal(d.m.flags, t->consistent ? BACKUP_CONSISTENT : 0);
+        assert_int_equal(t->consistent, !t->fallback);
+        assert_int_equal(faults.sent[BACKUP_RELEASE], faults.sent[BACKUP_HOLD]);
+    }
+    backup_dir_close(&d);
+    return code;
+}
+
+/* Breaks if writers wait for the next try. */
+static void a_failed_try_releases_the_other_groups(void **state)
+{
+    struct backup_create t = {.barrier_timeout = MS(30000)};
+    const struct faults f = {.refused_holds = 3};
+
+    assert_int_equal(take_with(f, &t, path_of(*state, "a")), 0);
+    assert_true(t.consistent);
+    assert_true(faults.sent[BACKUP_HOLD] >= 4);
+}
+
+static void a_failed_barrier_falls_back_only_if_allowed(void **state)
+{
+    struct backup_create strict = {0}, usual = {.may_fall_back = true};
+    const struct faults f = {.refused_holds = 1};
+
+    assert_int_equal(take_with(f, &usual, path_of(*state, "a")), 0);
+    assert_false(usual.consistent);
+    assert_int_equal(take_with(f, &strict, path_of(*state, "b")),
+                     EXIT_UNAVAILABLE);
+}
+
+static void a_lost_view_falls_back_only_if_allowed(void **state)
+{
+    struct backup_create strict = {.barrier_timeout = MS(30000)};
+    struct backup_create usual = strict;
+    const struct faults f = {.lost_views = 1};
+
+    usual.may_fall_back = true;
+    assert_int_equal(take_with(f, &usual, path_of(*state, "a")), 0);
+    assert_false(usual.consistent);
+    assert_int_equal(faults.sent[BACKUP_PIN], 0); /* it keeps its view */
+    assert_int_equal(take_with(f, &strict, path_of(*state, "b")), 0);
+    assert_true(strict.consistent);
+    assert_true(faults.sent[BACKUP_HOLD] >= 2);
+}
+
+#define WITH_SCRATCH(t)                                                        \
+    cmocka_unit_test_setup_teardown(t, scratch_setup, scratch_teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +186,9 @@ int main(void)
                                         scratch_teardown),
         cmocka_unit_test_setup_teardown(all_begin_again_if_asked, scratch_setup,
                                         scratch_teardown),
+        WITH_SCRATCH(a_failed_try_releases_the_other_groups),
+        WITH_SCRATCH(a_failed_barrier_falls_back_only_if_allowed),
+        WITH_SCRATCH(a_lost_view_falls_back_only_if_allowed),
     };
 
     return cmocka_run_group_tests(tests, rig_start, stop_shared);

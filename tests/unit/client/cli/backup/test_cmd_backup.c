@@ -28,6 +28,22 @@ static void a_backup_is_made_and_verified(void **state)
     SAYS(shared, 4, "is damaged", "backup", "verify", more);
 }
 
+/* Breaks if a backup without options can hold half a transaction, or if an
+ * incremental one takes its flag from its base. */
+static void a_backup_is_consistent_by_default(void **state)
+{
+    const char *base = path_of(*state, "b"), *more = path_of(*state, "more");
+
+    SAYS(shared, 2, "either", "backup", base, "--consistent",
+         "--no-consistent");
+    SAYS(shared, 0, "\"consistent\": false", "-o", "json", "backup", base,
+         "--no-consistent");
+    SAYS(shared, 0, "not consistent", "backup", "verify", base);
+    SAYS(shared, 0, "\"consistent\": true", "-o", "json", "backup", more,
+         "--base", base);
+    SAYS(shared, 0, "at one point in time", "backup", "verify", more);
+}
+
 /* Broken: backups would be made, hour after hour, that nobody can restore. */
 static void what_could_not_be_restored_is_not_made(void **state)
 {
@@ -121,6 +137,8 @@ int main(void)
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(what_is_wrong_is_said, scratch_setup,
                                         scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_backup_is_consistent_by_default,
+                                        scratch_setup, scratch_teardown),
     };
 
     return cmocka_run_group_tests(tests, rig_start, stop_shared);
