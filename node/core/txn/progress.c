@@ -1,0 +1,78 @@
+/* progress.c - see progress.h. */
+#include "node/core/txn/progress.h"
+
+#include "node/core/txn/coordinator_private.h"
+
+enum { LONG_ROUND_MS = 500 };
+
+/* A new keyspace replaces the oldest report. */
+static void remember(struct shard *s, uint32_t keyspace)
+{
+    struct progress_report *all = s->coordinators->reports, *place = all;
+
+    for (unsigned i = 1; i < TXN_REPORTS_MAX && place->keyspace != keyspace;
+         i++)
+        if (all[i].keyspace == keyspace || all[i].at.ms < place->at.ms)
+            place = &all[i];
+    *place = (struct progress_report){keyspace, s->now};
+}
+
+instant progress_reported(const struct shard *s, struct slice keyspace)
+{
+    const struct map_keyspace *k = map_keyspace_named(s->map, keyspace);
+
+    for (unsigned i = 0; k && i < TXN_REPORTS_MAX; i++)
+        if (s->coordinators->reports[i].keyspace == k->id)
+            return s->coordinators->reports[i].at;
+    return (instant){0};
+}
+
+bool progress_on_report(struct shard *s, struct slice body)
+{
+    struct reader in = reader_of(body);
+    uint32_t keyspace = reader_u32(&in);
+
+    if (!in.failed)
+        remember(s, keyspace);
+    return !in.failed;
+}
+
+static bool is_recent(const struct shard *s, instant at)
+{
+    return instant_since(s->now, at).ms < TXN_PATIENCE_MAX_MS;
+}
+
+/* The chunks may be those of an earlier coordinator. A pass has its own time
+ * limit. */
+static bool is_advancing(const struct shard *s, const struct coordinator *c)
+{
+    const struct txn_round *round = c->round;
+
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        const struct partner *p = &c->partners[i];
+        if (p->state >= PARTNER_LOOKING_UP && p->commit.chunks > 1 &&
+            is_recent(s, p->progress))
+            return true;
+    }
+    return round && coordinator_leader(s, c) &&
+           instant_since(s->now, round->began).ms >= LONG_ROUND_MS &&
+           (round->state == TXN_RUNNING || is_recent(s, c->progress));
+}
+
+void progress_report(struct shard *s, struct coordinator *c)
+{
+    uint8_t body[4];
+    bool due = instant_reached(s->now, c->next_report);
+
+    if (due)
+        c->next_report = instant_add(s->now, MS(PROGRESS_EVERY_MS));
+    shard_wake_by(&s->coordinators->next, c->next_report);
+    if (!due || !is_advancing(s, c))
+        return;
+    remember(s, c->keyspace);
+    if (s->map->level < LEVEL_OF_PROGRESS)
+        return;
+    put_u32(body, c->keyspace);
+    for (unsigned i = 0; i < s->n_peers; i++)
+        peers_tell(&s->peers[i], ITEM_PROGRESS, slice_of(body, sizeof body));
+}

@@ -1,0 +1,29 @@
+/* progress.h - tells every shard that a long transaction is making progress.
+ *
+ * A request that waits for a lock is refused from time to time, and its
+ * frontend retries it. The frontend cannot tell a large transaction from locks
+ * whose coordinator has failed. So a coordinator reports its keyspace every
+ * PROGRESS_EVERY_MS while a long round advances, and frontends do not count
+ * that time against their requests. Without reports, the requests time out.
+ *
+ * Reports affect only how long a request is retried, so they may be lost. */
+#ifndef NODE_CORE_TXN_PROGRESS_H
+#define NODE_CORE_TXN_PROGRESS_H
+
+#include "proto/base/bytes.h"
+#include "proto/base/time.h"
+
+struct shard;
+
+enum {
+    LEVEL_OF_PROGRESS = 7, /* limits.h; below it, reports stay in their shard */
+    PROGRESS_EVERY_MS = 250,
+};
+
+/* When the last report for this keyspace arrived; 0: none is remembered. */
+instant progress_reported(const struct shard *s, struct slice keyspace);
+
+/* ITEM_PROGRESS. False: it is malformed. */
+bool progress_on_report(struct shard *s, struct slice body);
+
+#endif

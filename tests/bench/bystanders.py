@@ -1,0 +1,94 @@
+"""bystanders.py - how long other clients wait during a large MSET or DEL.
+
+Each bystander repeats one request on keys of its own, at every node. The table
+shows its longest wait in seconds. Exits 1 if any request fails."""
+import http.client
+import sys
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+import common
+from cluster import Cluster, Node
+from resp import Error, Resp, encode
+
+SECONDS_MAX = 600
+PIPELINES: dict[str, Callable[[str], list[list[str]]]] = {
+    "GET": lambda key: [["GET", key]],
+    "SET": lambda key: [["SET", key, "v"]],
+    "pipeline": lambda key: [["INCR", key], ["GET", key]] * 10,
+    "script": lambda key: [
+        ["EVAL", "return redis.call('incr', KEYS[1])", "1", key]],
+    "MULTI": lambda key: [
+        ["MULTI"], *(["INCR", key + end] for end in "abcd"), ["EXEC"]],
+}
+KINDS = [*PIPELINES, "HTTP"]
+
+
+def bystander(node: Node, kind: str, stop: threading.Event,
+              errors: list[str]) -> float:
+    """Returns the longest wait."""
+    redis = Resp(node.redis_port, seconds=SECONDS_MAX)
+    web = http.client.HTTPConnection(node.host, node.http_port, SECONDS_MAX)
+    key, longest = f"{kind}:{node.number}", 0.0
+    while not stop.wait(0.05):
+        begin = time.monotonic()
+        if kind == "HTTP":
+            web.request("PUT", f"/v1/kv/{key}", "v")
+            response = web.getresponse()
+            body = response.read().decode()
+            failed = [body] if response.status != 204 else []
+        else:
+            failed = [reply for reply in redis.pipeline(PIPELINES[kind](key))
+                      if isinstance(reply, Error)]
+        longest = max(longest, time.monotonic() - begin)
+        errors += [f"{kind}: {text}" for text in failed[:1]]
+    redis.close()
+    web.close()
+    return longest
+
+
+def measure(c: Cluster, command: list[str], errors: list[str]) -> list[str]:
+    """Returns a row of the table."""
+    nodes, stop = c.nodes.values(), threading.Event()
+    request = encode(command)
+    redis = Resp(c.nodes[1].redis_port, seconds=SECONDS_MAX)
+    with ThreadPoolExecutor(len(KINDS) * len(nodes)) as pool:
+        waits = [[pool.submit(bystander, node, kind, stop, errors)
+                  for node in nodes] for kind in KINDS]
+        begin, cpu = time.monotonic(), sum(n.cpu_seconds() for n in nodes)
+        try:
+            redis.socket.sendall(request)
+            reply = redis.read()
+        finally:
+            stop.set()
+        figures = [time.monotonic() - begin,
+                   sum(n.cpu_seconds() for n in nodes) - cpu]
+    redis.close()
+    if isinstance(reply, Error):
+        errors.append(f"{command[0]}: {reply}")
+    figures += [max(wait.result() for wait in kind) for kind in waits]
+    return [command[0], *(f"{figure:.2f}" for figure in figures)]
+
+
+def main() -> int:
+    p = common.arguments(__doc__.split("\n")[0])
+    p.add_argument("--keys", type=common.positive(int), default=200_000)
+    p.add_argument("--value-size", type=common.positive(int), default=32)
+    o = p.parse_args()
+    common.begin(o)
+    keys, value = [f"key:{i}" for i in range(o.keys)], "v" * o.value_size
+    mset = ["MSET", *(word for key in keys for word in (key, value))]
+    errors: list[str] = []
+    with Cluster(3, o.groups) as c:
+        c.wait_homes()
+        rows = [measure(c, command, errors)
+                for command in (mset, mset, ["DEL", *keys])]
+    common.print_table(["command", "seconds", "CPU seconds", *KINDS], rows)
+    print(f"{len(errors)} requests failed", *sorted(set(errors)), sep="\n")
+    return 1 if errors else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
