@@ -191,6 +191,7 @@
     X(GUESS_COUNTS, "a transaction counts that took a record for absent")      \
     X(READS_UNDECIDED, "a round without writes is answered without the log")   \
     X(ROUND_OUTLIVES_SLOT, "a round is decided after its slot has moved")      \
+    X(PASS_KEEPS_TIME, "a pass keeps its time although a key has expired")     \
     X(COMMIT_BY_OWN_CLOCK, "a commit judges deadlines by its group's clock")   \
     X(COMMIT_REFUSED, "a commit over a keyspace's limit is refused")           \
     X(SPLIT_NOT_REPLAYED, "the coordinator keeps a value as it was made")      \

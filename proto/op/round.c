@@ -108,6 +108,7 @@ static bool name_fits(struct slice name)
                name.size <= 1 + TOKEN_BYTES + PREFIX_BYTES + KEY_BYTES_MAX &&
                name.data[1 + TOKEN_BYTES] == DATA;
     case LOCK_LIST:
+    case LOCK_HINTS:
         (void)reader_u32(&r);
         name = reader_bytes(&r, reader_u32(&r));
         return name.size >= PREFIX_BYTES && name.data[0] == DATA;
@@ -144,7 +145,7 @@ bool lock_item_key(const struct lock_item *item, struct slice *key)
     uint8_t kind = item->name.data[0];
     size_t at = PREFIX_BYTES;
 
-    if (kind == PAGE || kind == LOCK_LIST)
+    if (kind == PAGE || lock_name_is_list(item->name))
         return false;
     if (kind != DATA && kind != FENCE)
         at += 1 + TOKEN_BYTES;

@@ -62,6 +62,8 @@ enum {
     COMMIT_HEADER_BYTES = ROUND_ID_BYTES + 16,
     SEGMENT_HEADER_BYTES = 6,
     LOCK_REPLY_BYTES = 1 << 20, /* or one larger record */
+    /* Groups whose clocks differ by more share no transaction or slot move. */
+    GROUP_SKEW_MAX_MS = 10000,
 };
 
 /* Numbers grow within a keyspace. The random half keeps ids unique when a
@@ -89,6 +91,16 @@ bool round_is_needed(const uint32_t *owner, uint32_t keyspace,
 /* May a sender add OPERATION_ANY_GROUP to it? */
 bool round_takes(const struct operation *o);
 
+/* Is this a coordinator's INVALID, whose value is a text for the user? Such a
+ * text begins with ROUND_REFUSAL. */
+#define ROUND_REFUSAL "not executed: "
+static inline bool round_is_refusal(const struct operation_reply *r)
+{
+    return r->status == STATUS_INVALID &&
+           r->value.size >= sizeof ROUND_REFUSAL &&
+           !memcmp(r->value.data, ROUND_REFUSAL, sizeof ROUND_REFUSAL - 1);
+}
+
 /* ---- LOCK ---- */
 
 /* The name of a record is its store key (node/store/layout.h), or begins with
@@ -102,7 +114,13 @@ enum lock_name {
      * The record is: u8 1 if there are more | n times {u32 size | data key |
      * lock_record}, of the keys in locked slots. */
     LOCK_LIST = 'L',
+    LOCK_HINTS = 'H', /* level 7: the same, of unlocked slots too */
 };
+
+static inline bool lock_name_is_list(struct slice name)
+{
+    return name.data[0] == LOCK_LIST || name.data[0] == LOCK_HINTS;
+}
 
 struct lock_request {
     struct round_id round;

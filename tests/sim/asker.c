@@ -573,6 +573,8 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
     } else if (outcome(x, r->status) ||
                (r->status == STATUS_NO_KEYSPACE && !x->exists)) {
         finish(x, r);
+    } else if (round_is_refusal(&r->operation)) { /* until the clocks agree */
+        refused(x, &(struct reply){.status = STATUS_UNAVAILABLE});
     } else if (write && (r->status == STATUS_EXPIRED ||
                          r->status == STATUS_INVALID)) {
         too_late(x, r);

@@ -12,7 +12,12 @@
  *
  * The source "j" is a job. It pops a number from its key, a list, and pushes it
  * to the list that is its argument of that number, round the end. Its answer is
- * that of the LPOP. */
+ * that of the LPOP.
+ *
+ * The source "t" reads a key that is named after the time. Only then does it
+ * find out its next step: a PEXPIREAT with its two arguments. "T" first reads six
+ * more, one by one: the first argument and a number below 600, by the time.
+ * The source "u" reads a key whose name is new in each run. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,7 +29,9 @@ enum { SLOW_MS = 200, DELAY_MS = 10 };
 
 struct playing {
     const struct mem_table *table;
+    const struct script_run *run;
     uint64_t spent_ms;
+    uint64_t now; /* of the simulator */
 };
 
 static enum status read_record(void *arg, struct slice key, uint32_t want,
@@ -133,6 +140,30 @@ static void job(struct script_context *c, const struct eval *script,
     command(c, "rpush", to, text);
 }
 
+static void read_named(struct script_context *c, struct slice prefix,
+                       uint64_t number)
+{
+    char name[128];
+
+    snprintf(name, sizeof name, "%.*s%" PRIu64, (int)prefix.size, prefix.data,
+             number);
+    command(c, "exists", slice_str(name), NULL);
+}
+
+static void timed(struct playing *p, struct script_context *c, bool many,
+                  struct reader words, struct buf *answer)
+{
+    struct slice expire[] = {slice_str("pexpireat"), eval_word(&words), {0}};
+
+    expire[2] = eval_word(&words);
+    p->spent_ms += 2;
+    read_named(c, slice_str("at"), c->clock_ms);
+    for (unsigned i = 0; many && i < 6 && !p->run->lacks; i++)
+        read_named(c, expire[1], c->clock_ms % 100 * 6 + i);
+    if (!p->run->lacks)
+        script_context_command(c, expire, ARRAY_LEN(expire), false, answer);
+}
+
 static void run(void *arg, struct script_context *c, const struct eval *script,
                 struct buf *answer)
 {
@@ -143,6 +174,16 @@ static void run(void *arg, struct script_context *c, const struct eval *script,
 
     if (slice_equal(source, slice_str("j"))) {
         job(c, script, r, answer);
+        return;
+    }
+    if (call_word_is(source, "T")) {
+        timed(p, c, source.data[0] == 'T', r, answer);
+        return;
+    }
+    if (slice_equal(source, slice_str("u"))) {
+        p->spent_ms++;
+        read_named(c, source, p->now);
+        answer_integer(answer, 0);
         return;
     }
     while (reader_left(&r))
@@ -177,7 +218,7 @@ static void evaluate(struct cluster *c, struct sim_loop *l,
                      const struct effect *e)
 {
     struct sim_replica *r = cluster_replica(l->node, e->group);
-    struct playing p = {0};
+    struct playing p = {.run = e->evaluate.script_run, .now = c->now};
     const struct script_context_tools tools = {
         .read = read_record, .walk = walk, .arg = &p, .spent_ms = spent_ms,
         .killed = killed, .interpreter = &p, .run = run};

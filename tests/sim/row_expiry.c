@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "proto/call/answer.h"
+#include "proto/call/eval.h"
 
 /* What an asker knows of its key. */
 struct mortal {
@@ -120,6 +121,24 @@ static struct slice key_of(const struct asker *x, uint32_t group)
     return rows_key(x->of, group, "mortal%u", x->number);
 }
 
+/* The key is locked by a late pass, which would like to keep its time. */
+static void ask_script(struct asker *x, uint32_t group, uint64_t deadline)
+{
+    struct slice words[] = {slice_str("t"), slice_str("0"), key_of(x, group),
+                            {0}};
+    struct buf value = {0};
+    struct operation o;
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRIu64, deadline);
+    words[3] = slice_str(text);
+    if (eval_encode(words, ARRAY_LEN(words), false, &value, &o))
+        rows_fail(x, "its script is refused");
+    o.flags |= OPERATION_ANY_GROUP;
+    asker_ask(x, group, &o);
+    buf_release(&value);
+}
+
 static void ask_coordinator(struct asker *x, struct dying *k, uint32_t group)
 {
     k->floor = x->of->heard[group].clock;
@@ -132,6 +151,8 @@ static void ask_coordinator(struct asker *x, struct dying *k, uint32_t group)
     if (k->to)
         asker_call(x, group, OPERATION_ANY_GROUP, "rename %s %s",
                    key_of(x, group).data, key_of(x, k->to).data);
+    else if (k->deadline % 4 == 0)
+        ask_script(x, group, k->deadline);
     else
         asker_call(x, group, OPERATION_ANY_GROUP, "pexpireat %s %" PRIu64,
                    key_of(x, group).data, k->deadline);
@@ -329,6 +350,7 @@ static void told(struct asker *x, const struct reply *r)
         told_expire(x, m, r);
         break;
     case OP_CALL:
+    case OP_EVAL:
         told_call(x, k, r);
         break;
     default:

@@ -2,6 +2,7 @@
  *
  *   coordinator.c  its life, and the queue
  *   gather.c       a round until it is decided: locks, records, passes
+ *   pass_time.c    the time of a pass; groups with wrong clocks
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       the participants: COMMITs, and rounds of predecessors
  *   upload.c       requests that come in parts */
@@ -36,6 +37,11 @@ struct txn {
     bool slow;         /* it needs a slow run, and a round of its own */
 };
 
+/* Bounds on a clock less this node's monotonic one, in ms. */
+struct offset_range {
+    int64_t least, most;
+};
+
 /* A group that is, or lately was, a participant. */
 struct partner {
     uint32_t group;
@@ -64,6 +70,7 @@ struct partner {
     struct buf rows;        /* pointers to those that are to be fetched */
     size_t fetched, asked;  /* bytes of those */
     bool has_granted;       /* so it has finished every earlier round */
+    struct offset_range offset; /* of its clock, if it has granted */
     bool has_all;           /* it has locked all its slots */
     bool asked_all;
 };
@@ -88,6 +95,8 @@ struct txn_round {
     unsigned passes;
     struct remote *remote;
     struct script_run run;  /* the last pass */
+    uint64_t time_ms;       /* of that; 0: the next one may not keep it */
+    char skew[160];         /* why a participant was excluded; empty: none */
 
     uint64_t ticket;        /* of its entry that is not applied; 0: none */
     unsigned staging;       /* the participant whose segments are staged, */
@@ -185,6 +194,16 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
                     struct effects *fx);
 void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
                  const struct reply *r);
+
+/* ---- pass_time.c ---- */
+
+/* A reply to LOCK has this clock. Call it before `has_granted` is set. */
+void pass_time_granted(const struct shard *s, struct partner *p,
+                       uint64_t clock_ms);
+/* The time of the next pass; `own_ms` is the clock of the coordinator's group.
+ * Participants whose clocks are too far off become lost, and are aborted. */
+uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
+                          uint64_t own_ms);
 
 /* ---- decide.c ---- */
 

@@ -10,7 +10,8 @@ enum {
     ASK_ITEMS = 4096,
     ASK_BYTES = 256 << 10,
     PASSES_TOGETHER = 8,     /* then the first member goes on alone */
-    PASSES_BEFORE_ALL = 12,  /* then it reads ahead, under all locks */
+    PASSES_OF_CHAIN = 32,    /* then it reads ahead */
+    STALLS_MAX = 64,
     ROUND_MS = 20000,
     RETRY_MS = 20,           /* a postponed transaction */
     SLOW_PATIENCE_MS = 2000,
@@ -20,6 +21,9 @@ enum {
 static const char too_slow[] =
     "ERR Script ended after 20 seconds of reading keys of several groups: "
     "nothing was written";
+static const char unstable[] =
+    "ERR Script names other keys of several groups each time that it runs: "
+    "declare them, or give them one hash tag; nothing was written";
 static const char too_large[] =
     "ERR Script would read, write or answer too much at once: nothing was "
     "written";
@@ -186,17 +190,13 @@ static unsigned join(struct coordinator *c, uint32_t group)
 }
 
 static void join_all(const struct shard *s, struct coordinator *c,
-                     struct remote_row *list)
+                     const struct remote_wanted *list)
 {
-    c->round->locks_all = true;
+    c->round->locks_all |= !list->hints;
     for (unsigned i = 1; i < s->map->n_groups; i++) {
         uint32_t group = s->map->groups[i].id;
-        unsigned number;
-        if (!map_slots_of(s->map, group))
-            continue;
-        number = join(c, group);
-        if (list)
-            remote_list_at(c->round->remote, list, number);
+        if (map_slots_of(s->map, group))
+            remote_list_at(c->round->remote, list->row, join(c, group));
     }
 }
 
@@ -209,7 +209,7 @@ static void distribute(const struct shard *s, struct coordinator *c)
     while (remote_next(remote, &w)) {
         const struct remote_group *g;
         if (w.whom == REMOTE_OF_ALL) {
-            join_all(s, c, w.row);
+            join_all(s, c, &w);
             continue;
         }
         if (w.whom != REMOTE_OF_GROUP)
@@ -280,12 +280,14 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
 
     if (r->status == STATUS_OK) {
         g->grant = lock_grant_of(&r->operation);
+        pass_time_granted(s, p, g->grant.clock_ms);
         p->has_granted = true;
         p->has_all |= p->asked_all;
         if (take_records(round->remote, p, r->value))
             return;
     }
     g->lost = true;
+    round->time_ms = 0;
     if (r->status == STATUS_TIMEOUT)
         p->patience =
             MS(MIN_OF(2 * p->patience.ms, (uint64_t)TXN_PATIENCE_MAX_MS));
@@ -327,6 +329,8 @@ static const char *fault_of(const struct shard *s,
         return script_context_killed;
     if (remote_is_full(round->remote))
         return too_large;
+    if (remote_counts(round->remote)->stalls >= STALLS_MAX)
+        return unstable;
     return round->passes &&
                    instant_since(s->now, round->began).ms >= ROUND_MS
                ? too_slow
@@ -347,15 +351,13 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
     free(run->takes);
     *run = (struct script_run){
         .keyspace = c->keyspace, .default_ttl_ms = k ? k->default_ttl_ms : 0,
-        .clock_ms = clock_stamp(&r->clock, s->now, offset),
+        .clock_ms =
+            pass_time_choose(s, c, clock_stamp(&r->clock, s->now, offset)),
         .seed = round->id.random, .bytes_max = s->o.entry_bytes_max,
         .level = s->map->level < FEATURE_LEVEL ? s->map->level : 0,
         .slow = round->slow, .deadline = INSTANT_NEVER,
         .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
         .n = round->n, .takes = xcalloc(round->n, sizeof(struct take))};
-    for (unsigned i = 0; i < remote_groups(round->remote); i++)
-        run->clock_ms = MAX_OF(run->clock_ms,
-                               remote_group(round->remote, i)->grant.clock_ms);
     for (unsigned i = 0; i < round->n; i++)
         run->takes[i] = (struct take){
             .operation = &round->members[i]->request.operation,
@@ -386,6 +388,10 @@ static unsigned keep_decided(struct shard *s, struct txn_round *round)
         x->in_round = false;
         if (t.verdict != TAKE_POSTPONED)
             continue;
+        if (round->skew[0]) { /* its own groups may agree with each other */
+            x->slow = true;
+            continue;
+        }
         x->again = instant_add(s->now, MS(RETRY_MS));
         if (!x->postponed.ms)
             x->postponed = s->now;
@@ -394,7 +400,21 @@ static unsigned keep_decided(struct shard *s, struct txn_round *round)
     return n;
 }
 
-static void end_pass(struct shard *s, struct coordinator *c, struct effects *fx)
+/* The round's only member needs a group that was excluded for its clock. */
+static void refuse_for_skew(struct shard *s, struct coordinator *c,
+                            const struct replica *r, struct effects *fx)
+{
+    struct txn *x = c->round->members[0];
+    const struct reply reply = {.status = STATUS_INVALID, .has_value = true,
+                                .value = slice_str(c->round->skew),
+                                .clock = r->clock.last_ms};
+
+    txn_round_end(s, c);
+    txn_answer(s, c, x, &reply, fx);
+}
+
+static void end_pass(struct shard *s, struct coordinator *c,
+                     const struct replica *r, struct effects *fx)
 {
     struct txn_round *round = c->round;
     const struct script_run *run = &round->run;
@@ -404,8 +424,10 @@ static void end_pass(struct shard *s, struct coordinator *c, struct effects *fx)
         (round->passes < PASSES_TOGETHER || !run->done)) {
         if (round->passes >= PASSES_TOGETHER)
             txn_round_dismiss(round, 1);
-        if (round->passes >= PASSES_BEFORE_ALL)
-            remote_read_ahead(round->remote);
+        if (round->passes >=
+            PASSES_OF_CHAIN + remote_counts(round->remote)->stalls)
+            remote_read_ahead(round->remote, s->map->n_groups - 1,
+                              s->map->level >= SINCE_7);
         round->state = TXN_GATHERING;
         return;
     }
@@ -414,6 +436,11 @@ static void end_pass(struct shard *s, struct coordinator *c, struct effects *fx)
         if (c->partners[i].state == PARTNER_LOCKING &&
             !c->partners[i].has_granted)
             c->partners[i].state = PARTNER_IDLE;
+    if (round->slow && round->skew[0] && run->done &&
+        run->takes[0].verdict == TAKE_POSTPONED) {
+        refuse_for_skew(s, c, r, fx);
+        return;
+    }
     next->slow |= run->next == STATUS_INCOMPLETE;
     if (keep_decided(s, round))
         round->state = run->large ? TXN_STAGING : TXN_READY;
@@ -429,7 +456,7 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
     int64_t offset;
 
     if (c->round->state == TXN_RUNNING && c->round->ran)
-        end_pass(s, c, fx);
+        end_pass(s, c, r, fx);
     if (!c->round || c->round->state != TXN_GATHERING || !fetch(s, c, fx))
         return;
     if (remote_is_full(c->round->remote) && !c->round->slow) {

@@ -38,6 +38,7 @@ struct listing {
     struct reading *x;
     struct buf keys; /* u32 size | key */
     size_t bytes;
+    bool hints;
 };
 
 /* The last key of a reply is where the next begins, so it is always listed. */
@@ -50,7 +51,7 @@ static bool list_key(void *arg, struct slice key, struct slice record)
 
     (void)record;
     x->more = ++x->visited >= LIST_KEYS || list->bytes >= LOCK_REPLY_BYTES / 2;
-    if (is_locked(x->l, user) || x->more) {
+    if (list->hints || is_locked(x->l, user) || x->more) {
         buf_u32(&list->keys, (uint32_t)key.size);
         buf_append(&list->keys, key.data, key.size);
         list->bytes += key.size + x->want;
@@ -65,7 +66,7 @@ static enum status list(struct reading *x, struct slice name,
     struct reader r = reader_of(slice_of(name.data + 5, name.size - 5));
     struct slice prefix = reader_bytes(&r, reader_u32(&r));
     struct slice from = reader_bytes(&r, reader_left(&r)), record;
-    struct listing found = {.x = x};
+    struct listing found = {.x = x, .hints = name.data[0] == LOCK_HINTS};
     struct buf end = {0}, bytes = {0};
     enum status st;
     size_t size;
@@ -132,7 +133,7 @@ enum status lock_read_run(const struct read_call *l, enum read_call_where where,
         return STATUS_INCOMPLETE;
     for (unsigned n = 0; st == STATUS_OK && lock_item_read(&r, &item); n++) {
         size_t before = out->size;
-        bool lists = item.name.data[0] == LOCK_LIST;
+        bool lists = lock_name_is_list(item.name);
         if (loop && lists)
             return STATUS_INCOMPLETE;
         x.want = MAX_OF(item.want, (uint32_t)LAYOUT_VALUE_HEADER_BYTES);

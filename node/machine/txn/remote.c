@@ -12,7 +12,10 @@ enum {
     SMALL_TREE_PAGES = 16, /* such a tree is fetched whole */
     TREE_PASSES = 3,       /* that miss pages before reading ahead begins */
     AHEAD_PAGES = 16,
-    AHEAD_BYTES = 64 << 10,
+    WIDE_PAGES = 4,        /* a pass that misses so many counts for 1/4 */
+    AHEAD_BYTES = 256 << 10,  /* of keys, at first */
+    AHEAD_PER_PASS = 8 << 10,
+    AHEAD_PER_BYTE = 4,       /* that was fetched under locks */
     DOUBLINGS_MAX = 10,
     NO_GROUP = UINT16_MAX,
 };
@@ -28,9 +31,13 @@ struct remote_row {
     uint16_t group;
     uint8_t state;
     bool wanted;         /* or asked for */
+    bool hinted;         /* if UNKNOWN: `data` is a hint */
     union {
+        uint64_t locked_ms; /* a data key: its group's clock when it came */
         struct { /* a row under the tree's owner key */
-            uint32_t pages, misses, pass;
+            uint32_t pages, pass;
+            uint32_t misses; /* passes that missed some, in quarters */
+            uint32_t width;  /* pages missed in `pass` */
             uint32_t element_bytes; /* on average */
         } tree;
         struct {
@@ -45,6 +52,7 @@ struct remote {
     uint32_t keyspace;
     uint64_t seed;
     struct arena memory;
+    struct arena hints; /* apart, so that they never fill the round */
     bool full;
     struct hash_table rows;
     struct buf all;    /* pointers to the rows in the table */
@@ -52,7 +60,11 @@ struct remote {
     size_t taken;      /* bytes of those */
     struct remote_group *groups;
     unsigned n_groups;
-    uint32_t pass, reads_ahead;
+    struct remote_counts counts;
+    uint64_t reads;     /* of this pass */
+    uint64_t depth;     /* the first of them that failed, */
+    uint32_t failed_in; /* ... in this pass */
+    uint32_t reads_ahead;
     const struct remote_row *missed[2]; /* first, in the last two passes */
     uint32_t missed_in;
     struct buf name;
@@ -65,6 +77,7 @@ struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max)
     t->keyspace = keyspace;
     t->seed = seed;
     arena_init(&t->memory, NULL, 0, bytes_max);
+    arena_init(&t->hints, NULL, 0, bytes_max / 4);
     return t;
 }
 
@@ -74,6 +87,7 @@ void remote_free(struct remote *t)
         return;
     hash_table_release(&t->rows);
     arena_release(&t->memory);
+    arena_release(&t->hints);
     buf_release(&t->all);
     buf_release(&t->wanted);
     buf_release(&t->name);
@@ -106,20 +120,26 @@ bool remote_is_full(const struct remote *t)
     return t->full;
 }
 
+const struct remote_counts *remote_counts(const struct remote *t)
+{
+    return &t->counts;
+}
+
 /* ---- rows ---- */
 
 /* NULL: there is no room. */
-static void *allocate(struct remote *t, size_t size)
+static void *allocate(struct remote *t, struct arena *from, size_t size)
 {
-    void *at = arena_alloc(&t->memory, size);
+    void *at = arena_alloc(from, size);
 
-    t->full |= !at;
+    t->full |= !at && from == &t->memory;
     return at;
 }
 
-static struct remote_row *row_new(struct remote *t, struct slice name)
+static struct remote_row *row_new(struct remote *t, struct arena *from,
+                                  struct slice name)
 {
-    struct remote_row *row = allocate(t, sizeof *row + name.size);
+    struct remote_row *row = allocate(t, from, sizeof *row + name.size);
 
     if (row)
         *row = (struct remote_row){
@@ -128,7 +148,9 @@ static struct remote_row *row_new(struct remote *t, struct slice name)
     return row;
 }
 
-static struct remote_row *find(struct remote *t, struct slice name, bool add)
+/* A new one is taken from `add`, unless that is NULL. */
+static struct remote_row *find_in(struct remote *t, struct slice name,
+                                  struct arena *add)
 {
     uint64_t hash = XXH3_64bits_withSeed(name.data, name.size, t->seed);
     struct hash_table_item *i = hash_table_first(&t->rows, hash);
@@ -139,12 +161,17 @@ static struct remote_row *find(struct remote *t, struct slice name, bool add)
         if (slice_equal(row->name, name))
             return row;
     }
-    row = add ? row_new(t, name) : NULL;
+    row = add ? row_new(t, add, name) : NULL;
     if (row) {
         hash_table_add(&t->rows, &row->item, hash);
         buf_append(&t->all, &row, sizeof(struct remote_row *));
     }
     return row;
+}
+
+static struct remote_row *find(struct remote *t, struct slice name, bool add)
+{
+    return find_in(t, name, add ? &t->memory : NULL);
 }
 
 static struct remote_row *row_at(const struct buf *rows, size_t at)
@@ -173,6 +200,7 @@ static void want(struct remote *t, struct remote_row *row, uint32_t bytes)
     row->want = MAX_OF(row->want, bytes);
     if (!row->wanted)
         buf_append(&t->wanted, &row, sizeof(struct remote_row *));
+    t->counts.wanted += !row->wanted;
     row->wanted = true;
 }
 
@@ -186,7 +214,18 @@ static bool is_lost(const struct remote *t, const struct remote_row *row)
 
 void remote_pass(struct remote *t)
 {
-    t->pass++;
+    t->counts.pass++;
+    t->reads = 0;
+}
+
+/* A pass that repeats the reads of the one before fails later than that did. */
+static void note_failure(struct remote *t)
+{
+    if (t->failed_in == t->counts.pass)
+        return;
+    t->failed_in = t->counts.pass;
+    t->counts.stalls += t->reads <= t->depth;
+    t->depth = t->reads;
 }
 
 static void want_pages(struct remote *t, const struct remote_row *tree,
@@ -210,24 +249,31 @@ static enum status miss_page(struct remote *t, struct slice name)
     struct remote_row *tree =
         tree_row(t, get_be64(name.data + LAYOUT_DATA_PREFIX_BYTES), false);
     uint32_t page = get_be32(name.data + LAYOUT_OWNER_KEY_BYTES), near = 0;
+    uint64_t wanted = t->counts.wanted;
 
     if (!tree || page >= tree->tree.pages)
         return STATUS_NOT_FOUND;
-    if (tree->tree.pass != t->pass) {
-        tree->tree.pass = t->pass;
+    if (tree->tree.pass != t->counts.pass) {
+        if (tree->tree.pass)
+            tree->tree.misses += tree->tree.width < WIDE_PAGES ? 4 : 1;
+        tree->tree.pass = t->counts.pass;
+        tree->tree.width = 0;
         if (tree->tree.pages <= SMALL_TREE_PAGES)
             near = SMALL_TREE_PAGES;
-        else if (tree->tree.misses >= TREE_PASSES)
+        else if (tree->tree.misses / 4 >= TREE_PASSES)
             near = (uint32_t)AHEAD_PAGES
-                   << MIN_OF(tree->tree.misses - TREE_PASSES,
+                   << MIN_OF(tree->tree.misses / 4 - TREE_PASSES,
                              (uint32_t)DOUBLINGS_MAX);
-        /* A large element is a page of its own. */
-        near /= 1 + tree->tree.element_bytes / USUAL_BYTES;
-        tree->tree.misses++;
     }
     want_pages(t, tree, page - MIN_OF(page, near),
                page + 1 + MIN_OF(tree->tree.pages - page - 1, near));
+    tree->tree.width += t->counts.wanted > wanted;
     return STATUS_INCOMPLETE;
+}
+
+static bool is_hint(const struct remote_row *row)
+{
+    return row && row->state == UNKNOWN && row->hinted;
 }
 
 enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
@@ -236,6 +282,7 @@ enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
     struct remote_row *row = find(t, name, !layout_is_page_key(name));
 
     *size = 0;
+    t->reads++;
     if (row && is_lost(t, row))
         return STATUS_UNAVAILABLE;
     if (row && row->state == ABSENT)
@@ -246,15 +293,37 @@ enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
         if (row->have >= MIN_OF(row->size, bytes))
             return STATUS_OK;
     }
+    note_failure(t);
+    t->counts.misses += !is_hint(row);
     if (layout_is_page_key(name))
         return miss_page(t, name);
-    if (row && name.data[0] == LAYOUT_DATA && t->missed_in != t->pass) {
-        t->missed_in = t->pass;
+    if (row && !is_hint(row) && name.data[0] == LAYOUT_DATA &&
+        t->missed_in != t->counts.pass) {
+        t->missed_in = t->counts.pass;
         t->missed[0] = t->missed[1];
         t->missed[1] = row;
     }
     want(t, row, bytes > USUAL_BYTES ? HELD_WHOLE : USUAL_BYTES);
     return STATUS_INCOMPLETE;
+}
+
+bool remote_hint(struct remote *t, struct slice name, struct slice *record,
+                 size_t *size)
+{
+    const struct remote_row *row = t->reads_ahead ? find(t, name, false) : NULL;
+
+    if (!is_hint(row))
+        return false;
+    *record = slice_of(row->data, row->size);
+    *size = row->size;
+    return true;
+}
+
+bool remote_lacks(struct remote *t, struct slice key)
+{
+    const struct remote_row *row = find(t, data_key(t, key), false);
+
+    return row && row->state == UNKNOWN && !row->hinted;
 }
 
 bool remote_group_of(struct remote *t, struct slice key, unsigned *number)
@@ -265,13 +334,62 @@ bool remote_group_of(struct remote *t, struct slice key, unsigned *number)
     return *number != NO_GROUP;
 }
 
+/* ---- time ---- */
+
+static bool is_locked_key(const struct remote *t, const struct remote_row *row)
+{
+    return row->state == PRESENT && row->name.data[0] == LAYOUT_DATA &&
+           !is_lost(t, row);
+}
+
+/* May the key or a field expire after `from`, and by `to`? A record has only
+ * the earliest deadline of its fields, which may hide later ones. */
+static bool expires_in(const struct remote_row *row, uint64_t from, uint64_t to)
+{
+    struct layout_value v;
+    uint64_t due;
+
+    if (to <= from ||
+        layout_value_parse(slice_of(row->data, row->have), &v) != STATUS_OK ||
+        layout_value_expired(&v, from))
+        return false;
+    due = layout_fields_due(v.flags, v.bytes);
+    return layout_value_expired(&v, to) || (due && due <= to);
+}
+
+bool remote_may_revive(const struct remote *t, uint64_t time_ms)
+{
+    for (size_t at = 0; at < t->all.size; at += sizeof(struct remote_row *)) {
+        const struct remote_row *row = row_at(&t->all, at);
+        if (is_locked_key(t, row) && expires_in(row, time_ms, row->locked_ms))
+            return true;
+    }
+    return false;
+}
+
+bool remote_is_same_at(const struct remote *t, uint64_t time_ms)
+{
+    uint64_t last = 0;
+
+    for (unsigned i = 0; i < t->n_groups; i++)
+        if (!t->groups[i].lost)
+            last = MAX_OF(last, t->groups[i].grant.clock_ms);
+    for (size_t at = 0; at < t->all.size; at += sizeof(struct remote_row *)) {
+        const struct remote_row *row = row_at(&t->all, at);
+        if (is_locked_key(t, row) &&
+            (row->locked_ms > time_ms || expires_in(row, time_ms, last)))
+            return false;
+    }
+    return true;
+}
+
 /* ---- lists ---- */
 
-static struct slice list_name(struct remote *t, uint32_t group,
+static struct slice list_name(struct remote *t, uint8_t kind, uint32_t group,
                               struct slice prefix, struct slice from)
 {
     buf_clear(&t->name);
-    buf_u8(&t->name, LOCK_LIST);
+    buf_u8(&t->name, kind);
     buf_u32(&t->name, group);
     buf_u32(&t->name, (uint32_t)prefix.size);
     buf_append(&t->name, prefix.data, prefix.size);
@@ -313,10 +431,12 @@ enum status remote_walk(struct remote *t, struct slice prefix,
                         scratch_host_record *visit, void *arg)
 {
     struct remote_row *list =
-        find(t, list_name(t, 0, prefix, slice_str("")), true);
+        find(t, list_name(t, LOCK_LIST, 0, prefix, slice_str("")), true);
     enum status st = list ? check_list(t, list) : STATUS_INCOMPLETE;
 
+    t->reads++;
     if (list && list->state == UNKNOWN && st != STATUS_UNAVAILABLE) {
+        note_failure(t);
         list->list.left = UINT32_MAX;
         want(t, list, LAYOUT_EXPIRY_BYTES);
         return STATUS_INCOMPLETE;
@@ -332,13 +452,17 @@ enum status remote_walk(struct remote *t, struct slice prefix,
     return st;
 }
 
-void remote_read_ahead(struct remote *t)
+void remote_read_ahead(struct remote *t, unsigned groups, bool hints)
 {
     const struct remote_row *a = t->missed[0], *b = t->missed[1];
     struct remote_row *list;
-    size_t n = 0;
+    size_t n = 0, bytes = (size_t)AHEAD_BYTES << t->reads_ahead;
+    struct slice prefix;
 
-    if (!a || t->missed_in != t->pass)
+    if (!a || t->missed_in != t->counts.pass ||
+        bytes > t->memory.bytes_max / 8 ||
+        bytes > (size_t)AHEAD_PER_PASS * t->counts.pass +
+                    (hints ? AHEAD_PER_BYTE * t->memory.bytes : 0))
         return;
     while (n < MIN_OF(a->name.size, b->name.size) &&
            a->name.data[n] == b->name.data[n])
@@ -347,12 +471,17 @@ void remote_read_ahead(struct remote *t)
     while (n > LAYOUT_DATA_PREFIX_BYTES && a->name.data[n - 1] >= '0' &&
            a->name.data[n - 1] <= '9')
         n--;
-    if (n == LAYOUT_DATA_PREFIX_BYTES || t->reads_ahead > DOUBLINGS_MAX)
+    if (n == LAYOUT_DATA_PREFIX_BYTES && !hints)
         return;
-    list =
-        row_new(t, list_name(t, 0, slice_of(a->name.data, n), slice_str("")));
+    prefix = slice_of(a->name.data, n);
+    if (!slot_is_decided(t->keyspace, user_part(prefix)))
+        bytes /= groups;
+    t->reads_ahead++;
+    list = row_new(t, &t->memory,
+                   list_name(t, hints ? LOCK_HINTS : LOCK_LIST, 0, prefix,
+                             slice_str("")));
     if (list)
-        list->list.left = (uint32_t)AHEAD_BYTES << t->reads_ahead++;
+        list->list.left = (uint32_t)bytes;
     want(t, list, USUAL_BYTES);
 }
 
@@ -360,7 +489,9 @@ static void want_part(struct remote *t, struct remote_row *whole,
                       unsigned number, struct slice from, uint32_t left)
 {
     struct remote_row *part =
-        row_new(t, list_name(t, t->groups[number].id, prefix_of(whole), from));
+        row_new(t, &t->memory,
+                list_name(t, whole->name.data[0], t->groups[number].id,
+                          prefix_of(whole), from));
 
     if (!part)
         return;
@@ -397,7 +528,8 @@ bool remote_next(struct remote *t, struct remote_wanted *out)
     }
     row = row_at(&t->wanted, t->taken);
     t->taken += sizeof(struct remote_row *);
-    *out = (struct remote_wanted){row, REMOTE_OF_GROUP, 0, row->group};
+    *out = (struct remote_wanted){row, REMOTE_OF_GROUP, 0, row->group,
+                                  row->name.data[0] == LOCK_HINTS};
     if (row->group != NO_GROUP)
         return true;
     if (lock_item_key(&(struct lock_item){0, row->name}, &key)) {
@@ -451,16 +583,43 @@ static bool keep(struct remote *t, struct remote_row *row,
     }
     if (row->state == PRESENT && row->have >= record->bytes.size)
         return true;
-    copy = allocate(t, record->bytes.size);
+    copy = allocate(t, &t->memory, record->bytes.size);
     if (!copy)
         return true;
     if (record->bytes.size)
         memcpy(copy, record->bytes.data, record->bytes.size);
+    if (row->state != PRESENT && row->group != NO_GROUP)
+        row->locked_ms = t->groups[row->group].grant.clock_ms;
     row->state = PRESENT;
     row->data = copy;
     row->have = (uint32_t)record->bytes.size;
     row->size = record->size;
     return row->name.data[0] != LAYOUT_DATA || note_tree(t, row);
+}
+
+/* Only a whole value is of use: the pages of a tree need its lock. */
+static void keep_hint(struct remote *t, struct slice key,
+                      const struct lock_record *record)
+{
+    struct layout_collection head;
+    struct remote_row *row;
+    struct layout_value v;
+    uint8_t *copy;
+
+    if (record->bytes.size != record->size ||
+        layout_value_parse(record->bytes, &v) != STATUS_OK ||
+        (v.type &&
+         (layout_collection_parse(v.flags, v.bytes, &head) || head.tree)))
+        return;
+    row = find_in(t, key, &t->hints);
+    copy = row && row->state == UNKNOWN && !row->hinted
+               ? allocate(t, &t->hints, record->size)
+               : NULL;
+    if (!copy)
+        return;
+    row->data = memcpy(copy, record->bytes.data, record->size);
+    row->size = record->size;
+    row->hinted = true;
 }
 
 static bool fill_list(struct remote *t, struct remote_row *part,
@@ -479,6 +638,10 @@ static bool fill_list(struct remote *t, struct remote_row *part,
         if (!lock_record_read(&r, &record) ||
             key.size <= LAYOUT_DATA_PREFIX_BYTES || key.data[0] != LAYOUT_DATA)
             return false;
+        if (record.state == LOCK_PRESENT && part->name.data[0] == LOCK_HINTS) {
+            keep_hint(t, key, &record);
+            continue;
+        }
         row = record.state == LOCK_PRESENT ? find(t, key, true) : NULL;
         if (!row)
             continue;
@@ -499,6 +662,6 @@ bool remote_fill(struct remote *t, struct remote_row *row,
                  const struct lock_record *record)
 {
     row->wanted = false;
-    return row->name.data[0] == LOCK_LIST ? fill_list(t, row, record->bytes)
-                                          : keep(t, row, record);
+    return lock_name_is_list(row->name) ? fill_list(t, row, record->bytes)
+                                        : keep(t, row, record);
 }

@@ -9,6 +9,7 @@
  * A script that finds each record through the one before would need a pass for
  * each. So reading ahead grows with the number of passes: more pages of a tree
  * that keeps missing some, and the keys whose prefix the missing keys share.
+ * Those keys come as HINTS: without locks, and so only good for guessing.
  *
  * Pure; one thread at a time. */
 #ifndef NODE_MACHINE_TXN_REMOTE_H
@@ -39,6 +40,16 @@ unsigned remote_add_group(struct remote *t, uint32_t id);
 /* Has it reached bytes_max? Then some record could not be kept. */
 bool remote_is_full(const struct remote *t);
 
+struct remote_counts {
+    uint32_t pass;   /* from 1 */
+    uint32_t stalls; /* passes that got no further than the one before */
+    uint64_t misses; /* reads that found neither a record nor a hint */
+    uint64_t wanted; /* rows */
+};
+
+/* Since the round began. Valid, and up to date, as long as `t`. */
+const struct remote_counts *remote_counts(const struct remote *t);
+
 /* ---- for transactions ---- */
 
 /* A pass begins. */
@@ -50,6 +61,13 @@ void remote_pass(struct remote *t);
 MUST_CHECK enum status remote_read(struct remote *t, struct slice name,
                                    uint32_t want, struct slice *record,
                                    size_t *size);
+
+/* The whole record that a wanted key had when it was read ahead, if any. */
+bool remote_hint(struct remote *t, struct slice name, struct slice *record,
+                 size_t *size);
+
+/* Is this user's key wanted, and nothing known of it? */
+bool remote_lacks(struct remote *t, struct slice key);
 
 /* As scratch_host_walk, of the data keys with this prefix, in no order. The
  * same statuses. */
@@ -64,9 +82,18 @@ bool remote_group_of(struct remote *t, struct slice key, unsigned *number);
 /* A transaction names this user's key. */
 void remote_want(struct remote *t, struct slice key);
 
-/* All slots are locked: want the keys near those that the last two passes have
- * missed first. */
-void remote_read_ahead(struct remote *t);
+/* Want keys near those that the last two passes have missed first, from so many
+ * `groups`, in proportion to the passes and the bytes that the round has used.
+ * Without `hints` (below level 7) their slots have to be locked. */
+void remote_read_ahead(struct remote *t, unsigned groups, bool hints);
+
+/* Could a pass at this time find a key or field alive that had expired when it
+ * was locked? */
+bool remote_may_revive(const struct remote *t, uint64_t time_ms);
+
+/* Are all keys absent that were locked after this time, and does nothing expire
+ * between it and the last lock? Implies !remote_may_revive(). */
+bool remote_is_same_at(const struct remote *t, uint64_t time_ms);
 
 /* Whom to ask for a row. */
 struct remote_wanted {
@@ -79,6 +106,7 @@ struct remote_wanted {
     } whom;
     uint16_t slot;
     unsigned number;
+    bool hints; /* a list that needs no locks */
 };
 
 /* The next row that is wanted, in the order of wanting. False: none. */

@@ -17,6 +17,7 @@ struct pass {
     struct script_context context; /* of the take at hand */
     struct script_run *r;
     struct scratch_host *nothing;  /* on which a call runs that lacks a page */
+    struct predictor *predictor;   /* NULL until it is needed */
     struct segment *segments;      /* by participant */
     unsigned take, place;          /* at hand; among those that are decided */
     size_t bytes;                  /* of all writes, as they are logged, */
@@ -34,6 +35,13 @@ struct pass {
  * context has stopped. */
 bool pass_record(struct pass *x, struct slice key, uint32_t want,
                  struct scratch_host_found *out);
+
+/* ---- predict.c ---- */
+
+/* As split_call(), but a call that lacks a record may get a likelier answer. */
+enum status predict_call(struct script_context *c, const struct call_words *w,
+                         uint32_t chance, struct buf *answer);
+void predict_free(struct predictor *p);
 
 /* ---- split.c ---- */
 

@@ -38,6 +38,8 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     if (st != STATUS_INCOMPLETE)
         return st;
     guess(x);
+    if (remote_hint(x->r->remote, key, record, size))
+        return STATUS_OK;
     return *size || layout_is_page_key(key) ? st : STATUS_NOT_FOUND;
 }
 
@@ -208,6 +210,8 @@ static void begin(struct pass *x, struct take *t, const struct eval *e)
     struct script_context *c = &x->context;
 
     scratch_host_turn(c->draft);
+    /* The same numbers in each pass, however far earlier takes have come. */
+    rng_init(&c->rng, x->r->seed + x->take);
     c->stop = STATUS_OK;
     c->denied = 0;
     c->eval = e;
@@ -289,7 +293,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     x.segments = xcalloc(r->n_writes + 1, sizeof *x.segments);
     x.context = (struct script_context){
         .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
-        .clock_ms = r->clock_ms, .run_call = split_call, .lists_any = true,
+        .clock_ms = r->clock_ms, .run_call = predict_call, .lists_any = true,
         .memory_max = r->slow ? MAX_OF(2 * most,
                                        script_context_slow_memory(tools))
                               : 0,
@@ -298,12 +302,12 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
             .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
             .seed = r->seed, .answer_max = most, .level = r->level,
             .bytes_max = r->slow ? 3 * most : most})};
-    rng_init(&x.context.rng, r->seed);
     remote_pass(r->remote);
     for (; x.take < r->n && run_take(&x, &r->takes[x.take], &answer); x.take++)
         buf_clear(&answer);
     scratch_host_free(x.context.draft);
     scratch_host_free(x.nothing);
+    predict_free(x.predictor);
     buf_release(&x.context.value);
     buf_release(&x.name);
     buf_release(&x.value);

@@ -41,7 +41,7 @@ coat_unit_tests(
   calls/piece calls/read_call
   ops/machine_sweep_fields
   ops/machine_call ops/machine_evict ops/machine_round
-  txn/remote txn/split txn/transact txn/txn_run
+  txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
 
 # For people: ninja calls_bench (see tests/bench/README.md).

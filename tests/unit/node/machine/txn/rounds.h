@@ -26,6 +26,8 @@ static struct {
     struct buf values[TAKES];
     struct take takes[TAKES];
     uint64_t senders[TAKES];
+    void (*script)(void *arg, struct script_context *c, /* NULL: run_script */
+                   const struct eval *script, struct buf *answer);
 } w;
 
 static inline unsigned group_of_slot(unsigned slot)
@@ -140,7 +142,8 @@ static inline void fetch_wanted_rows(void)
         else if (x.whom != REMOTE_OF_ALL)
             fetch_row(x.row, x.number);
         for (unsigned g = 0; x.whom == REMOTE_OF_ALL && g < GROUPS; g++) {
-            lock_slots(&w.groups[g], &all);
+            if (!x.hints)
+                lock_slots(&w.groups[g], &all);
             remote_list_at(t, x.row, remote_add_group(t, g));
         }
     }
@@ -226,7 +229,8 @@ static inline void round_begin(void)
 static inline bool round_pass(void)
 {
     const struct script_context_tools tools = {
-        .spent_ms = no_time, .killed = not_killed, .run = run_script};
+        .spent_ms = no_time, .killed = not_killed,
+        .run = w.script ? w.script : run_script};
 
     fetch_wanted_rows();
     script_run_release(&w.run);

@@ -27,8 +27,17 @@ static void a_long_value_comes_only_if_it_is_needed(void **state UNUSED)
     assert_int_equal(w.passes, 3);
 }
 
-/* Broken: a script that walks a chain needs a pass for each link. */
-static void keys_near_those_that_were_missed_are_read_ahead(void **state UNUSED)
+static unsigned locked_slots(void)
+{
+    unsigned n = 0;
+
+    for (unsigned g = 0; g < GROUPS; g++)
+        n += slot_set_count(&locks_held(&w.groups[g].m.locks, 0)->slots);
+    return n;
+}
+
+/* Until the round has read ahead. */
+static void begin_chain(bool hints)
 {
     char key[16], next[16];
 
@@ -39,10 +48,73 @@ static void keys_near_those_that_were_missed_are_read_ahead(void **state UNUSED)
     }
     add_script("get", "job:0");
     round_begin();
+    while (w.passes < 32)
+        assert_false(round_pass());
+    remote_read_ahead(w.run.remote, GROUPS, hints);
+    fetch_wanted_rows();
+}
+
+/* Broken: a chain needs a pass for each link, locks all slots, or uses a value
+ * that was read without a lock. */
+static void a_chain_is_read_ahead_without_locks(void **state UNUSED)
+{
+    begin_chain(true);
+    assert_int_equal(locked_slots(), 32);
+    set("job:150", "job:end");
     while (!round_pass())
-        remote_read_ahead(w.run.remote);
+        continue;
+    assert_string_equal(said(0), "'job:end'");
+    assert_int_equal(w.passes, 35);
+    assert_in_range(locked_slots(), 150, 202);
+}
+
+static void below_level_7_that_takes_all_locks(void **state UNUSED)
+{
+    begin_chain(false);
+    assert_int_equal(locked_slots(), SLOT_COUNT);
+    assert_false(round_pass());
+    assert_true(round_pass());
     assert_string_equal(said(0), "'job:200'");
-    assert_in_range(w.passes, 3, 5);
+}
+
+/* Broken: each pass fetches twice as much of keys that are never used. */
+static void reading_ahead_grows_only_with_the_work(void **state UNUSED)
+{
+    struct remote_wanted x;
+
+    begin_chain(true);
+    remote_read_ahead(w.run.remote, GROUPS, true);
+    assert_false(remote_next(w.run.remote, &x));
+}
+
+static void lock_at(uint64_t clock_ms, const char *key)
+{
+    w.grant.clock_ms = clock_ms;
+    remote_want(w.run.remote, slice_str(key));
+    fetch_wanted_rows();
+}
+
+static void an_earlier_time_is_checked_against_deadlines(void **state UNUSED)
+{
+    across("set a 1 pxat 2000; set b 1 pxat 3000; set {b}1 1");
+    across("hset c f 1 g 1 h 1; hpexpireat c 4000 fields 1 f");
+    round_begin();
+    lock_at(1500, "a");
+    lock_at(1999, "{a}absent");
+    assert_true(remote_is_same_at(w.run.remote, 1500));
+    lock_at(2000, "{a}swept"); /* it may have expired together with a */
+    assert_false(remote_is_same_at(w.run.remote, 1500));
+    assert_true(remote_is_same_at(w.run.remote, 2000));
+    lock_at(2500, "{b}1"); /* it may have been written after 2000 */
+    assert_false(remote_is_same_at(w.run.remote, 2000));
+    assert_false(remote_may_revive(w.run.remote, 1500));
+    lock_at(3500, "b");
+    assert_true(remote_may_revive(w.run.remote, 2999));
+    assert_false(remote_may_revive(w.run.remote, 3000));
+    lock_at(4500, "c");
+    assert_true(remote_may_revive(w.run.remote, 3999));
+    assert_true(remote_may_revive(w.run.remote, 4200)); /* g may be next */
+    assert_false(remote_may_revive(w.run.remote, 4500));
 }
 
 static uint32_t keys_matching(const char *pattern)
@@ -165,7 +237,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ROUNDS_TEST(a_long_value_comes_only_if_it_is_needed),
-        ROUNDS_TEST(keys_near_those_that_were_missed_are_read_ahead),
+        ROUNDS_TEST(a_chain_is_read_ahead_without_locks),
+        ROUNDS_TEST(below_level_7_that_takes_all_locks),
+        ROUNDS_TEST(reading_ahead_grows_only_with_the_work),
+        ROUNDS_TEST(an_earlier_time_is_checked_against_deadlines),
         ROUNDS_TEST(a_list_has_each_key_once),
         ROUNDS_TEST(a_list_needs_all_slots),
         ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large),

@@ -1,0 +1,125 @@
+/* pass_time.c - the time of a pass, and the groups whose clocks are too far off
+ * to share it. See docs/internals/transactions.md, "The time of a pass".
+ *
+ * Clocks are compared as offsets against this node's monotonic clock, so the
+ * age of a reply does not count as skew. */
+#include "node/core/txn/coordinator_private.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* So often a script has named other keys at each new time. */
+enum { STALLS_BEFORE_PINNING = 4 };
+
+/* A round's first LOCK always logs an entry, so even an idle group reports a
+ * time between the request and the reply. Later replies may repeat it. */
+void pass_time_granted(const struct shard *s, struct partner *p,
+                       uint64_t clock_ms)
+{
+    struct offset_range *o = &p->offset;
+
+    if (!p->has_granted)
+        *o = (struct offset_range){INT64_MIN, INT64_MIN};
+    o->least = MAX_OF(o->least, (int64_t)(clock_ms - s->now.ms));
+    o->most = MAX_OF(o->most, (int64_t)(clock_ms - p->sent.ms));
+}
+
+static struct offset_range offset_of(const struct shard *s, uint64_t clock_ms)
+{
+    int64_t offset = (int64_t)(clock_ms - s->now.ms);
+
+    return (struct offset_range){offset, offset};
+}
+
+/* By how much two clocks certainly differ; not above 0 if they may agree. */
+static int64_t distance(struct offset_range a, struct offset_range b)
+{
+    return MAX_OF(a.least - b.most, b.least - a.most);
+}
+
+static bool takes_part(const struct partner *p)
+{
+    return p->state == PARTNER_LOCKING && p->has_granted;
+}
+
+/* The participant closest to the median of the nodes' clocks; NULL: none. */
+static const struct partner *reference_of(const struct shard *s,
+                                          const struct coordinator *c)
+{
+    const struct offset_range nodes = offset_of(s, shard_clock(s));
+    const struct partner *best = NULL;
+
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        const struct partner *p = &c->partners[i];
+        if (takes_part(p) && (!best || distance(p->offset, nodes) <
+                                           distance(best->offset, nodes)))
+            best = p;
+    }
+    return best;
+}
+
+/* An abort carries no time. */
+static void exclude(struct shard *s, struct txn_round *round, struct partner *p,
+                    const struct partner *reference)
+{
+    snprintf(round->skew, sizeof round->skew,
+             ROUND_REFUSAL "the clock of group %" PRIu32 " is %" PRId64
+             " s %s that of group %" PRIu32 ": check the nodes' clocks",
+             p->group, distance(p->offset, reference->offset) / 1000,
+             p->offset.least > reference->offset.least ? "ahead of" : "behind",
+             reference->group);
+    remote_group(round->remote, p->number)->lost = true;
+    round->time_ms = 0;
+    partner_abort(s, p, round->id);
+    p->is_awaited = true;
+}
+
+/* The latest of the clocks that agree. The other participants are excluded. */
+static uint64_t latest_clock(struct shard *s, struct coordinator *c,
+                             uint64_t own_ms)
+{
+    const struct partner *reference = reference_of(s, c);
+    uint64_t latest = own_ms;
+
+    if (!reference)
+        return own_ms;
+    if (distance(offset_of(s, own_ms), reference->offset) > GROUP_SKEW_MAX_MS)
+        latest = 0;
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        struct partner *p = &c->partners[i];
+        if (!takes_part(p))
+            continue;
+        if (distance(p->offset, reference->offset) > GROUP_SKEW_MAX_MS)
+            exclude(s, c->round, p, reference);
+        else
+            latest = MAX_OF(
+                latest,
+                remote_group(c->round->remote, p->number)->grant.clock_ms);
+    }
+    return latest;
+}
+
+/* A script that names keys after the time needs the same time again. */
+static bool keeps_time(const struct txn_round *round)
+{
+    unsigned stalls = remote_counts(round->remote)->stalls;
+
+    if (!stalls || !round->time_ms)
+        return false;
+    if (PLANTED(PASS_KEEPS_TIME))
+        return true;
+    return stalls >= STALLS_BEFORE_PINNING && round->n == 1
+               ? !remote_may_revive(round->remote, round->time_ms)
+               : remote_is_same_at(round->remote, round->time_ms);
+}
+
+uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
+                          uint64_t own_ms)
+{
+    struct txn_round *round = c->round;
+    uint64_t latest = latest_clock(s, c, own_ms);
+
+    if (latest < round->time_ms || !keeps_time(round))
+        round->time_ms = latest;
+    return round->time_ms;
+}

@@ -1,0 +1,197 @@
+/* test_pass_time.c - wrong clocks, and scripts that name keys after the time,
+ * in a simulated cluster. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include <inttypes.h>
+
+#include "node/core/control/planner.h"
+#include "node/core/move/mover.h"
+#include "proto/call/eval.h"
+#include "tests/unit/node/core/slot_moves.h"
+
+enum { HOUR_MS = 3600 * 1000 };
+
+static uint64_t now_ms(void)
+{
+    return shard_clock(leader_of(X)->loops[0].shard);
+}
+
+/* As if most of its nodes had had wrong clocks for a moment. */
+static void put_ahead(const char *key, uint64_t ms)
+{
+    clock_saw(&replica_of(key)->clock, now_ms() + ms);
+    clock_lead(&replica_of(key)->clock, cluster_clock(&sim.c, leader_of(key)));
+    done(key, on_key(OP_DELETE, key));
+}
+
+static bool is_ahead(const char *key)
+{
+    trial_run(&sim, 100);
+    return replica_of(key)->clock.last_ms > now_ms() + 1000;
+}
+
+static struct told *increment(unsigned conn, const char *a, const char *b)
+{
+    return ask(trial_other(&sim, leader_of(X)), conn,
+               multi("incr %s; incr %s", a, b), 0);
+}
+
+static char refusal[200];
+
+static void note_refusal(void *arg, struct sim_node *n, const struct effect *e)
+{
+    const struct operation_reply *r = &e->reply.reply.operation;
+
+    if (round_is_refusal(r))
+        snprintf(refusal, sizeof refusal, "%.*s", (int)r->value.size,
+                 r->value.data);
+    crossing_replied(arg, n, e);
+}
+
+/* All three transactions begin in one round. */
+static void check_wrong_group(const char *wrong, const char *a, const char *b)
+{
+    struct told *mixed, *right, *within;
+    char expected[64];
+
+    sim.c.judge.replied = note_refusal;
+    refusal[0] = '\0';
+    put_ahead(wrong, HOUR_MS);
+    mixed = increment(1, wrong, a);
+    right = increment(2, a, b);
+    within = increment(3, wrong, wrong);
+    assert_string_equal(text_of(mixed), "!INVALID");
+    assert_string_equal(text_of(right), "[1 1]");
+    assert_string_equal(text_of(within), "[1 2]");
+    snprintf(expected, sizeof expected, "the clock of group %u is 3599 s ahead",
+             group_of(wrong));
+    assert_non_null(strstr(refusal, expected));
+    assert_false(is_ahead(a) || is_ahead(b));
+}
+
+/* Broken: one transaction expires the keys of all its groups. */
+static void a_participants_wrong_clock_does_not_spread(void **state UNUSED)
+{
+    check_wrong_group(Y, X, Z);
+}
+
+static void nor_does_that_of_the_coordinators_group(void **state UNUSED)
+{
+    check_wrong_group(X, Y, Z);
+}
+
+static void clocks_that_agree_are_not_refused(void **state UNUSED)
+{
+    trial_run(&sim, 3ul * GROUP_SKEW_MAX_MS); /* Z stays idle */
+    cluster_skew(leader_of(X), HOUR_MS);
+    put_ahead(Y, GROUP_SKEW_MAX_MS / 2);
+    assert_string_equal(text_of(increment(1, Y, Z)), "[1 1]");
+    assert_true(is_ahead(Z));
+    put_ahead(Y, HOUR_MS);
+    put_ahead(Z, HOUR_MS);
+    assert_string_equal(text_of(increment(1, Y, Z)), "[1 1]");
+    assert_false(is_ahead(X));
+}
+
+static void check_move(const char *wrong, const char *right)
+{
+    uint64_t move = moves_map()->next_move;
+    struct move_facts facts;
+
+    put_ahead(wrong, 2ul * GROUP_SKEW_MAX_MS);
+    moves_one(slot_of(slice_str(Y)), group_of(Z));
+    trial_run(&sim, 5000);
+    mover_facts(leader_of(Z)->loops[0].shard, replica_of(Z), &facts);
+    assert_int_equal(facts.why, MOVE_SKEWED);
+    assert_false(is_ahead(right));
+    assert_int_equal(done(Y, on_key(OP_INCR, Y))->r.status, STATUS_OK);
+    trial_wait(&sim, 30000, moves_is_over, &move, "the move");
+}
+
+static void a_move_waits_while_its_source_is_ahead(void **state UNUSED)
+{
+    check_move(Y, Z);
+}
+
+static void or_its_target(void **state UNUSED)
+{
+    check_move(Z, Y);
+}
+
+/* Of cluster_scripts.c: it gives Y another hour. */
+static struct told *script(const char *source)
+{
+    struct slice words[] = {slice_str(source), slice_str("0"), slice_str(Y),
+                            {0}};
+    struct operation o;
+    char deadline[24];
+
+    snprintf(deadline, sizeof deadline, "%" PRIu64, now_ms() + HOUR_MS);
+    words[3] = slice_str(deadline);
+    buf_clear(&room);
+    assert_null(eval_encode(words, ARRAY_LEN(words), false, &room, &o));
+    o.flags |= OPERATION_ANY_GROUP;
+    return ask(leader_of(X), 1, o, 0);
+}
+
+/* Y expires at each moment of the script's passes, while a client polls it.
+ * Broken: the script does not end, or revives a key that was seen expired. */
+static void race_with_expiry(const char *source, unsigned step_ms)
+{
+    unsigned found = 0, gone = 0;
+
+    for (uint64_t ttl = 1; found < 3; ttl += step_ms) {
+        struct operation set = on_key(OP_SET, Y), poll = set;
+        bool expired = false;
+        struct told *x;
+        n_asked = 0;
+        memset(told, 0, sizeof told);
+        set.flags = OPERATION_TTL;
+        set.expire = ttl;
+        done(Y, set);
+        poll.flags = OPERATION_IF_PRESENT | OPERATION_KEEP_TTL;
+        for (x = script(source); !x->answered;)
+            expired |= done(Y, poll)->r.status != STATUS_OK;
+        assert_string_equal(x->text, done(Y, poll)->r.status ? "0" : "1");
+        assert_false(expired && x->text[0] == '1');
+        assert_true(ttl < 2000);
+        found += x->text[0] == '1';
+        gone += expired;
+    }
+    assert_true(gone > 0);
+}
+
+static void a_kept_time_revives_no_key(void **state UNUSED)
+{
+    race_with_expiry("t", 1);
+}
+
+static void nor_if_the_time_names_keys_that_exist(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 600; i++)
+        ask(leader_of(X), 1, multi("set %s%u 1", Y, i), 0);
+    text_of(&told[n_asked - 1]);
+    race_with_expiry("T", 3);
+}
+
+/* Broken: it locks one more slot in each pass, for 20 seconds. */
+static void a_script_that_never_repeats_itself_ends(void **state UNUSED)
+{
+    assert_non_null(strstr(text_of(script("u")), "names other keys"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CROSSING_TEST(a_participants_wrong_clock_does_not_spread),
+        CROSSING_TEST(nor_does_that_of_the_coordinators_group),
+        CROSSING_TEST(clocks_that_agree_are_not_refused),
+        CROSSING_TEST(a_move_waits_while_its_source_is_ahead),
+        CROSSING_TEST(or_its_target),
+        CROSSING_TEST(a_kept_time_revives_no_key),
+        CROSSING_TEST(nor_if_the_time_names_keys_that_exist),
+        CROSSING_TEST(a_script_that_never_repeats_itself_ends),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
