@@ -10,6 +10,7 @@
 #include "client/cli/backup/backup_users.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
+#include "proto/op/round.h"
 
 enum { KEY_SKIP_UNLISTED = 300 };
 
@@ -101,6 +102,21 @@ static void warn_of_level(struct cli *cli, const struct cluster_map *map,
                     "below feature level 6\n", m->keyspaces[i].name);
 }
 
+/* All groups start at the backup's latest clock, since each may get keys that
+ * have expired by it. */
+static void warn_of_clocks(struct cli *cli, const struct backup_manifest *m,
+                           uint64_t now_ms)
+{
+    for (unsigned i = 0; now_ms && i < m->n_groups; i++)
+        if (m->groups[i].clock > now_ms + GROUP_SKEW_MAX_MS)
+            fprintf(cli->err, "coatcheck: restore: warning: the clock of group "
+                    "%u in the backup is %lu s ahead of this cluster; all "
+                    "restored keys that expire within that time are lost: "
+                    "prefer an earlier backup, or `dump` and `load`\n",
+                    m->groups[i].group,
+                    (unsigned long)((m->groups[i].clock - now_ms) / 1000));
+}
+
 /* Is it a cluster that waits for a backup? CHANGED_ALREADY: it has got this
  * one. */
 static int look_at_cluster(struct cli *cli, struct backup_restore *g)
@@ -121,6 +137,7 @@ static int look_at_cluster(struct cli *cli, struct backup_restore *g)
     if (!code)
         warn_of_level(cli, s.map, &g->chain->dirs[0].m);
     g->clock_ms = code ? 0 : s.clock_ms;
+    warn_of_clocks(cli, &g->chain->dirs[0].m, g->clock_ms);
     survey_release(&s);
     return code;
 }

@@ -390,6 +390,11 @@ static void move_waits(const struct cluster_map *map, const struct map_move *m,
     } else if (why == MOVE_UNHEARD) {
         plan_reply_add(out, &at, "move %lu waits: the leader of group %u does "
                        "not answer node %u", id, m->from, to->leader);
+    } else if (why == MOVE_SKEWED) {
+        plan_reply_add(out, &at, "move %lu waits: the clocks of groups %u and "
+                       "%u differ, and keys would expire early: check the "
+                       "nodes' clocks, or run `coatcheck move cancel %lu`",
+                       id, m->from, m->to, id);
     } else if (why == MOVE_EARLIER) {
         plan_reply_add(out, &at, "move %lu waits: keys left by an earlier move "
                        "must be deleted first", id);

@@ -64,7 +64,8 @@ enum move_reason {
     MOVE_FULL,    /* a disk of its group is short of space */
     MOVE_UNHEARD, /* the source's leader does not answer */
     MOVE_EARLIER, /* one of the two has not done with an earlier move */
-    MOVE_REASON_LAST = MOVE_EARLIER,
+    MOVE_SKEWED,  /* their clocks are too far apart; level 7 */
+    MOVE_REASON_LAST = MOVE_SKEWED,
 };
 
 struct move_facts {

@@ -307,7 +307,8 @@ static void drive(struct shard *s, struct replica *r, struct effects *fx)
         return;
     if (g->id != m->id) {
         g->id = m->id;
-        g->knows = g->unheard = false;
+        g->knows = g->unheard = g->skewed = false;
+        g->source_offset = INT64_MIN;
         move_release(&g->source);
         g->out = MOVE_OUT_NOTHING;
         g->question = (struct move_question){0};
@@ -364,6 +365,22 @@ static void pace(const struct shard *s, struct group_mover *g, size_t bytes)
     g->unpaced %= rate;
 }
 
+/* The target would adopt a clock that is ahead, and its own keys would expire.
+ * If its own is ahead, the moved keys would. The pages of an idle source show
+ * an old time, so the target must also be ahead of the nodes for that. */
+static bool clocks_differ(struct shard *s, struct replica *r, uint64_t page_ms)
+{
+    struct group_mover *g = &r->jobs->mover;
+    uint64_t own_ms, source_ms;
+
+    if (!timekeeper_stamp(s, r, &own_ms))
+        return true;
+    g->source_offset = MAX_OF(g->source_offset, (int64_t)(page_ms - s->now.ms));
+    source_ms = s->now.ms + (uint64_t)g->source_offset;
+    return page_ms > own_ms + GROUP_SKEW_MAX_MS ||
+           own_ms > MAX_OF(source_ms, shard_clock(s)) + GROUP_SKEW_MAX_MS;
+}
+
 static bool take_page(struct shard *s, struct replica *r,
                       const struct move_message *m, struct effects *fx)
 {
@@ -400,6 +417,11 @@ static bool take_page(struct shard *s, struct replica *r,
     if (!fits)
         return true; /* the one before it was refused meanwhile */
     pace(s, g, m->body.size);
+    g->skewed = clocks_differ(s, r, head.clock);
+    if (g->skewed) {
+        rest(s, g, g->source.phase == MOVE_FROZEN ? AGAIN_MS : PAGE_AGAIN_MS);
+        return true;
+    }
     if (!propose_page(s, r, m->body, fx))
         buf_append(&g->pages.kept, m->body.data, m->body.size);
     return true;
@@ -544,6 +566,8 @@ void mover_facts(const struct shard *s, const struct replica *r,
         out->why = MOVE_UNHEARD;
     else if (is_in_another(own, m->id) || is_in_another(&g->source, m->id))
         out->why = MOVE_EARLIER;
+    else if (g->skewed && s->map->level >= SINCE_7)
+        out->why = MOVE_SKEWED;
 }
 
 /* ---- what it has to hear of ---- */

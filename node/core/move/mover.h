@@ -88,6 +88,8 @@ struct group_mover {
     uint32_t marked_keys, marked_bytes; /* ... and what had changed by then */
     uint32_t frozen_pass;
     instant frozen_at;
+    int64_t source_offset;   /* of its clock (clock.h), at least */
+    bool skewed;             /* the last page was dropped for its clock */
     /* The source's. */
     uint32_t asker;          /* the group that drives; 0: unknown */
     struct move_way way;     /* ... and the shard that asked last */
