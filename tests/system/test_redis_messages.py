@@ -1,11 +1,14 @@
 """test_redis_messages.py - PUBLISH and keyspace notifications across the nodes
 of a cluster."""
+import json
 import threading
 
 from cluster import Cluster, expect, wait_until
+from event_stream import EventStream
 from harness import test
 from resp import Resp
 from test_moves import ask
+from test_redis_tracking import KEYS, Cache
 
 LOOPS = ("--threads", "2")
 
@@ -126,3 +129,66 @@ def notifications_come_once_and_in_order_while_leaders_die_and_slots_move():
             heard[key] += 1
         expect(set(heard.values()) == {writer.steps}, heard)
         print(f"    {sum(heard.values())} notifications")
+
+
+def remove_group(c, group, linger):
+    """Returns when it has left the map. Node 1 must be running."""
+    done = c.cli("group", "remove", str(group), "--linger", linger, endpoint=1)
+    expect(done.code == 0, done.err)
+    wait_until(lambda: group not in [int(g["group"]) for g in json.loads(
+        c.cli("-o", "json", "map", endpoint=1).text)["groups"]], 60,
+        f"group {group} is gone")
+    c.groups -= 1
+
+
+@test(full=True)
+def no_client_of_a_paused_node_silently_misses_a_removed_group():
+    """Breaks if the changes of a group that is removed meanwhile are lost
+    without a sign for a subscriber, a cache, a watch, WATCH or a blocked
+    client; or if a node that has read them all reports a gap."""
+    with Cluster(groups=2, options=("--http-api",)) as c:
+        paused, writer = c.nodes[3], Resp(c.nodes[1].redis_port)
+        c.wait_homes()
+        writer.ask("CONFIG", "SET", "notify-keyspace-events", "E$")
+        awake, late = (listener(n, "SUBSCRIBE", "__keyevent@0__:set")
+                       for n in (c.nodes[1], paused))
+        cache = Cache(paused)
+        cache.fill(KEYS)
+        pops, reads, watchers = ([Resp(paused.redis_port) for _ in range(8)]
+                                 for _ in range(3))
+        for i in range(8):
+            pops[i].send("BLPOP", f"list{i}", 0)
+            reads[i].send("XREAD", "BLOCK", 0, "STREAMS", f"stream{i}", 0)
+            watchers[i].ask("WATCH", f"brief{i}")
+        wait_until(lambda: b"blocked_clients:16" in
+                   watchers[0].ask("INFO", "clients"), 30, "all are blocked")
+
+        with EventStream(paused, "prefix=cached:") as watch:
+            with c.without(3, asleep=True):
+                for key in KEYS:
+                    expect(writer.ask("SET", key, 1) == "OK", "SET")
+                for i in range(8):
+                    writer.pipeline([("RPUSH", f"list{i}", "x"),
+                                     ("XADD", f"stream{i}", "1-1", "f", "x"),
+                                     ("INCR", f"brief{i}"),
+                                     ("DEL", f"brief{i}")])
+                remove_group(c, 2, "5s")
+            for _ in KEYS:  # it hangs if one is left out
+                name, data = watch.next()
+                if name != "put":
+                    expect("COMPACTED" in str(data), f"{name}: {data}")
+                    break
+
+        writer.ask("SET", "end", 1)
+        for r, node in (awake, c.nodes[1]), (late, paused):
+            heard = list(iter(lambda: r.read()[2], b"end"))
+            gaps = node.said().count("notifications_missing")
+            expect((len(heard) < len(KEYS)) == gaps == (node is paused),
+                   f"node {node.number}: {len(heard)} events, {gaps} gaps")
+        wait_until(lambda: cache.holds(dict.fromkeys(KEYS, b"1")), 30,
+                   "the cache is up to date")
+        for i in range(8):
+            expect(pops[i].read()[1] == b"x", "BLPOP")
+            expect(reads[i].read()[0][1] == [[b"1-1", [b"f", b"x"]]], "XREAD")
+            said = watchers[i].pipeline([("MULTI",), ("INCR", "n"), ("EXEC",)])
+            expect(said[2] is None, f"WATCH: {said}")

@@ -4,10 +4,9 @@
  * While somebody does, and the setting is on, the loop has a PLACE in the
  * history of each group, and asks its leader for what is behind it
  * (AWAIT_DEEDS). The place moves only with an answer that is given out, so
- * whoever leads next goes on exactly there. Where a group has taken slots its
- * place waits until that of their former group has come to their end: a key's
- * events are told in their order. A group is asked for more when all of its
- * last answer has been told.
+ * whoever leads next goes on exactly there. notify_positions.h covers slots
+ * that move. A group is asked for more when all of its last answer has been
+ * told.
  *
  * Who subscribes is answered when all places are known. */
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -16,6 +15,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/pubsub/notify_flags.h"
+#include "node/front/redis/pubsub/notify_positions.h"
 #include "proto/base/log.h"
 #include "proto/op/await.h"
 #include "proto/slot.h"
@@ -23,19 +23,7 @@
 enum {
     BEGIN_MS = 5000,  /* then a group without a leader holds nobody up */
     LINGER_MS = 1000, /* from a client's resumption to its command */
-    OUT_OF_REACH = 20, /* refusals in a row, one in 100 ms */
     NO_DATABASE = REDIS_DATABASES,
-};
-
-struct place_in_group {
-    uint32_t group;
-    uint64_t id;      /* by which answers come */
-    uint64_t after;   /* AWAIT_FROM_NOW: not known yet; 0: it is a new group */
-    bool asked;       /* or its answer is being told */
-    bool rests;       /* until the next tick: it was refused */
-    unsigned refusals; /* in a row */
-    uint32_t former;  /* it waits for this group's place ... */
-    uint64_t until;   /* ... to have come to this version */
 };
 
 struct notifier {
@@ -45,8 +33,8 @@ struct notifier {
     bool holds;       /* clients wait to subscribe */
     instant begun, lingers;
     uint64_t epoch;   /* of the map whose groups these are */
-    struct place_in_group *places; /* sorted */
-    unsigned n, unknown;
+    struct notify_positions positions;
+    unsigned unknown;
     unsigned stops;
     struct buf channel;
 };
@@ -72,20 +60,6 @@ struct notifier *redis_notifier_new(uint64_t seed)
 uint32_t redis_notify_setting(const struct loop *l)
 {
     return l->shard ? shard_map(l->shard)->notify : 0;
-}
-
-static struct place_in_group *place_of(const struct notifier *n, uint32_t group)
-{
-    unsigned low = 0, high = n->n;
-
-    while (low < high) {
-        unsigned middle = low + (high - low) / 2;
-        if (n->places[middle].group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < n->n && n->places[low].group == group ? &n->places[low] : NULL;
 }
 
 static void report_missing(struct redis *d, uint32_t group, const char *why)
@@ -129,57 +103,55 @@ static void let_in(struct redis *d)
 
 /* ---- asking ---- */
 
-/* A group that comes later is heard from its beginning. */
+/* Clients do not wait for a group beyond BEGIN_MS. */
+static void report_if_late(struct redis *d, uint32_t group)
+{
+    if (instant_since(node_now(), d->notifier->begun).ms >= BEGIN_MS)
+        report_missing(d, group,
+                       "the group was unreachable when clients subscribed");
+}
+
 static void follow_map(struct redis *d, const struct cluster_map *map)
 {
     struct notifier *n = d->notifier;
-    struct place_in_group *places = xcalloc(map->n_groups, sizeof *places);
-    unsigned count = 0;
+    struct notify_positions *x = &n->positions;
 
+    for (unsigned i = 0; i < x->n; i++)
+        if (x->all[i].after == AWAIT_FROM_NOW &&
+            !map_group_find(map, x->all[i].group))
+            report_if_late(d, x->all[i].group);
+    notify_positions_follow(x, map, &d->rng);
     n->unknown = 0;
-    for (unsigned i = 0; i < map->n_groups; i++) {
-        const struct map_group *g = &map->groups[i];
-        const struct place_in_group *old = place_of(n, g->id);
-        bool later = n->runs || g->state == GROUP_BORN;
-        if (!g->id)
-            continue;
-        places[count] = old ? *old
-                            : (struct place_in_group){
-                                  .group = g->id, .id = rng_next(&d->rng),
-                                  .after = later ? 0 : AWAIT_FROM_NOW};
-        n->unknown += places[count++].after == AWAIT_FROM_NOW;
-    }
-    for (unsigned i = 0; i < n->n; i++)
-        if (n->places[i].refusals >= OUT_OF_REACH &&
-            !map_group_find(map, n->places[i].group))
-            report_missing(d, n->places[i].group,
-                           "the group was removed while it was unreachable");
+    for (unsigned i = 0; i < x->n; i++)
+        n->unknown += x->all[i].after == AWAIT_FROM_NOW;
     if (!n->runs)
         n->begun = node_now();
-    free(n->places);
-    n->places = places;
-    n->n = count;
     n->epoch = map->epoch;
     n->runs = n->due = true;
 }
 
 static void stop(struct notifier *n)
 {
-    free(n->places);
+    if (!n->runs)
+        return;
+    notify_positions_release(&n->positions);
     buf_release(&n->channel);
     *n = (struct notifier){.id = n->id, .holds = n->holds,
                            .stops = n->stops + 1};
 }
 
-static bool waits_for_former(const struct notifier *n,
-                             const struct place_in_group *p)
+static bool passes_mark(struct redis *d, struct notify_position *p)
 {
-    const struct place_in_group *former = place_of(n, p->former);
+    uint32_t lost;
+    bool passes = notify_positions_pass(&d->notifier->positions, p, &lost);
 
-    return former && former->after < p->until;
+    if (lost)
+        report_missing(d, lost, "the group was removed before this node had "
+                                "read its changes");
+    return passes;
 }
 
-static void ask(struct redis *d, struct place_in_group *p)
+static void ask(struct redis *d, struct notify_position *p)
 {
     /* It takes the place of one from before the last stop(). */
     const struct await a = {.kind = AWAIT_DEEDS, .group = p->group,
@@ -211,9 +183,9 @@ void redis_notify_turn(struct redis *d)
         follow_map(d, shard_map(d->l->shard));
     if (n->due) {
         n->due = false;
-        for (unsigned i = 0; i < n->n; i++) {
-            struct place_in_group *p = &n->places[i];
-            if (!p->asked && !p->rests && !waits_for_former(n, p))
+        for (unsigned i = 0; i < n->positions.n; i++) {
+            struct notify_position *p = &n->positions.all[i];
+            if (!p->asked && !p->rests && passes_mark(d, p))
                 ask(d, p);
         }
     }
@@ -225,9 +197,9 @@ void redis_notify_tick(struct redis *d)
 {
     struct notifier *n = d->notifier;
 
-    for (unsigned i = 0; i < n->n; i++) {
-        n->due |= n->places[i].rests;
-        n->places[i].rests = false;
+    for (unsigned i = 0; i < n->positions.n; i++) {
+        n->due |= n->positions.all[i].rests;
+        n->positions.all[i].rests = false;
     }
     if (n->due || n->holds)
         redis_hurry(d);
@@ -318,7 +290,7 @@ static void told(struct redis *d, struct delivery *x)
 {
     struct telling *t = CONTAINER_OF(x, struct telling, delivery);
     struct notifier *n = d->notifier;
-    struct place_in_group *p = place_of(n, t->group);
+    struct notify_position *p = notify_positions_find(&n->positions, t->group);
 
     if (p && t->stops == n->stops) {
         p->asked = false;
@@ -330,7 +302,7 @@ static void told(struct redis *d, struct delivery *x)
 }
 
 /* `all` is what `value` says; copies. */
-static void begin_telling(struct redis *d, struct place_in_group *p,
+static void begin_telling(struct redis *d, struct notify_position *p,
                           struct slice value, const struct key_events *all)
 {
     struct telling *t = xmalloc(sizeof *t);
@@ -345,7 +317,7 @@ static void begin_telling(struct redis *d, struct place_in_group *p,
 }
 
 /* False: it has to be asked for again. */
-static bool take(struct redis *d, struct place_in_group *p,
+static bool take(struct redis *d, struct notify_position *p,
                  const struct reply *r)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
@@ -354,9 +326,7 @@ static bool take(struct redis *d, struct place_in_group *p,
     if (p->after == AWAIT_FROM_NOW) {
         p->after = r->version;
         d->notifier->unknown--;
-        if (instant_since(node_now(), d->notifier->begun).ms >= BEGIN_MS)
-            report_missing(d, p->group, "the group was unreachable when "
-                                        "clients subscribed");
+        report_if_late(d, p->group);
         return true;
     }
     if (key_events_decode(r->value, &all) != STATUS_OK ||
@@ -377,15 +347,13 @@ void redis_notify_answered(struct redis *d, const struct effect *e)
     const struct reply *r = &e->reply.reply;
     struct notifier *n = d->notifier;
 
-    for (unsigned i = 0; i < n->n; i++) {
-        struct place_in_group *p = &n->places[i];
+    for (unsigned i = 0; i < n->positions.n; i++) {
+        struct notify_position *p = &n->positions.all[i];
         if (p->id != e->reply.to.id)
             continue;
         p->asked = false;
         p->rests = r->status != STATUS_OK || r->version == AWAIT_FROM_NOW ||
                    !take(d, p, r);
-        p->refusals =
-            p->rests && r->status != STATUS_TIMEOUT ? p->refusals + 1 : 0;
         n->due = true;
         redis_hurry(d);
         return;

@@ -107,7 +107,8 @@ static void advance(struct feed_group *g)
 void feed_changed(struct feed *f, struct feed_group *g, uint64_t version,
                   const struct key_events *changes)
 {
-    f->gap |= changes->missing;
+    f->gap |= changes->missing ||
+              (changes->former && !feed_group_find(f, changes->former));
     buf_clear(&g->rows);
     buf_append(&g->rows, changes->rows.at, reader_left(&changes->rows));
     g->rest.rows = reader_of(buf_slice(&g->rows));

@@ -13,6 +13,8 @@
  *
  * Caches are flushed:
  *   - when a group gets its initial position, or leaves the map;
+ *   - when slots arrive from a group that is not followed, which may have been
+ *     added and removed between two maps that this node saw;
  *   - when a leader reports missing changes, or a group is recovered;
  *   - once a second while a group has not been complete for FEED_STALE_MS, and
  *     when that ends.

@@ -117,6 +117,17 @@ static void new_removed_and_recovered_groups_flush(void **state UNUSED)
     assert_true(flushes_after(1) && feed.groups[0].position == 3);
 }
 
+/* Broken: keys that changed in a short-lived group stay in caches for ever. */
+static void slots_from_an_unknown_group_flush(void **state UNUSED)
+{
+    map.n_groups = 3;
+    feed_follow(&feed, &map, now);
+    feed_changed(&feed, &feed.groups[0], 11, &(struct key_events){.former = 2});
+    assert_false(flushes_after(1));
+    feed_changed(&feed, &feed.groups[0], 12, &(struct key_events){.former = 3});
+    assert_true(flushes_after(1));
+}
+
 #define FEED(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
 int main(void)
@@ -127,6 +138,7 @@ int main(void)
         FEED(a_probe_counts_when_its_changes_are_taken),
         FEED(only_missing_changes_are_a_gap),
         FEED(new_removed_and_recovered_groups_flush),
+        FEED(slots_from_an_unknown_group_flush),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
