@@ -3,6 +3,7 @@
 
 #include "proto/codec/codec.h"
 #include "proto/op/keyed_session.h"
+#include "proto/op/round.h"
 #include "proto/op/scan.h"
 #include "rpc/types.h"
 
@@ -132,7 +133,9 @@ uint16_t translate_reply_type(uint32_t tag)
 void translate_reply(uint32_t tag, const struct reply *r,
                      const struct hint *hint, struct buf *out)
 {
-    struct slice detail = r->detail ? slice_str(r->detail) : slice_of("", 0);
+    struct slice detail = round_is_refusal(&r->operation)
+                              ? r->value
+                              : slice_str(r->detail ? r->detail : "");
     struct get_reply get = {.status = r->status, .value = r->value,
                             .version = r->version, .hint = *hint,
                             .detail = detail, .expire_at = r->expire_at,
