@@ -110,7 +110,8 @@ def a_key_is_never_ignored_or_shared():
             for change in (("LOAD", SCRIPT), ("FLUSH",)):
                 r.ask("SCRIPT", *change)
                 answers(200, b'{"result":1}', "sha", "POST", "/redis", by_sha)
-            for command in (["FLUSHDB"], ["BLPOP", "l", 1], ["PUBLISH", "c", 1]):
+            for command in (["FLUSHDB"], ["BLPOP", "l", 1],
+                            ["PUBLISH", "c", 1]):
                 request = (command[0], "POST", "/redis", command)
                 answers(200, b"result", *request)
                 length = r.ask("RPUSH", "l", 1)
@@ -199,7 +200,7 @@ def a_key_lasts_for_its_time_limit():
 
 @test(full=True)
 def keys_wait_for_level_7_and_the_console_does_not():
-    """Breaks if old replicas get keyed sessions, or the console cannot write."""
+    """Breaks if old replicas get keyed sessions, or the console fails."""
     build_release(3)
     with Cluster(nodes=1, groups=1, options=API, start=False,
                  secure=False) as c:

@@ -208,6 +208,24 @@ def logins_and_their_streams_end_with_their_credentials():
 
 
 @test
+def the_cookie_is_secure_behind_a_tls_proxy():
+    """Breaks if the cookie of an https:// page could travel without TLS, or if
+    a browser would reject that of an http:// page."""
+    with single() as c, Http(c.nodes[1], auth=None) as h:
+        add_users(c)
+        host = f"{h.conn.host}:{h.conn.port}"
+        for headers, secure in (({"Origin": f"https://{host}"}, True),
+                                ({"X-Forwarded-Proto": "https, http"}, True),
+                                ({"Origin": f"http://{host}"}, False),
+                                ({}, False)):
+            got = h.request("POST", SESSION,
+                            {"user": "admin", "password": PASSWORD}, headers)
+            cookie, *attributes = got.headers["Set-Cookie"].split("; ")
+            expect(("Secure" in attributes) == secure, (headers, attributes))
+            check(h.request("GET", "/v1/kv/a", None, {"Cookie": cookie}), 404)
+
+
+@test
 def bodies_are_accepted_only_after_the_login():
     """Breaks if anyone can make the node buffer a body, or if a rejected body
     is taken for the next request."""

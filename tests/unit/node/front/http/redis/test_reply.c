@@ -54,6 +54,14 @@ static void each_type_is_converted(void **state UNUSED)
 
 static void a_request_chooses_its_format(void **state UNUSED)
 {
+    struct upstash_format wrapped = {UPSTASH_COMMAND, 1, .wrapped = true};
+
+    gives(wrapped, "+OK\r\n+QUEUED\r\n*1\r\n:7\r\n", 200, "{'result':7}");
+    gives(wrapped, "+OK\r\n+QUEUED\r\n*1\r\n-E\r\n", 400, "{'error':'E'}");
+    wrapped.resp = true;
+    gives(wrapped, "+OK\r\n+QUEUED\r\n*1\r\n:7\r\n", 200, ":7\r\n");
+    gives(wrapped, "+OK\r\n-E\r\n-EXECABORT\r\n", 400, "-E\r\n");
+    gives(wrapped, "+OK\r\n", 504, "-" UPSTASH_LOST "\r\n");
     gives((struct upstash_format){UPSTASH_PIPELINE, 3, .base64 = true},
           "+OK\r\n$2\r\nOK\r\n*2\r\n+OK\r\n$4\r\nabcd\r\n", 200,
           "[{'result':'OK'},{'result':'T0s='},{'result':['T0s=','YWJjZA==']}]");
