@@ -61,6 +61,13 @@ static bool is_answered(struct shard *s, struct coordinator *c,
                               : slice_str("");
     struct reply reply = {0};
 
+    /* A refusal in the log would undo the later members of its round. The last
+     * one is logged anyway, because only entries free expired sessions. */
+    if (!cached.size && TAILQ_NEXT(x, in_queue) &&
+        sessions_share_is_full(&r->machine.sessions, &request->session)) {
+        txn_refuse(s, c, x, STATUS_BUSY, fx);
+        return true;
+    }
     if (!cached.size)
         return false;
     blob_unref(request->memory); /* it keeps the reply for this turn instead */

@@ -5,6 +5,7 @@
 #include "node/core/txn/coordinator_private.h"
 #include "proto/backup/backup.h"
 #include "proto/given_up.h"
+#include "proto/op/keyed_session.h"
 #include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
 
@@ -73,6 +74,40 @@ static void copies_of_a_request_are_executed_once(void **state UNUSED)
     assert_string_equal(text_of(ask(leader_of(X), 2, void_of, 4)), "!NOT_MET");
     assert_string_equal(text_of(&told[n_asked - 2]), "!NOT_MET");
     assert_incremented(insist(1, 5), 4);
+}
+
+static struct told *ask_keyed(uint8_t name)
+{
+    struct sim_node *n = leader_of(X);
+    struct request q = {
+        .from = {.conn = UINT64_C(1) << 32 | (FIRST_PLACE + 2), .id = n_asked},
+        .operation = increments(1),
+        .session = {.client = KEYED_PREFIX, .sequence = 1,
+                    .not_after = shard_clock(coordinating()) + 60000},
+        .deadline = instant_add(cluster_clock(&sim.c, n), MS(5000))};
+
+    q.session.client[KEYED_NAME_AT] = name;
+    loop_request(&sim.c, &n->loops[0], &q);
+    return &told[n_asked++];
+}
+
+/* Broken: others would wait a whole round for each refused idempotency key. */
+static void a_full_share_of_keys_costs_others_no_rounds(void **state UNUSED)
+{
+    const struct replica *r = shard_find(coordinating(), group_of(X));
+    uint64_t before;
+
+    for (unsigned i = 0; i < 3; i++)
+        shard_find(sim.c.nodes[i].loops[0].shard, group_of(X))
+            ->machine.sessions.bytes_max = 1000;
+    assert_incremented(text_of(ask_keyed(0)), 1);
+    before = r->applied;
+    for (uint8_t name = 1; name <= 50; name++)
+        ask_keyed(name);
+    assert_incremented(insist(1, 1), 2);
+    assert_in_range(r->applied - before, 1, 15);
+    assert_string_equal(text_of(ask_keyed(1)), "!BUSY");
+    assert_incremented(text_of(ask_keyed(0)), 1);
 }
 
 static bool has_reached(struct trial *trial UNUSED, void *state)
@@ -258,6 +293,7 @@ int main(void)
             a_silent_group_stops_only_those_that_need_it, start_without_copies,
             crossing_end),
         CROSSING_TEST(rounds_resume_after_a_backups_last_hold),
+        CROSSING_TEST(a_full_share_of_keys_costs_others_no_rounds),
         CROSSING_TEST(decisions_go_with_their_keyspace),
         CROSSING_TEST(only_one_that_is_too_large_is_refused),
     };
