@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "node/core/control/succession.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/shard_state.h"
@@ -237,16 +238,6 @@ static void add_leader(const struct shard *s, const struct map_group *g,
     add_locks(s, r, sum);
 }
 
-/* Is this node to take over a replica from a node that it replaces? */
-static bool inherits(const struct shard *s, const struct map_group *g)
-{
-    for (unsigned i = 0; i < g->n_replicas; i++)
-        if (g->replicas[i].state != REPLICA_LEAVING &&
-            map_node_find(s->map, g->replicas[i].node)->heir == s->o.node)
-            return true;
-    return false;
-}
-
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
@@ -265,16 +256,14 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
         const char *why;
         if (g->id % s->o.shards != s->o.shard)
             continue;
-        if (!row && inherits(s, g) && note(&sum->unready, g->id))
-            sum->unready_why = "has not moved here from the replaced node yet";
-        if (!row)
-            continue;
-        r = shard_find(s, g->id);
+        r = row ? shard_find(s, g->id) : NULL;
         if (r && r->mode != REPLICA_DROPPED)
             add_replica(r, row->state == REPLICA_CREATING, sum);
         if (r && r->raft && r->role == GROUP_LEADER)
             add_leader(s, g, r, sum);
-        why = why_unready(s, r);
+        why = row ? why_unready(s, r) : NULL;
+        if (!why)
+            why = succession_pending(s->map, g, s->o.node);
         if (why && note(&sum->unready, g->id))
             sum->unready_why = why;
     }

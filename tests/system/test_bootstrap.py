@@ -276,6 +276,10 @@ def a_namesake_replaces_only_a_silent_node_and_only_if_configured():
         c.wait_log(4, "node_joined")
         c.wipe(4)  # again, probably before it has its replicas
         c.run(4)
+        wait_until(lambda: c.cli("health", "--ready", endpoint=4).code == 0, 60,
+                   "the second replacement is ready")
+        roles = [r["role"] for (_, n), r in c.replicas_seen().items() if n == 5]
+        expect(len(roles) == 2 and "learner" not in roles, f"ready as {roles}")
         c.wait_members(1, 2, 5)
         expect(c.get("key", endpoint=4) == b"value", "the value is lost")
 

@@ -5,6 +5,7 @@
 #include "node/core/control/balance.h"
 #include "node/core/control/leader_spread.h"
 #include "node/core/control/planner_groups.h"
+#include "node/core/control/succession.h"
 #include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 
@@ -103,6 +104,10 @@ static bool has_replicas(const struct thought *t, uint32_t node)
  * count anew; who has left goes. */
 static struct plan nodes(struct thought *t)
 {
+    struct map_change shorter;
+
+    if (succession_shorten(t->map, &shorter))
+        return change(shorter, PLAN_LEAVING);
     for (unsigned i = 0; i < t->map->n_nodes; i++) {
         const struct map_node *n = &t->map->nodes[i];
         uint64_t heard = heard_at(t, n->id);

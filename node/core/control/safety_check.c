@@ -200,8 +200,8 @@ static struct safety_check to_removal(const struct view *v,
     return o;
 }
 
-/* A group of one or two voters stands still at each restart: nothing would help
- * there. */
+/* A group of one or two voters stands still at each restart. Waiting helps only
+ * if it is to get a third. */
 static struct safety_check to_drain(const struct view *v, uint32_t node)
 {
     char name[NAME_SIZE];
@@ -215,6 +215,13 @@ static struct safety_check to_drain(const struct view *v, uint32_t node)
                           "because node %u %s: wait until `coatcheck status` "
                           "shows it as healthy, or use --force",
                           name_of(g, name), node, n.ill, illness(&n));
+        if (n.all == 2 && n.well == 1 && !n.ill && v->map->n_nodes >= 3 &&
+            balance_wanted(v->map, g) >= 3)
+            return object(STATUS_DENIED,
+                          "%s would have no majority while node %u is stopped, "
+                          "because its third replica does not vote yet: see "
+                          "`coatcheck plan`, or use --force",
+                          name_of(g, name), node);
     }
     return (struct safety_check){0};
 }

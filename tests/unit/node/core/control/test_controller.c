@@ -544,8 +544,8 @@ static void a_replacement_is_ready_with_its_replicas(void **state)
     change_map((struct map_change){.kind = MAP_NODE_STATE, .node = 1, .heir = 4,
                                    .value = NODE_LEAVING});
     trial_run(&t, 5000);
-    assert_int_equal(all_vitals().unready.n, 1);
-    assert_non_null(strstr(all_vitals().unready_why, "has not moved here"));
+    assert_int_equal(all_vitals().unready.n, 2); /* the groups of node 1 */
+    assert_non_null(strstr(all_vitals().unready_why, "the replaced node"));
     end();
 }
 

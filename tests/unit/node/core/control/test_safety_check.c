@@ -90,6 +90,9 @@ static void a_drain_leaves_a_majority(void **state)
     expect(s, c, STATUS_DENIED, "does not answer");
     s->nodes[r[2].node - 1].heard_ms = NOW; /* not all know that it is back */
     expect(s, c, STATUS_OK, "");
+    s->groups[1].replicas[1].voter = false;
+    expect(s, c, STATUS_DENIED, "third replica does not vote yet");
+    expect(s, state_of(r[1].node, NODE_DRAINING, 0), STATUS_OK, "");
     release(s);
 }
 

@@ -1,0 +1,133 @@
+/* test_succession.c - a node is ready once it has the replicas meant for it. */
+#include "node/core/control/succession.h"
+
+#include "tests/unit/node/core/jobs/scene.h"
+
+static void apply(struct context *s, struct map_change c)
+{
+    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+    all_well(s);
+}
+
+static uint32_t replace(struct context *s, uint32_t former)
+{
+    uint32_t id = s->map->next_node;
+
+    apply(s, (struct map_change){.kind = MAP_NODE_ADD, .node = former,
+                                 .row = sample_node(id)});
+    return id;
+}
+
+static bool step(struct context *s)
+{
+    if (!planner_run(s->map, &s->facts, NOW, s->steps, 1, NULL))
+        return false;
+    apply(s, s->steps[0].change);
+    return true;
+}
+
+static unsigned pending(const struct context *s, uint32_t id)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        n += succession_pending(s->map, &s->map->groups[i], id) != NULL;
+    return n;
+}
+
+static void replace_three_times(unsigned nodes, unsigned steps_between)
+{
+    struct context *s = context(nodes, 4);
+    uint32_t id = replace(s, 3);
+
+    for (unsigned again = 0; again < 2; again++) {
+        for (unsigned i = 0; i < steps_between; i++)
+            step(s);
+        id = replace(s, id);
+    }
+    do {
+        const struct map_node *first = map_node_find(s->map, 3);
+        assert_true(!first || map_node_find(s->map, first->heir));
+        assert_true(pending(s, id) >= replicas_on(s, 3));
+        if (nodes == 3 && !pending(s, id))
+            assert_int_equal(replicas_on(s, id), 5);
+        assert_int_equal(pending(s, 1), 0);
+    } while (step(s));
+    assert_int_equal(s->map->n_nodes, nodes);
+    assert_int_equal(pending(s, id), 0);
+    release(s);
+}
+
+/* Would break: a rollout would stop the next node while this one is empty. */
+static void the_last_heir_waits_for_the_whole_chain(void **state)
+{
+    (void)state;
+    for (unsigned steps = 0; steps < 20; steps++) {
+        replace_three_times(3, steps);
+        replace_three_times(5, steps);
+    }
+}
+
+/* Would break: the same, under a leader of an earlier release. */
+static void a_broken_chain_holds_up_later_nodes(void **state)
+{
+    struct context *s = context(3, 2);
+
+    (void)state;
+    replace(s, replace(s, 3));
+    apply(s, (struct map_change){.kind = MAP_NODE_REMOVE, .node = 4});
+    assert_int_equal(pending(s, 5), 3);
+    assert_int_equal(pending(s, 2), 0);
+    run(s);
+    assert_int_equal(pending(s, 5), 0);
+    release(s);
+}
+
+/* Would break: a node would be ready between losing a replica and getting it
+ * back; or a spare node, or the second of two, never would. */
+static void a_node_waits_only_for_groups_that_need_it(void **state)
+{
+    struct context *s = context(3, 1);
+    struct map_group *g = &s->map->groups[1];
+
+    (void)state;
+    g->n_replicas = 2;
+    assert_int_equal(pending(s, g->replicas[2].node), 1);
+    g->n_replicas = 3;
+    join(s, 4, "");
+    assert_int_equal(pending(s, 4), 0);
+    assert_int_equal(pending(s, replace(s, replace(s, 4))), 0);
+    release(s);
+    s = context(1, 1);
+    s->map->groups[1].wanted = 3;
+    join(s, 2, "");
+    assert_int_equal(pending(s, 2), 0);
+    join(s, 3, "");
+    assert_int_equal(pending(s, 2), 2);
+    release(s);
+}
+
+/* Would break: the planner would repeat a change for ever. */
+static void a_cycle_is_left_alone(void **state)
+{
+    struct context *s = context(4, 1);
+    struct map_change c;
+
+    (void)state;
+    node(s, 1)->heir = 2;
+    node(s, 2)->heir = 1;
+    assert_false(succession_shorten(s->map, &c));
+    release(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_last_heir_waits_for_the_whole_chain),
+        cmocka_unit_test(a_broken_chain_holds_up_later_nodes),
+        cmocka_unit_test(a_node_waits_only_for_groups_that_need_it),
+        cmocka_unit_test(a_cycle_is_left_alone),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
