@@ -71,6 +71,26 @@ def an_older_copy_of_a_directory_is_refused_until_somebody_decides():
 
 
 @test(full=True)
+def lose_writes_works_after_catch_up_found_no_leader():
+    """Breaks if trying the safe remedy first makes the other one a no-op."""
+    with Cluster(groups=1) as c:
+        old = c.nodes[2]
+        copy = stopped_copy(c, old)
+        old.kill()
+        c.nodes[3].kill()
+        old.data = copy
+        old.start().wait_ready()
+        wait_until(lambda: "data_refused" in old.said(), 30, "it is refused")
+        c.nodes[1].kill()
+        for how in "catch-up", "lose-writes":
+            old.kill()
+            old.extra = ["--refused-data", how]
+            old.start().wait_ready()
+        c.nodes[1].start().wait_ready()
+        c.set("x", b"y", endpoint=1)
+
+
+@test(full=True)
 def a_replica_that_lost_entries_gets_them_again():
     """Breaks if a leader goes on with what it knew of a follower whose log has
     become shorter: that one would lag for ever, and count for commits."""

@@ -56,8 +56,10 @@ void doubt_tick(struct node *n)
 bool doubt_decide(struct node *n, char *error)
 {
     enum refused_data how = n->o.refused_data;
+    /* Without a leader, `catch-up` never ends. */
+    bool gives_up = n->dir.lineage.doubtful && how == REFUSED_DATA_LOSES;
 
-    if (!n->dir.lineage.refused || how == REFUSED_DATA_STAYS)
+    if (!(n->dir.lineage.refused || gives_up) || how == REFUSED_DATA_STAYS)
         return true;
     log_warn("data_let_in", "path=%s met_boot=%lu how=%s", n->dir.path,
              (unsigned long)n->dir.lineage.met.count,
