@@ -17,7 +17,7 @@ add_library(coat_core STATIC
   order/proposed_writes.c order/wait_script.c order/wait_slot.c
   peer/discovery.c peer/discovery_message.c
   peer/hello.c peer/inbox.c peer/lineage.c peer/peer_item.c peer/peers.c
-  peer/lease.c peer/quiesce.c peer/rejoin.c
+  peer/lease.c peer/quiesce.c peer/rejoin.c peer/trust.c
   replica/apply.c replica/clock.c replica/inspect.c replica/journal.c
   replica/prefetch.c replica/proposals.c replica/reads.c replica/replica.c
   replica/snapshots_receive.c replica/snapshots_send.c replica/term_table.c

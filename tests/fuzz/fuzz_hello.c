@@ -8,8 +8,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct hello h, again;
-    struct boots boots = {0};
-    struct lineage own = {0};
     struct buf b = {0}, c = {0};
     const char *why;
 
@@ -24,9 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!slice_equal(buf_slice(&b), buf_slice(&c)))
         abort();
     buf_release(&c);
-    if (hello_check(&h, NULL, 1, &own, &boots, &why) != STATUS_NOT_INITIALISED)
+    if (hello_check(&h, NULL, 1, &why) != STATUS_NOT_INITIALISED)
         abort();
-    boots_release(&boots);
     buf_release(&b);
     return 0;
 }

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "node/core/peer/peer_item.h"
+#include "node/core/peer/trust.h"
 #include "tests/sim/addresses.h"
 #include "tests/sim/cluster.h"
 
@@ -405,19 +406,20 @@ bool network_greet(struct cluster *c, const struct sim_node *from,
         .map_epoch = from->map->epoch,
         .shards = (uint16_t)MAX_OF(from->n_loops, 1u),
         .lineage = from->lineage,
-        .known = boots_last(&from->boots, to->id),
         .knows = known_to(from),
     };
     struct event e = {.type = EVENT_REFUSED};
+    const struct trust trust = {.map = to->map, .self = to->id,
+                                .own = &to->lineage, .boots = &to->boots};
     bool refused = to->lineage.refused;
     bool ok;
 
     memcpy(h.cluster, from->map->cluster, ID_BYTES);
     memcpy(h.directory, from->directory, ID_BYTES);
+    trust_report(from->map, &from->boots, &h);
     hello_encode(&h, &bytes);
     ok = hello_decode(buf_slice(&bytes), &h) == STATUS_OK &&
-         hello_check(&h, to->map, to->id, &to->lineage, &to->boots, &why) ==
-             STATUS_OK;
+         trust_check(&trust, &h, &why) == STATUS_OK;
     buf_release(&bytes);
     if (!refused && to->lineage.refused) {
         if (!to->damaged)

@@ -219,6 +219,40 @@ def a_copy_of_a_running_member_is_refused_at_a_new_address():
 
 
 @test(full=True)
+def a_clone_of_the_cluster_stops_no_original():
+    with Cluster(groups=1) as c:
+        originals = first, second, third = list(c.nodes.values())
+        c.set("a", b"1")
+        halt(*originals)
+        clones = []
+        for n, node in enumerate(originals, 4):
+            clone = c.nodes[n] = Node(c.folder, n, free_base_port(n))
+            clone.name = node.name
+            shutil.copytree(node.data, clone.data, dirs_exist_ok=True)
+            clones.append(clone)
+        start(*clones, options=["--join", c.endpoints])
+        for clone in clones:
+            wait_until(lambda: all((n.endpoint, f"{n.host}:{n.peer_port}")
+                                   in mapped(c, clone).values()
+                                   for n in clones), 60, "the clone runs")
+        c.set("a", b"clone", endpoint=4)
+        halt(clones[0])  # the others search for node 1, and find the original
+        start(first)
+        wait_until(lambda: "data_disputed" in first.said(), 30, "they meet")
+        start(second, third)
+        c.set("b", b"2", endpoint=1)
+        halt(third, *clones)
+        start(clones[2], options=["--join", c.endpoints])
+        for node in first, second:
+            wait_until(lambda: "peer_refused node=3 status=WRONG_NODE"
+                       in node.said(), 30, "the clone of node 3 is rejected")
+        c.set("b", b"3", endpoint=2)
+        halt(*originals, clones[2])
+        start(*originals)
+        wait_mapped(c)
+
+
+@test(full=True)
 def a_node_that_crashed_while_joining_returns_at_a_new_address():
     with Cluster(groups=1) as c:
         c.set("a", b"1")

@@ -376,6 +376,15 @@ void discovery_dial_failed(struct discovery *d, uint32_t node,
     report_tried(d);
 }
 
+bool discovery_is_untried(const struct discovery *d, uint32_t node,
+                          instant since)
+{
+    const struct remote *m = member_of(d, node);
+
+    return m && m->candidates[0].address[0] &&
+           m->candidates[0].tried.ms < since.ms;
+}
+
 static void seed_probed(struct discovery *d, struct seed *s,
                         const struct discovery_message *here, bool answered)
 {

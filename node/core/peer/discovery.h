@@ -5,7 +5,7 @@
  * turn: the one in the map, and hints. While a member is not connected, the
  * node asks its peers for a hint, and probes SEEDS: the addresses in `join` and
  * the member's client address. None of this needs a majority. A hint only says
- * where to dial: hello.h alone decides whether a peer is accepted.
+ * where to dial: trust.h alone decides whether a peer is accepted.
  *
  * CONFIRMING. While the map lacks this node's client or peer address, the node
  * asks one peer after another to probe it there. The shard publishes its
@@ -72,6 +72,9 @@ const char *discovery_next(const struct discovery *d, uint32_t node,
 /* An attempt that began at `begun` did not reach `node` at `address`. */
 void discovery_dial_failed(struct discovery *d, uint32_t node,
                            const char *address, instant begun, instant now);
+/* True if no dial to the map's address of `node` has failed since then. */
+bool discovery_is_untried(const struct discovery *d, uint32_t node,
+                          instant since);
 /* `node` may be at `address`. */
 void discovery_hint(struct discovery *d, uint32_t node, const char *address);
 /* The control channel to the sender of `h` is up, or down again. */

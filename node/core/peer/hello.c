@@ -24,10 +24,31 @@ void hello_encode(const struct hello *h, struct buf *out)
     lineage_encode(&h->lineage, out);
     boot_encode(&h->known, out);
     buf_u32(out, h->knows);
-    if (!h->client_address[0] && !h->peer_address[0])
+    if (!h->client_address[0] && !h->peer_address[0] && !h->n_sightings)
         return;
     discovery_text_encode(h->client_address, out);
     discovery_text_encode(h->peer_address, out);
+    if (h->n_sightings)
+        buf_u8(out, (uint8_t)h->n_sightings);
+    for (unsigned i = 0; i < h->n_sightings; i++) {
+        buf_u32(out, h->sightings[i].node);
+        boot_encode(&h->sightings[i].boot, out);
+    }
+}
+
+static void decode_sightings(struct reader *r, struct hello *out)
+{
+    unsigned n = reader_u8(r);
+
+    if (n > HELLO_SIGHTINGS_MAX) {
+        r->failed = true;
+        return;
+    }
+    out->n_sightings = n;
+    for (unsigned i = 0; i < n; i++) {
+        out->sightings[i].node = reader_u32(r);
+        out->sightings[i].boot = boot_decode(r);
+    }
 }
 
 enum status hello_decode(struct slice bytes, struct hello *out)
@@ -67,6 +88,8 @@ enum status hello_decode(struct slice bytes, struct hello *out)
         discovery_text_decode(&r, out->client_address);
         discovery_text_decode(&r, out->peer_address);
     }
+    if (!r.failed && reader_left(&r))
+        decode_sightings(&r, out);
     if (r.failed || out->lineage.count != boot_count)
         return STATUS_BAD_MESSAGE;
     memcpy(out->cluster, cluster.data, ID_BYTES);
@@ -124,8 +147,7 @@ const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map)
 }
 
 enum status hello_check(const struct hello *h, const struct cluster_map *map,
-                        uint32_t self, struct lineage *own,
-                        struct boots *boots, const char **why)
+                        uint32_t self, const char **why)
 {
     const struct map_node *node;
 
@@ -166,11 +188,5 @@ enum status hello_check(const struct hello *h, const struct cluster_map *map,
     if (*why)
         return STATUS_WRONG_VERSION;
     *why = "";
-    if (lineage_outdated(own, &h->known) || own->refused) {
-        *why = "this node's data directory is refused: it is an older copy, or "
-               "another copy is running";
-        return STATUS_WRONG_NODE;
-    }
-    return boots_meet(boots, h->node, &h->lineage, why) ? STATUS_OK
-                                                        : STATUS_WRONG_NODE;
+    return STATUS_OK;
 }

@@ -4,13 +4,14 @@
  * HELLO_REPLY; only then items flow, both ways. Who refuses that answer says so
  * in another HELLO. Both check: same cluster, the node is in the map with
  * exactly this data directory, and that is no older copy of the one that was
- * there last (lineage.h). A node whose directory was wiped has a new directory
+ * there last (trust.h). A node whose directory was wiped has a new directory
  * id, so nobody takes it for the voter that it was (SAFETY, Identity). Pure.
  *
  * Wire: u16 level | u8 channel | u8 0 | u32 node | u32 to node | u32 status |
  * cluster[16] | directory[16] | u64 boot count | u64 map epoch |
  * u16 shards | u16 detail size | detail | lineage | boot known | u32 knows |
- * u8 size | client address | u8 size | peer address.
+ * u8 size | client address | u8 size | peer address |
+ * u8 n | n x {u32 node, boot}.
  * What stands behind the detail is missing in earlier releases' from some point
  * on, and they do not look behind what they know. Who does not know what the
  * cluster's data needs is not let in: it would apply entries otherwise than the
@@ -22,7 +23,7 @@
 #include "node/core/peer/lineage.h"
 #include "proto/codec/message.h"
 
-enum { HELLO_LEVEL = 1, HELLO_SHARDS_MAX = 64 };
+enum { HELLO_LEVEL = 1, HELLO_SHARDS_MAX = 64, HELLO_SIGHTINGS_MAX = 32 };
 
 /* What a release knows that not all do: bits of `knows`. */
 enum {
@@ -65,28 +66,30 @@ struct hello {
     uint32_t knows;
     /* As advertised; empty from a release without discovery.h. */
     char client_address[ADDRESS_MAX + 1], peer_address[ADDRESS_MAX + 1];
+    /* The last boots that the sender saw of third nodes; from level 7. */
+    unsigned n_sightings;
+    struct sighting {
+        uint32_t node;
+        struct boot boot;
+    } sightings[HELLO_SIGHTINGS_MAX];
 };
 
 void hello_encode(const struct hello *h, struct buf *out);
 /* BAD_MESSAGE, WRONG_VERSION */
 MUST_CHECK enum status hello_decode(struct slice bytes, struct hello *out);
 
-/* May `h`'s sender talk to node `self`? Remembers its boot if so; save `boots`
- * before it is let in. `own` is our directory's lineage: it becomes refused
- * when the sender has met a boot that it does not know (save it, and take part
- * no more), and who is refused talks to nobody. `*why` is static text.
+/* Is `h` from a member of the cluster, and meant for node `self`? A copy of a
+ * member passes too: see trust_check(). `*why` is static text.
  *
  * NOT_INITIALISED  we belong to no cluster
  * WRONG_CLUSTER    it belongs to another one
  * NOT_FOUND        it was removed: its id was given, and is not in the map;
  *                  or it was given up as lost
  * WRONG_VERSION    it does not know what the cluster's data needs
- * WRONG_NODE       wrong address, unknown node, another data directory, or a
- *                  older copy of it; or `own` is refused */
+ * WRONG_NODE       wrong address, unknown node, or another data directory */
 MUST_CHECK enum status hello_check(const struct hello *h,
                                    const struct cluster_map *map,
-                                   uint32_t self, struct lineage *own,
-                                   struct boots *boots, const char **why);
+                                   uint32_t self, const char **why);
 /* Does the cluster's data need something that is not in `knows`? NULL, or what;
  * static text. */
 const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map);

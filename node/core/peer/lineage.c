@@ -65,16 +65,18 @@ struct boot lineage_present(const struct lineage *l)
                          .refused = l->refused};
 }
 
-bool lineage_outdated(struct lineage *own, const struct boot *known)
+bool lineage_lacks(const struct lineage *l, const struct boot *known)
 {
-    if (own->refused || !known->count || known->decisions < own->decisions)
-        return false;
-    if (known->decisions == own->decisions && !known->refused &&
-        lineage_knows(own, known))
-        return false;
+    if (known->decisions != l->decisions)
+        return known->decisions > l->decisions;
+    return known->refused || !lineage_knows(l, known);
+}
+
+void lineage_refuse(struct lineage *own, const struct boot *known)
+{
     own->refused = true;
+    own->suspended = false;
     own->met = *known;
-    return true;
 }
 
 /* ---- as bytes ---- */
@@ -212,6 +214,38 @@ struct boot boots_last(const struct boots *b, uint32_t node)
     return m ? m->last : (struct boot){0};
 }
 
+bool boots_is_successor(const struct boots *b, uint32_t node,
+                        const struct lineage *l)
+{
+    struct boot last = boots_last(b, node);
+
+    return !lineage_lacks(l, &last);
+}
+
+const struct lineage *boots_lineage(const struct boots *b, uint32_t node)
+{
+    const struct met *m = find(b, node);
+
+    return m ? m->told : NULL;
+}
+
+void boots_note_accuser(struct boots *b, uint32_t node)
+{
+    struct met *m = find(b, node);
+
+    if (!m)
+        m = add(b, node);
+    m->accuses = true;
+}
+
+bool boots_has_accuser(const struct boots *b)
+{
+    for (unsigned i = 0; i < b->n; i++)
+        if (b->v[i].accuses)
+            return true;
+    return false;
+}
+
 /* Does `l` know the boot by its number, not just by a count that is old? */
 static bool descends(const struct lineage *l, const struct boot *b)
 {
@@ -245,6 +279,7 @@ static void remember(struct boots *b, struct met *m, const struct lineage *l)
                   now.number != m->last.number ||
                   now.decisions != m->last.decisions || m->last.refused;
     m->last = now;
+    m->accuses = false;
     if (!m->told)
         m->told = xmalloc(sizeof *m->told);
     *m->told = *l;
@@ -281,8 +316,7 @@ bool boots_meet(struct boots *b, uint32_t node, const struct lineage *l,
                "another copy is running";
         return false;
     }
-    if (l->decisions == m->last.decisions &&
-        (m->last.refused || !lineage_knows(l, &m->last))) {
+    if (lineage_lacks(l, &m->last)) {
         *why = m->last.refused
                    ? "two copies of the peer's data directory are running at "
                      "the same time"

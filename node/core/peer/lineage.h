@@ -9,8 +9,9 @@
  * tells them. Each node remembers durably the last boot that it met of every
  * other (struct boots), and tells that in its HELLO, too. A directory that does
  * not know this boot is not the one that was there: the other refuses it, and
- * it refuses itself, for good, until somebody decides. Counts alone would not
- * do: an older copy reaches any count by being started often enough.
+ * if it believes the other (trust.h), it refuses itself until an operator
+ * decides. Counts alone would not do: an older copy reaches any count by being
+ * started often enough.
  *
  * A copy can also be made of a node that runs. So a running node begins a new
  * boot, as far as this file goes, in each hour that brought writes, and says
@@ -20,7 +21,7 @@
  * other had met the second first, so is the first. A copy made of a running
  * directory descends from it, like a next boot: so who is still connected is
  * asked first, and shows by a new boot that it lives (greet.c). Should the copy
- * have got in all the same, the original refuses itself when it hears of it,
+ * have got in all the same, an original without a majority refuses itself,
  * and says so, which a process that has ended cannot do: then the copy is
  * refused as well.
  *
@@ -59,7 +60,10 @@ struct lineage {
     bool refused; /* others have met a boot that it does not know */
     /* Decided for, and its replicas have not got back everything yet. */
     bool doubtful;
-    struct boot met; /* with `refused`: that one */
+    /* It talks to no peer until an accusation is settled (trust.h). Not
+     * encoded: store it as `refused`, so that a restart does not lift it. */
+    bool suspended;
+    struct boot met; /* with `refused` or `suspended`: that one */
 };
 
 /* The next boot: `count` is above l->count; boots between the two were of a
@@ -91,6 +95,7 @@ struct boots {
         struct boot last;
         /* All that it said when it was let in last; not kept durably. */
         struct lineage *told;
+        bool accuses; /* see boots_note_accuser(); not durable */
     } *v;
     unsigned n, cap;
     bool changed; /* since the owner looked: keep it durably */
@@ -118,9 +123,18 @@ bool boots_overtaken(const struct boots *b, uint32_t node,
  * False: it must not be let in, and `*why` (static text) says why. */
 MUST_CHECK bool boots_meet(struct boots *b, uint32_t node,
                            const struct lineage *l, const char **why);
-/* Another node remembers `known` of us: does our own directory lack that? Then
- * it becomes refused (true, once): keep it durably, and take part no more. */
-MUST_CHECK bool lineage_outdated(struct lineage *own,
-                                 const struct boot *known);
+/* Does `l` continue from the last boot that was met of `node`? */
+bool boots_is_successor(const struct boots *b, uint32_t node,
+                        const struct lineage *l);
+/* The last lineage of `node` that this process accepted, or NULL. */
+const struct lineage *boots_lineage(const struct boots *b, uint32_t node);
+/* `node` counts as an accuser until boots_meet() accepts a process of it. */
+void boots_note_accuser(struct boots *b, uint32_t node);
+bool boots_has_accuser(const struct boots *b);
+
+/* Would a node that remembers `known` take `l` for a copy? */
+bool lineage_lacks(const struct lineage *l, const struct boot *known);
+/* Refuse our own directory, which lacks `known`. Save it, and stop serving. */
+void lineage_refuse(struct lineage *own, const struct boot *known);
 
 #endif

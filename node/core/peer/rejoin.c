@@ -80,6 +80,14 @@ void rejoin_before(struct shard *s, const struct event *e)
         note_tried(x, e->peer.node);
 }
 
+bool rejoin_is_over(const struct shard *s, instant now)
+{
+    const struct rejoin *x = &s->rejoin;
+
+    return x->started && instant_reached(now, end_of(x)) &&
+           instant_since(now, x->stepped).ms < REJOIN_AFTER_MS;
+}
+
 instant rejoin_wake_at(const struct shard *s)
 {
     return s->rejoin.waits ? end_of(&s->rejoin) : INSTANT_NEVER;

@@ -38,6 +38,8 @@ struct rejoin {
 void rejoin_before(struct shard *s, const struct event *e);
 /* Call when a link, the map or the time has changed. */
 void rejoin_review(struct shard *s);
+/* Has the latest check run its full time, with no pause since? */
+bool rejoin_is_over(const struct shard *s, instant now);
 /* When EVENT_TURN is needed. */
 instant rejoin_wake_at(const struct shard *s);
 

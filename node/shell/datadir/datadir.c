@@ -74,11 +74,13 @@ enum status datadir_save_map(struct datadir *d, const struct cluster_map *map)
 
 enum status datadir_save_lineage(struct datadir *d)
 {
+    struct lineage stored = d->lineage;
     struct buf b = {0};
     enum status st;
 
+    stored.refused |= stored.suspended;
     buf_grow(&b, FILE_HEADER_BYTES);
-    lineage_encode(&d->lineage, &b);
+    lineage_encode(&stored, &b);
     file_seal(&b, "COATLN", FILE_LEVEL);
     st = file_keep(d->path, "lineage", buf_slice(&b));
     buf_release(&b);

@@ -1,6 +1,6 @@
 /* greet.c - who we are, and who the others are: what HELLO says and teaches.
  *
- * node/core/peer/hello.h and lineage.h decide; here their memory is kept
+ * node/core/peer/trust.h and lineage.h decide; here their memory is kept
  * durably, and a refusal carried out. */
 #include "node/shell/peer/lanes.h"
 
@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/core/peer/rejoin.h"
+#include "node/core/vitals.h"
 #include "node/shell/datadir/removed.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/wal/disk.h"
@@ -95,17 +97,57 @@ static void refuse_ourselves(struct links *l, uint32_t told_by)
         close_lanes(l->v[i], "this node's data directory is refused");
 }
 
+/* A suspension has begun or ended, on a HELLO from `node`. */
+static void follow_suspension(struct links *l, uint32_t node)
+{
+    struct datadir *dir = &l->n->dir;
+
+    if (datadir_save_lineage(dir) != STATUS_OK)
+        log_error("suspension_not_saved", "path=%s/lineage", dir->path);
+    if (!dir->lineage.suspended) {
+        log_info("data_confirmed", "path=%s by_node=%u", dir->path, node);
+        return;
+    }
+    log_warn("data_disputed", "path=%s by_node=%u", dir->path, node);
+    l->accuser = node;
+    l->suspended_at = node_now();
+    for (unsigned i = 0; i < l->count; i++)
+        close_lanes(l->v[i], "this node's data directory is disputed");
+}
+
+struct trust greet_trust(struct links *l, uint32_t sender)
+{
+    const struct shard *s = l->n->loops[0].shard;
+    instant now = node_now();
+    struct trust t = {.map = greet_map(l), .self = l->n->id,
+                      .own = &l->n->dir.lineage, .boots = &l->boots,
+                      .settled = s && rejoin_is_over(s, now),
+                      .majority = s && vitals_reaches_majority(s)};
+
+    for (unsigned i = 0; i < l->count && t.n_connected < NODE_COUNT_MAX; i++) {
+        const struct lane *lane = &l->v[i]->lanes[CHANNEL_CONTROL];
+        if (lane->conn && !conn_closing(lane->conn))
+            t.connected[t.n_connected++] = l->v[i]->node;
+        else if (l->v[i]->node == sender)
+            t.searching =
+                instant_since(now, lane->since).ms < TRUST_SEARCH_MS &&
+                discovery_is_untried(l->discovery, sender, lane->since);
+    }
+    return t;
+}
+
 static enum status learn(struct links *l, const struct hello *h,
                          const char **why)
 {
-    struct node *n = l->n;
-    bool refused = n->dir.lineage.refused;
-    enum status st = hello_check(h, greet_map(l), n->id, &n->dir.lineage,
-                                 &l->boots, why);
+    const struct trust t = greet_trust(l, h->node);
+    bool refused = t.own->refused, suspended = t.own->suspended;
+    enum status st = trust_check(&t, h, why);
 
     save_boots(l);
-    if (!refused && n->dir.lineage.refused)
+    if (!refused && t.own->refused)
         refuse_ourselves(l, h->node);
+    else if (suspended != t.own->suspended)
+        follow_suspension(l, h->node);
     /* Its original has called: who is connected is a copy beside it. */
     if (boots_last(&l->boots, h->node).refused && link_of(l, h->node))
         close_lanes(link_of(l, h->node),
@@ -116,13 +158,10 @@ static enum status learn(struct links *l, const struct hello *h,
 /* Is it a node of this cluster, with its data directory? Learns nothing. */
 static bool is_member(const struct links *l, const struct hello *h)
 {
-    struct lineage own = l->n->dir.lineage;
-    struct boots boots = {0};
     const char *why;
-    enum status st = hello_check(h, greet_map(l), l->n->id, &own, &boots, &why);
 
-    boots_release(&boots);
-    return st == STATUS_OK;
+    return !h->lineage.refused &&
+           hello_check(h, greet_map(l), l->n->id, &why) == STATUS_OK;
 }
 
 /* Where a HELLO reaches the node soonest; NULL: it is not connected. One
@@ -190,7 +229,6 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
         .shards = (uint16_t)n->n_loops,
         .detail = slice_str(why),
         .lineage = n->dir.lineage,
-        .known = boots_last(&l->boots, to),
         .knows = HELLO_KNOWS,
     };
     struct frame_header h = {.type = type, .id = id,
@@ -202,6 +240,7 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
     memcpy(hello.directory, n->dir.directory, ID_BYTES);
     memcpy(hello.client_address, n->o.client_advertise, ADDRESS_MAX + 1);
     memcpy(hello.peer_address, n->o.peer_advertise, ADDRESS_MAX + 1);
+    trust_report(n->dir.map, &l->boots, &hello);
     hello_encode(&hello, &out);
     part = buf_slice(&out);
     if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
@@ -212,9 +251,9 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
 void greet_end_if_removed(struct links *l, const struct hello *h)
 {
     struct node *n = l->n;
+    const struct trust t = greet_trust(l, h->node);
 
-    if (h->status == STATUS_NOT_FOUND && h->to == n->id &&
-        !memcmp(h->cluster, n->dir.cluster, ID_BYTES)) {
+    if (trust_removal(&t, h)) {
         /* It must not serve while it stops. */
         const struct event e = {.type = EVENT_REFUSED, .now = node_now(),
                                 .refused.removed = true};
@@ -258,11 +297,17 @@ static void mark(struct links *l, struct lane *asked)
 void greet_tick(struct links *l)
 {
     enum { MARK_MS = FAILPOINT_SCALE > 1 ? 1000 : 3600 * 1000 };
+    struct lineage *own = &l->n->dir.lineage;
 
     save_boots(l); /* if that has failed */
+    if (own->suspended &&
+        instant_since(node_now(), l->suspended_at).ms >= TRUST_SUSPEND_MS) {
+        lineage_refuse(own, &own->met);
+        refuse_ourselves(l, l->accuser);
+    }
     if (instant_since(node_now(), l->marked_at).ms >= MARK_MS &&
         disk_syncs(l->n->disk) != l->marked_syncs &&
-        !l->n->dir.lineage.refused && !l->stopping)
+        !own->refused && !l->stopping)
         mark(l, NULL);
 }
 

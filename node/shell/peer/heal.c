@@ -31,15 +31,16 @@ bool heal_is_cut_off(const struct links *l)
     return !shard_leads(s, 0) && !(link && link->lanes[CHANNEL_CONTROL].conn);
 }
 
-bool heal_wants(const struct links *l, const struct hello *h)
+bool heal_wants(struct links *l, const struct hello *h)
 {
     const struct cluster_map *map = greet_map(l);
+    const struct trust t = greet_trust(l, h->node);
 
     if (!h->node || memcmp(h->cluster, l->n->dir.cluster, ID_BYTES))
         return false;
     if (has_lost_map(l->n))
         return true;
-    return map && !l->stopping && !l->n->dir.lineage.refused &&
+    return map && !l->stopping && trust_map(&t, h) &&
            h->to == l->n->id && h->node >= map->next_node &&
            h->map_epoch > map->epoch && heal_is_cut_off(l);
 }

@@ -11,7 +11,7 @@
 #include <sys/queue.h>
 
 #include "node/core/peer/discovery.h"
-#include "node/core/peer/hello.h"
+#include "node/core/peer/trust.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/send_limit.h"
 #include "node/shell/post.h"
@@ -72,6 +72,8 @@ struct links {
     unsigned full;          /* lanes that are */
     uint64_t marked_syncs;  /* of the log, when the last boot began */
     instant marked_at;
+    instant suspended_at;   /* see lineage.suspended */
+    uint32_t accuser;       /* the node that caused the suspension */
     bool redial;            /* a lane has changed: see to it at the next tick */
     bool stopping;
 };
@@ -94,6 +96,8 @@ const struct cluster_map *greet_map(const struct links *l);
 void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
                uint32_t to, enum channel channel, enum status status,
                const char *why);
+/* The facts by which to judge a HELLO from `sender`. */
+struct trust greet_trust(struct links *l, uint32_t sender);
 /* May it talk to us? What this taught us is durable before anybody acts on it:
  * it may be that we are refused. `*why` is static text. */
 MUST_CHECK enum status greet_check(struct links *l, const struct hello *h,
@@ -133,7 +137,7 @@ void locate_stop(struct links *l);
 /* True without a connection to the meta group's leader. */
 bool heal_is_cut_off(const struct links *l);
 /* Has the speaker a cluster map that this node lacks and gets no other way? */
-bool heal_wants(const struct links *l, const struct hello *h);
+bool heal_wants(struct links *l, const struct hello *h);
 /* `node`, which has said that hello, shall bring it. */
 void heal_ask(struct accepted *a, uint32_t node);
 /* Who was asked, and is in our map by now, is to call again. */

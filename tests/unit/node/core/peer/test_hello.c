@@ -1,7 +1,7 @@
 /* test_hello.c - the handshake between nodes: each refusal. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "node/core/peer/hello.h"
+#include "node/core/peer/trust.h"
 #include "tests/unit/proto/map_sample.h"
 
 static struct hello hello_of(const struct cluster_map *map, uint32_t node,
@@ -125,9 +125,11 @@ struct checking {
 static void check(struct checking *c, const struct hello *h,
                   const struct cluster_map *map, enum status want)
 {
+    const struct trust t = {.map = map, .self = 1, .own = &c->own,
+                            .boots = &c->boots};
+
     c->why = NULL;
-    assert_int_equal(hello_check(h, map, 1, &c->own, &c->boots, &c->why),
-                     want);
+    assert_int_equal(trust_check(&t, h, &c->why), want);
     assert_non_null(c->why);
     assert_true((want == STATUS_OK) == !c->why[0]);
 }

@@ -37,7 +37,10 @@ static bool told(struct lineage *l, const struct boots *b)
 {
     struct boot known = boots_last(b, NODE);
 
-    return lineage_outdated(l, &known);
+    if (!lineage_lacks(l, &known))
+        return false;
+    lineage_refuse(l, &known);
+    return true;
 }
 
 /* Would break: a node that restarts would be locked out. */

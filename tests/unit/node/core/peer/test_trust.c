@@ -1,0 +1,282 @@
+/* test_trust.c - a cluster of three meets copies of its nodes. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/peer/trust.h"
+#include "proto/base/rng.h"
+#include "tests/unit/proto/map_sample.h"
+
+struct process {
+    struct trust trust;
+    struct lineage lineage;
+    struct boots boots;
+    bool moved;
+};
+
+static struct cluster_map *map;
+static struct process real[4], copy[4]; /* by node ID */
+static uint64_t last_number;
+
+/* Start `p` on the directory of `from`, which may be its own. */
+static void start(struct process *p, const struct process *from)
+{
+    struct buf file = {0};
+
+    boots_encode(&from->boots, &file);
+    boots_release(&p->boots);
+    assert_true(boots_decode(&p->boots, buf_slice(&file)));
+    buf_release(&file);
+    p->lineage = from->lineage;
+    p->lineage.starts++;
+    lineage_boot(&p->lineage, p->lineage.count + 1, ++last_number);
+    p->trust = (struct trust){.map = map, .self = from->trust.self,
+                              .own = &p->lineage, .boots = &p->boots};
+}
+
+static struct hello hello_of(const struct process *from, uint32_t to)
+{
+    const struct map_node *row = map_node_find(map, from->trust.self);
+    struct hello h = {.level = HELLO_LEVEL, .node = row->id, .to = to,
+                      .shards = 1, .knows = HELLO_KNOWS,
+                      .lineage = from->lineage, .peer_address = "new:1"};
+    struct buf wire = {0};
+
+    memcpy(h.cluster, map->cluster, ID_BYTES);
+    memcpy(h.directory, row->directory, ID_BYTES);
+    if (!from->moved)
+        memcpy(h.peer_address, row->peer_address, sizeof h.peer_address);
+    trust_report(map, &from->boots, &h);
+    hello_encode(&h, &wire);
+    assert_int_equal(hello_decode(buf_slice(&wire), &h), STATUS_OK);
+    buf_release(&wire);
+    h.detail = slice_str("");
+    return h;
+}
+
+static enum status greet(const struct process *from, struct process *to)
+{
+    const struct hello h = hello_of(from, to->trust.self);
+    const char *why;
+
+    return trust_check(&to->trust, &h, &why);
+}
+
+/* Exactly the nodes in the bit set `up` are connected to each other. */
+static void serve(struct process *side, unsigned up)
+{
+    for (uint32_t i = 1; i <= 3; i++) {
+        struct trust *t = &side[i].trust;
+        t->n_connected = 0;
+        for (uint32_t k = 1; k <= 3; k++) {
+            if (k == i || !(up >> i & up >> k & 1))
+                continue;
+            assert_int_equal(greet(&side[k], &side[i]), STATUS_OK);
+            t->connected[t->n_connected++] = k;
+        }
+        t->settled = t->majority = t->n_connected > 0;
+    }
+}
+
+enum { N1 = 2, N2 = 4, N3 = 8, ALL = N1 | N2 | N3 };
+
+static int setup(void **state UNUSED)
+{
+    map = sample_map(3, 1, 3);
+    map_activate(map);
+    for (uint32_t i = 1; i <= 3; i++) {
+        real[i] = (struct process){.trust.self = i};
+        copy[i] = (struct process){.moved = true};
+        start(&real[i], &real[i]);
+    }
+    serve(real, ALL);
+    for (uint32_t i = 1; i <= 3; i++)
+        start(&copy[i], &real[i]);
+    return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+    for (unsigned i = 1; i <= 3; i++) {
+        boots_release(&real[i].boots);
+        boots_release(&copy[i].boots);
+    }
+    map_free(map);
+    return 0;
+}
+
+static void restart_some(struct process *side, struct rng *rng)
+{
+    static const unsigned times[] = {0, 0, 1, 2, LINEAGE_BOOTS_MAX + 9};
+
+    for (unsigned i = 1; i <= 3; i++)
+        for (unsigned n = times[rng_next(rng) % ARRAY_LEN(times)]; n; n--)
+            start(&side[i], &side[i]);
+}
+
+static void meet_a_clone(struct rng *rng)
+{
+    static const unsigned sets[] = {ALL, N1 | N2, N1 | N3, N2 | N3};
+    unsigned up = sets[rng_next(rng) % 4], copied = sets[rng_next(rng) % 4];
+
+    for (unsigned i = 1; i <= 3; i++) {
+        copy[i].lineage.decisions = rng_next(rng) % 4 == 0;
+        copy[i].moved = up != ALL || rng_next(rng) % 2;
+    }
+    restart_some(copy, rng);
+    serve(copy, copied);
+    if (rng_next(rng) % 2) {
+        restart_some(real, rng);
+        serve(real, ALL);
+    }
+    serve(real, up);
+    for (uint32_t i = 0; i < 9; i++) {
+        uint32_t from = 1 + i / 3, to = 1 + i % 3;
+        struct hello h = hello_of(&copy[from], to);
+        if (!(copied >> from & up >> to & 1))
+            continue;
+        h.status = STATUS_NOT_FOUND;
+        assert_false(trust_removal(&real[to].trust, &h));
+        /* Boots older than a lineage cannot be compared. */
+        if (greet(&copy[from], &real[to]) == STATUS_OK)
+            assert_true(!(up >> from & 1) &&
+                        MAX_OF(real[to].lineage.count,
+                               real[6 - from - to].lineage.count) >
+                            LINEAGE_BOOTS_MAX);
+    }
+    serve(real, up);
+}
+
+/* Would break: a rehearsal on disk snapshots would stop production. */
+static void no_clone_stops_a_serving_majority(void **state)
+{
+    for (uint64_t seed = 1; seed <= 500; seed++) {
+        struct rng rng;
+        rng_init(&rng, seed);
+        meet_a_clone(&rng);
+        teardown(state);
+        setup(state);
+    }
+}
+
+/* Would break: a restart would be fatal if a clone dialed first. */
+static void a_starting_node_waits_for_the_originals(void **state UNUSED)
+{
+    serve(copy, ALL);
+    start(&real[1], &real[1]);
+    assert_int_equal(greet(&copy[2], &real[1]), STATUS_BUSY);
+    assert_int_equal(greet(&copy[3], &real[1]), STATUS_BUSY);
+    assert_int_equal(greet(&real[2], &real[1]), STATUS_BUSY);
+    assert_int_equal(greet(&copy[2], &real[1]), STATUS_WRONG_NODE);
+    assert_int_equal(greet(&real[3], &real[1]), STATUS_OK);
+    serve(real, ALL);
+}
+
+/* Would break: a starting node would take a copy for its running original. */
+static void the_address_in_the_map_is_tried_first(void **state UNUSED)
+{
+    start(&real[1], &real[1]);
+    real[1].trust.searching = true;
+    assert_int_equal(greet(&copy[2], &real[1]), STATUS_BUSY);
+    assert_int_equal(greet(&real[2], &real[1]), STATUS_OK);
+    real[1].trust.searching = false;
+    assert_int_equal(greet(&copy[3], &real[1]), STATUS_OK);
+}
+
+/* Would break: an isolated node that has met copies would stop the others. */
+static void a_misled_member_stops_no_majority(void **state UNUSED)
+{
+    serve(real, N1 | N2);
+    for (unsigned i = 1; i <= 2; i++) {
+        assert_int_equal(greet(&copy[i], &real[3]), STATUS_OK);
+        assert_int_equal(greet(&real[3], &real[i]), STATUS_WRONG_NODE);
+    }
+    serve(real, N1 | N2);
+}
+
+/* Node 1 goes back to before a start that only node 2 has seen. */
+static void roll_back(void)
+{
+    start(&real[1], &real[1]);
+    serve(real, N1 | N2);
+    start(&real[1], &copy[1]);
+}
+
+/* Would break: it would go on voting with the node that was away. */
+static void a_witness_stops_a_rolled_back_node(void **state UNUSED)
+{
+    roll_back();
+    serve(real, N1 | N3);
+    assert_int_equal(greet(&real[2], &real[1]), STATUS_WRONG_NODE);
+    assert_true(real[1].lineage.refused);
+}
+
+/* Would break: the same, after a change of addresses. */
+static void a_moved_witness_isolates_a_rolled_back_node(void **state UNUSED)
+{
+    roll_back();
+    real[2].moved = true;
+    assert_int_equal(greet(&real[2], &real[1]), STATUS_BUSY);
+    assert_int_equal(greet(&real[3], &real[1]), STATUS_BUSY);
+    assert_true(real[1].lineage.suspended);
+    map->groups[1].n_replicas = 1; /* isolation would not stop this group */
+    map->groups[1].replicas[0].node = 1;
+    assert_int_equal(greet(&real[2], &real[1]), STATUS_WRONG_NODE);
+    assert_true(real[1].lineage.refused);
+}
+
+/* Would break: a removed node would run on. */
+static void a_member_is_believed_about_a_removal(void **state UNUSED)
+{
+    struct hello h = hello_of(&real[2], 1);
+
+    assert_false(trust_removal(&real[1].trust, &h));
+    h.status = STATUS_NOT_FOUND;
+    assert_true(trust_removal(&real[1].trust, &h));
+    h.node = 4;
+    assert_false(trust_removal(&real[1].trust, &h));
+    start(&real[1], &real[1]);
+    assert_true(trust_removal(&real[1].trust, &h));
+}
+
+/* Would break: a node that was added to a clone would spread its map. */
+static void no_map_is_taken_from_a_clone(void **state UNUSED)
+{
+    struct hello h = hello_of(&real[3], 1);
+
+    assert_true(trust_map(&real[1].trust, &h));
+    serve(copy, N2 | N3);
+    h = hello_of(&copy[3], 1);
+    assert_false(trust_map(&real[1].trust, &h));
+    serve(copy, ALL);
+    start(&real[1], &real[1]);
+    h = hello_of(&copy[3], 1);
+    assert_false(trust_map(&real[1].trust, &h));
+}
+
+static void sightings_wait_for_level_7_and_are_bounded(void **state UNUSED)
+{
+    const char *why;
+
+    for (uint32_t node = 4; node < 100; node++)
+        assert_true(boots_meet(&real[1].boots, node, &real[2].lineage, &why));
+    assert_int_equal(hello_of(&real[1], 2).n_sightings, HELLO_SIGHTINGS_MAX);
+    map->level = 6;
+    assert_int_equal(hello_of(&real[1], 2).n_sightings, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        T(no_clone_stops_a_serving_majority),
+        T(a_starting_node_waits_for_the_originals),
+        T(the_address_in_the_map_is_tried_first),
+        T(a_misled_member_stops_no_majority),
+        T(a_witness_stops_a_rolled_back_node),
+        T(a_moved_witness_isolates_a_rolled_back_node),
+        T(a_member_is_believed_about_a_removal),
+        T(no_map_is_taken_from_a_clone),
+        T(sightings_wait_for_level_7_and_are_bounded),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
