@@ -26,11 +26,11 @@ coat_unit_tests(
   budget effects placement shard_lookup
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check
-  control/leader_spread control/space
+  control/leader_spread control/space control/succession
   jobs/eviction/eviction_plan jobs/members_next
   move/move_message move/move_pages
   order/chains order/deferred
-  peer/discovery peer/hello peer/lineage peer/peer_item
+  peer/discovery peer/hello peer/lineage peer/peer_item peer/trust
   replica/clock replica/proposals replica/reads replica/term_table
   request/forwards request/rounds
   watch/key_events watch/recent watch/watch_index
