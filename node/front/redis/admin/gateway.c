@@ -61,7 +61,8 @@ static bool changes_connection(const struct redis_command *what,
 static bool has_effects(const struct redis_command *what)
 {
     return !only_reads(what) && !is_of_events(what) &&
-           !is_of_transactions(what) && what->now != redis_cluster;
+           !is_of_transactions(what) && what->now != redis_cluster &&
+           what->now != redis_select;
 }
 
 static enum redis_gateway_plan plan_of(struct loop *l,

@@ -80,7 +80,8 @@ static struct told *ask_keyed(uint8_t name)
 {
     struct sim_node *n = leader_of(X);
     struct request q = {
-        .from = {.conn = UINT64_C(1) << 32 | (FIRST_PLACE + 2), .id = n_asked},
+        .from = {.conn = UINT64_C(1) << 32 | (FIRST_PLACE + 2u + name),
+                 .id = n_asked},
         .operation = increments(1),
         .session = {.client = KEYED_PREFIX, .sequence = 1,
                     .not_after = shard_clock(coordinating()) + 60000},
