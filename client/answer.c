@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/coatcheck.h"
+#include "proto/call/call_level.h"
 
 static enum coat_answer_kind kind_of(enum answer_kind kind)
 {
@@ -29,6 +30,15 @@ static enum coat_answer_kind kind_of(enum answer_kind kind)
     return kinds[kind];
 }
 
+static bool read_item(struct reader *r, struct answer_item *item)
+{
+    if (answer_read(r, item) != STATUS_OK)
+        return false;
+    if (item->kind == ANSWER_ERROR)
+        item->bytes = call_error_explained(item->bytes);
+    return true;
+}
+
 /* Gives the place behind its text. */
 static uint8_t *fill(struct coat_answer *a, const struct answer_item *item,
                      uint8_t *text)
@@ -50,7 +60,7 @@ struct coat_answer *coat_answer_of(struct coat_bytes value)
     struct reader r = reader_of(bytes);
     /* At each depth the next item to be filled, and the end of its list. */
     size_t next[ANSWER_DEPTH_MAX + 1] = {0}, end[ANSWER_DEPTH_MAX + 1] = {1};
-    size_t n = 0, used = 1;
+    size_t n = 0, used = 1, text_bytes = 0;
     struct answer_item item;
     struct coat_answer *all;
     unsigned depth = 0;
@@ -58,12 +68,11 @@ struct coat_answer *coat_answer_of(struct coat_bytes value)
 
     if (!answer_is_whole(bytes))
         return NULL;
-    while (answer_read(&r, &item) == STATUS_OK)
-        n++;
-    /* Each text's size takes more of `value` than its NUL does here. */
-    all = xmalloc(n * sizeof *all + bytes.size);
+    for (; read_item(&r, &item); n++)
+        text_bytes += item.bytes.size + 1;
+    all = xmalloc(n * sizeof *all + text_bytes);
     text = (uint8_t *)(all + n);
-    for (r = reader_of(bytes); answer_read(&r, &item) == STATUS_OK;) {
+    for (r = reader_of(bytes); read_item(&r, &item);) {
         struct coat_answer *a;
         while (depth && next[depth] == end[depth])
             depth--;

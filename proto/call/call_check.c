@@ -264,6 +264,8 @@ static unsigned level_of_call(const struct operation *o)
 
     if (!kind)
         return LEVEL_OF_CALLS;
+    if (call_adds_long_member(o))
+        return LEVEL_OF_LONG_MEMBERS;
     return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS
                                          : call_kind_level(kind);
 }

@@ -80,3 +80,31 @@ unsigned call_words_level(const struct call_words *w)
 {
     return call_new_option(w) ? LEVEL_OF_NEW_OPTIONS : call_kind_level(w->kind);
 }
+
+bool call_adds_long_member(const struct operation *o)
+{
+    const struct call_kind *k = call_kind_of(o);
+    struct reader r = reader_of(o->value);
+
+    if (o->value.size <= CALL_SHORT_MEMBER_MAX || !k ||
+        (k->number != CALL_ZADD && k->number != CALL_ZINCRBY &&
+         k->number != CALL_GEOADD))
+        return false;
+    reader_bytes(&r, reader_u32(&r)); /* the key */
+    while (reader_left(&r) && !r.failed) {
+        struct slice word = reader_bytes(&r, reader_u32(&r));
+        if (call_word_is(word, "XX")) /* if it is a member, the log refuses */
+            return false;
+        if (word.size > CALL_SHORT_MEMBER_MAX)
+            return true;
+    }
+    return false;
+}
+
+struct slice call_error_explained(struct slice error)
+{
+    if (!slice_equal(error, slice_str(CALL_LONG_MEMBER_ERROR)))
+        return error;
+    return slice_str(CALL_LONG_MEMBER_ERROR " below feature level 7: upgrade "
+                     "all nodes, then run `coatcheck upgrade`");
+}

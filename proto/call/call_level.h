@@ -1,6 +1,6 @@
-/* call_level.h - options that feature level 6 added to calls of level 5.
+/* call_level.h - what later feature levels added to calls of level 5.
  *
- * A node of level 5 logs such a call unchecked, and every replica must then
+ * A node of level 5 logs an option of level 6 unchecked, and every replica must
  * reject it as that node does. So call_encode() marks a call that uses a new
  * option with CALL_NEW_OPTION, which requires level 6, and call_decode() hides
  * the option of a call without the mark. A logged call thus means the same to
@@ -23,5 +23,23 @@ uint32_t call_new_option(const struct call_words *w);
 void call_hide_new_option(struct call_words *w, struct buf *room);
 /* The feature level that it needs, with its options. */
 unsigned call_words_level(const struct call_words *w);
+
+/* ---- long members of sorted sets ----
+ *
+ * They can come from stored data, so the mark that allows them is the level of
+ * the log entry (node/machine/command.h). */
+
+enum { LEVEL_OF_LONG_MEMBERS = 7, CALL_SHORT_MEMBER_MAX = 4096 };
+
+/* The result of a logged call below that level. Replicas of all releases cache
+ * these bytes, so they cannot change. */
+#define CALL_LONG_MEMBER_ERROR                                                 \
+    "ERR a member of a sorted set has at most 4096 bytes"
+
+/* Do the arguments of this encoded call add a long member? */
+bool call_adds_long_member(const struct operation *o);
+/* What a client is shown for a call's error: `error`, or a static text that
+ * also names the remedy. */
+struct slice call_error_explained(struct slice error);
 
 #endif

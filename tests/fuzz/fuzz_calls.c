@@ -115,7 +115,7 @@ struct model {
     struct shelf *shelf; /* it is the key "" there */
 };
 
-enum { MODEL_TYPES = 4, MODEL_COUNTS = 32 };
+enum { MODEL_TYPES = 4, MODEL_COUNTS = 32, TIED_MEMBERS = 24 };
 static struct model models[2 * MODEL_TYPES * MODEL_COUNTS];
 
 /* Hashes, sets, sorted sets and lists; streams have their own ids. */
@@ -129,6 +129,9 @@ static void fill(struct call *c, void *arg)
         struct element e = {.value = long_word(i % 8 ? i % 5 : f->size),
                             .score = i % 50};
         e.name = slice_of(name, (size_t)snprintf(name, sizeof name, "%u", i));
+        if (f->type == LAYOUT_TYPE_ZSET && f->size > CELL_INLINE_MAX &&
+            i < TIED_MEMBERS) /* short and long ones that any_word() makes */
+            e = (struct element){long_word(4000 + (size_t)20 * i), .score = 1};
         if (f->type == LAYOUT_TYPE_LIST)
             collection_insert(k, i, e.value);
         else

@@ -214,8 +214,8 @@ def a_file_is_verified_before_anything_is_written():
         load(c, "-", stdin=good.replace(b"value", b"VALUE"), code=2,
              says="checksum is wrong")
         run(theirs, [["SETRANGE", "huge", 16 << 20, "x"],
-                     ["ZADD", "wide", 2, "m" * 5000,
-                      *flat((3, i) for i in range(1500))],
+                     *[["XADD", "wide", "*", "f", i] for i in range(1500)],
+                     ["XGROUP", "CREATE", "wide", "g" * 2001, 0],
                      ["SELECT", 17], ["SET", "high", 1]])
         path = save(real)
         said = load(c, path, code=4, says="3 of its records").err

@@ -135,12 +135,13 @@ def contents(real, keys=ALL_KEYS):
             for words in ([name, key, *more], ["PEXPIRETIME", key])]
 
 
-def compare(database, seeds, rounds, package=REDIS_7, patterns=PATTERNS):
+def compare(database, seeds, rounds, package=REDIS_7, patterns=PATTERNS,
+            grammar_type=Grammar):
     c = shared_cluster()
     with RealRedis(package) as server:
         for seed in seeds:
             ours = Kinds(c.nodes[1 + seed % 3].redis_port)
-            real, grammar = Kinds(server.port), Grammar(seed, patterns)
+            real, grammar = Kinds(server.port), grammar_type(seed, patterns)
             for r in ours, real:
                 r.pipeline([["HELLO", 2 + seed % 2], ["SELECT", database],
                             ["FLUSHDB"]])

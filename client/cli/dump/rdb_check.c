@@ -20,6 +20,7 @@ struct check {
     struct progress progress;
     uint64_t keys, libraries, problems;
     uint64_t elements, bytes; /* of the current key */
+    bool long_members;
     uint64_t counts[DATABASES_LISTED + 1][RDB_TYPES][COUNTS];
 };
 
@@ -29,6 +30,7 @@ static bool count_item(void *arg, const struct rdb_item *item)
 
     c->elements += item->kind == RDB_ITEM_ELEMENT;
     c->bytes += item->name.size + item->value.size;
+    c->long_members |= rdb_is_long_member(&c->in->file, item);
     return true;
 }
 
@@ -141,7 +143,8 @@ static int judge(const struct check *c, struct rdb_summary *out)
     const struct rdb_input *in = c->in;
     unsigned databases = 0;
 
-    *out = (struct rdb_summary){.checksum = in->file.checksum};
+    *out = (struct rdb_summary){.checksum = in->file.checksum,
+                                .long_members = c->long_members};
     for (unsigned database = 0; database <= DATABASES_LISTED; database++) {
         uint64_t keys = 0;
 

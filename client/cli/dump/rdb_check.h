@@ -8,6 +8,7 @@
 struct rdb_summary {
     uint64_t checksum;
     uint32_t databases; /* a bit for each of 0 to 15 that has keys to write */
+    bool long_members;  /* a sorted set needs feature level 7 */
 };
 
 /* Reports everything that cannot be loaded, and with --dry-run the contents.

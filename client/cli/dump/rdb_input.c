@@ -11,12 +11,12 @@
 
 #include "client/cli/file/temp_file.h"
 #include "client/cli/words.h"
+#include "proto/call/call_level.h"
 #include "proto/op/operation.h"
 #include "proto/rdb/rdb_writer.h"
 
 enum {
     /* As in node/machine. */
-    ZSET_MEMBER_MAX = 4096,
     GROUP_OR_CONSUMER_MAX = 2000,
     LIBRARY_CODE_MAX = 1 << 20,
 
@@ -176,13 +176,21 @@ bool rdb_input_next(struct rdb_input *in)
     return true;
 }
 
-static const char *item_misfit(const struct rdb_file *f,
+bool rdb_is_long_member(const struct rdb_file *f, const struct rdb_item *item)
+{
+    return rdb_type_of(f->code) == RDB_ZSET &&
+           item->name.size > CALL_SHORT_MEMBER_MAX;
+}
+
+static const char *item_misfit(const struct rdb_input *in,
                                const struct rdb_item *item)
 {
+    const struct rdb_file *f = &in->file;
     enum rdb_type type = rdb_type_of(f->code);
 
-    if (type == RDB_ZSET && item->name.size > ZSET_MEMBER_MAX)
-        return "it is a sorted set with a member of more than 4 KiB";
+    if (in->short_members && rdb_is_long_member(f, item))
+        return "it is a sorted set with a member of more than 4 KiB, which "
+               "needs `coatcheck upgrade`";
     if (type == RDB_STREAM && item->name.size > GROUP_OR_CONSUMER_MAX)
         return "a group or consumer has a name of more than 2,000 bytes";
     if (type != RDB_STRING &&
@@ -196,7 +204,7 @@ static bool check_item(void *arg, const struct rdb_item *item)
 {
     struct rdb_input *in = arg;
 
-    in->file.parser.unsupported = item_misfit(&in->file, item);
+    in->file.parser.unsupported = item_misfit(in, item);
     return in->file.parser.unsupported || in->visit(in->arg, item);
 }
 

@@ -23,6 +23,7 @@ struct rdb_input {
     struct rdb_file file;
     bool in_key;  /* a value is being read */
     bool expired; /* the current key, and --past was not given */
+    bool short_members; /* the cluster is known to be below level 7 */
 
     rdb_visit *visit;
     void *arg;
@@ -41,6 +42,9 @@ void rdb_input_close(struct rdb_input *in);
 MUST_CHECK bool rdb_input_next(struct rdb_input *in);
 MUST_CHECK bool rdb_input_value(struct rdb_input *in, rdb_visit *visit,
                                 void *arg);
+
+/* Is this item of the current value a sorted-set member above 4 KiB? */
+bool rdb_is_long_member(const struct rdb_file *f, const struct rdb_item *item);
 
 /* The keyspace of a database; NULL: it has none. May point to `room`. */
 const char *rdb_input_keyspace(const struct rdb_input *in, uint64_t database,

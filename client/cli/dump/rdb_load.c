@@ -17,7 +17,7 @@
 #include "client/cli/dump/rdb_check.h"
 #include "client/cli/progress.h"
 #include "client/engine/engine.h"
-#include "proto/call/calls.h"
+#include "proto/call/call_level.h"
 #include "proto/rdb/rdb_writer.h"
 
 enum {
@@ -542,6 +542,19 @@ static int connect_client(struct load *l)
     return code;
 }
 
+/* The first pass ran without a cluster. Repeat it if this one accepts less. */
+static int check_for_level(struct load *l)
+{
+    int code;
+
+    if (!l->summary.long_members ||
+        l->client->routes.map->level >= LEVEL_OF_LONG_MEMBERS)
+        return EXIT_DONE;
+    l->in.short_members = true;
+    code = rdb_check(&l->in, &l->summary);
+    return code ? code : rdb_input_rewind(&l->in);
+}
+
 static int second_pass(struct load *l)
 {
     int code;
@@ -552,6 +565,8 @@ static int second_pass(struct load *l)
     code = rdb_input_rewind(&l->in);
     if (!code)
         code = connect_client(l);
+    if (!code)
+        code = check_for_level(l);
     if (!code)
         code = checkpoint_start(l);
     if (!code)

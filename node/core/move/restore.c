@@ -101,10 +101,15 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
                "the backup contains Redis data types: upgrade all nodes first",
                fx);
     else if (s->map->level < SINCE_6 &&
-             copy_has_field_deadlines(buf_slice(&value)))
+             copy_has_flag(buf_slice(&value), LAYOUT_FIELD_DEADLINES))
         answer(s, q, STATUS_WRONG_VERSION,
                "the backup contains hash fields that expire: upgrade all nodes "
                "first", fx);
+    else if (s->map->level < SINCE_7 &&
+             copy_has_flag(buf_slice(&value), LAYOUT_LONG_MEMBERS))
+        answer(s, q, STATUS_WRONG_VERSION,
+               "the backup contains a sorted set with members above 4 KiB: "
+               "upgrade all nodes, then run `coatcheck upgrade`", fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);

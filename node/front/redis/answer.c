@@ -1,6 +1,7 @@
 /* answer.c - see answer.h. */
 #include "node/front/redis/answer.h"
 
+#include "proto/call/call_level.h"
 #include "rpc/text/resp.h"
 
 enum { FORMAT_BYTES = 4 }; /* "txt:" */
@@ -76,7 +77,7 @@ static void write_item(struct buf *out, unsigned protocol,
         line(out, '+', item->bytes);
         break;
     case ANSWER_ERROR:
-        resp_error(out, item->bytes);
+        resp_error(out, call_error_explained(item->bytes));
         break;
     case ANSWER_BIG:
         line_or_bulk(out, protocol, '(', item->bytes);

@@ -29,8 +29,9 @@ typedef bool collection_visit(void *arg, const struct element *e);
 typedef bool collection_before(const void *arg, const struct element *e);
 
 enum {
-    /* Bytes of a name that orders: in a sorted set or a stream. */
+    /* Bytes of a name that orders, in a cell of a sorted set or a stream. */
     COLLECTION_MEMBER_MAX = 4096,
+    CELL_PREFIX_BYTES = 256, /* that a cell has of a longer member */
     CELL_INLINE_MAX = 1024, /* in a tree, other names and values that are
                                longer are apart */
     CELL_APART_BYTES = 8,
@@ -126,6 +127,21 @@ static inline int element_compare(const struct element *a,
     if (a->score != b->score)
         return a->score < b->score ? -1 : 1;
     return slice_compare(a->name, b->name);
+}
+
+/* A position in a sorted set: just before a member, which need not exist. */
+struct member_bound {
+    struct slice name;
+    const double *score; /* NULL: only names are compared */
+    bool after;          /* just after it instead */
+};
+
+static inline int member_compare(const struct element *e,
+                                 const struct member_bound *b)
+{
+    if (b->score && e->score != *b->score)
+        return e->score < *b->score ? -1 : 1;
+    return slice_compare(e->name, b->name);
 }
 
 #endif

@@ -7,9 +7,13 @@
 #include "node/machine/collection/packed.h"
 #include "node/machine/collection/paged.h"
 #include "proto/base/planted.h"
+#include "proto/call/call_level.h"
+
+static_assert((int)COLLECTION_MEMBER_MAX == CALL_SHORT_MEMBER_MAX, "one limit");
 
 enum {
     FORMAT = 1,
+    MOVED_BYTES_MAX = 8 << 20, /* to a new tree, instead of a cut */
     FRONT_MAX =
         LAYOUT_FIELDS_BYTES + LAYOUT_TREE_HEAD_BYTES + 2 + COLLECTION_NOTE_MAX,
 };
@@ -119,6 +123,8 @@ static enum status load(struct collection *k, const struct held *h)
         k->paged = paged_load(k->call, h->type, &head, rest);
     else if (!packed_load(&k->packed, &head, rest))
         return STATUS_CORRUPT;
+    if (k->paged)
+        k->paged->long_members = h->flags & LAYOUT_LONG_MEMBERS;
     return STATUS_OK;
 }
 
@@ -211,6 +217,7 @@ static void write_record(struct collection *k, struct field_bounds fields)
     size += k->note.size;
     if (k->paged) {
         h.flags |= LAYOUT_TREE;
+        h.flags |= k->paged->long_members ? LAYOUT_LONG_MEMBERS : 0;
         h.body = slice_of(body, size + paged_save(k->paged, body + size));
     } else {
         h.body = packed_body(&k->packed, slice_of(body, size));
@@ -316,7 +323,7 @@ static bool append(void *arg, const struct element *e)
     if (p->type == LAYOUT_TYPE_LIST)
         paged_insert(p, p->ordered->count, false, e->value);
     else if (e->name.size <= COLLECTION_MEMBER_MAX ||
-             p->ordered->order == TREE_BY_HASH)
+             p->type != LAYOUT_TYPE_STREAM)
         paged_put(p, e);
     else /* it was apart, where none is */
         pager_damaged(&p->pager);
@@ -343,7 +350,7 @@ static bool unpack(struct collection *k)
  * Each member of a sorted set that goes costs a page of the other tree. */
 static bool is_mostly_cut(const struct collection *k, uint64_t n)
 {
-    enum { CUT_LEAST = 1024, MOVED_BYTES_MAX = 8 << 20 };
+    enum { CUT_LEAST = 1024 };
     uint64_t count = collection_count(k), stay = count - n;
 
     /* The host buries only the pages that it has been told of. */
@@ -353,6 +360,13 @@ static bool is_mostly_cut(const struct collection *k, uint64_t n)
            (n >= CUT_LEAST &&
             stay <= (k->packed.type == LAYOUT_TYPE_ZSET ? n : n / 8) &&
             k->paged->bytes / count <= MOVED_BYTES_MAX / stay);
+}
+
+/* Long members differ too much in size to judge them by their average. */
+static bool may_move(struct collection *k, uint32_t from, uint32_t n)
+{
+    return !k->paged->long_members ||
+           paged_fits(k->paged, from, n, MOVED_BYTES_MAX);
 }
 
 /* Only the first `head` stay, and `n` from `from` on. It keeps its seed, so
@@ -417,6 +431,15 @@ static struct element trimmed(enum layout_type type, const struct element *e)
     return out;
 }
 
+static bool may_be_long(const struct collection *k)
+{
+    struct call *c = k->call;
+
+    if (k->packed.type != LAYOUT_TYPE_ZSET)
+        return k->packed.type != LAYOUT_TYPE_STREAM;
+    return !c->host->allows || c->host->allows(c, LEVEL_OF_LONG_MEMBERS);
+}
+
 bool collection_put(struct collection *k, const struct element *given)
 {
     enum layout_type type = k->packed.type;
@@ -425,10 +448,8 @@ bool collection_put(struct collection *k, const struct element *given)
     bool expired = is_expired(k, e.name);
     enum paged_put put;
 
-    if (e.name.size > COLLECTION_MEMBER_MAX &&
-        (type == LAYOUT_TYPE_ZSET || type == LAYOUT_TYPE_STREAM)) {
-        call_error(k->call, "ERR a member of a sorted set has at most %d bytes",
-                   COLLECTION_MEMBER_MAX);
+    if (e.name.size > COLLECTION_MEMBER_MAX && !may_be_long(k)) {
+        call_error(k->call, CALL_LONG_MEMBER_ERROR);
         return false;
     }
     k->dropped |= expired;
@@ -573,12 +594,16 @@ void collection_sift(struct collection *k, uint64_t from, uint64_t n,
 void collection_cut(struct collection *k, uint64_t from, uint64_t n)
 {
     uint32_t first = (uint32_t)from, count = within(k, from, n);
+    uint32_t rest = within(k, first + count, UINT64_MAX);
 
     if (!count)
         return;
     k->changed = true;
     if (is_mostly_cut(k, count)) {
-        rebuild(k, first, first + count, within(k, first + count, UINT64_MAX));
+        if (may_move(k, 0, first) && may_move(k, first + count, rest))
+            rebuild(k, first, first + count, rest);
+        else if (!call_over(k->call))
+            paged_cut(k->paged, first, count);
     } else if (k->paged) {
         paged_cut(k->paged, first, count);
     } else {
@@ -605,6 +630,21 @@ uint64_t collection_search(struct collection *k, collection_before *before,
 {
     return k->paged ? paged_search(k->paged, before, arg)
                     : packed_search(&k->packed, before, arg);
+}
+
+static bool is_before_bound(const void *arg, const struct element *e)
+{
+    const struct member_bound *b = arg;
+
+    return member_compare(e, b) < b->after;
+}
+
+uint64_t collection_search_member(struct collection *k,
+                                  const struct member_bound *b)
+{
+    return k->paged && k->paged->long_members
+               ? paged_search_member(k->paged, b)
+               : collection_search(k, is_before_bound, b);
 }
 
 static void put_at(struct collection *k, uint64_t place, bool replace,

@@ -64,7 +64,7 @@ bool collection_exists(const struct collection *k);
 bool collection_find(struct collection *k, struct slice name,
                      struct element *out);
 /* Add it, or give the one of its name this value or score. True: it is new. A
- * member beyond COLLECTION_MEMBER_MAX fails the call. */
+ * member beyond COLLECTION_MEMBER_MAX fails the call below feature level 7. */
 bool collection_put(struct collection *k, const struct element *e);
 /* True: it was there. */
 bool collection_remove(struct collection *k, struct slice name);
@@ -89,9 +89,12 @@ void collection_keep(struct collection *k, uint64_t from, uint64_t n);
 
 /* Sorted sets and streams: how many elements are `before`, which is true of the
  * first ones and of none behind them. It is given only name and score, also of
- * elements that are there no more. */
+ * elements that are there no more; of a long member only a prefix. */
 uint64_t collection_search(struct collection *k, collection_before *before,
                            const void *arg);
+/* Sorted sets: how many members are before the bound. */
+uint64_t collection_search_member(struct collection *k,
+                                  const struct member_bound *b);
 
 /* Lists: a new element gets this place, at most the count. */
 void collection_insert(struct collection *k, uint64_t place,

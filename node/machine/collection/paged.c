@@ -5,6 +5,9 @@
 #include <xxhash.h>
 
 #include "node/machine/collection/deadline_index.h"
+#include "node/machine/collection/long_member.h"
+
+enum { SCAN_BYTES = 4 << 20 }; /* of a step among long members */
 
 static const enum cell_apart parts[] = {CELL_NAME_APART, CELL_VALUE_APART};
 
@@ -31,6 +34,7 @@ static struct paged *make(struct call *c, enum layout_type type, uint64_t seed)
     }
     p->ordered = &p->trees[scored];
     p->type = (uint8_t)type;
+    p->long_members = false;
     p->seed = seed;
     p->bytes = 0;
     p->wanted = PAGED_ANY_SIZE;
@@ -122,13 +126,9 @@ static struct slice *part_of(struct element *e, enum cell_apart part)
     return part == CELL_NAME_APART ? &e->name : &e->value;
 }
 
-/* `*s` says where it is, and becomes what is there. False: stopped. */
-static bool fetch(struct paged *p, struct slice *s)
+static bool is_stub(const struct paged *p, const struct cell *c)
 {
-    size_t size = get_u32(s->data + 4);
-
-    return pager_read(&p->pager, get_u32(s->data), s) &&
-           (s->size == size || pager_damaged(&p->pager));
+    return p->long_members && long_member_is_stub(c);
 }
 
 /* False: stopped. */
@@ -138,14 +138,18 @@ static bool element_of(struct paged *p, const struct cell *c,
     bool known = true;
     size_t size;
 
+    if (is_stub(p, c)) {
+        *out = long_member_cell(c).e;
+        return pager_read_apart(&p->pager, &out->name);
+    }
     *out = c->e;
     if (c->apart & CELL_NAME_APART)
-        known = fetch(p, &out->name);
+        known = pager_read_apart(&p->pager, &out->name);
     if (!(c->apart & CELL_VALUE_APART))
         return known;
     size = cell_size_of(c, CELL_VALUE_APART);
     if (p->wanted == PAGED_ANY_SIZE || p->wanted == size)
-        return fetch(p, &out->value) && known;
+        return pager_read_apart(&p->pager, &out->value) && known;
     out->value = slice_of(NULL, size);
     return known;
 }
@@ -210,13 +214,24 @@ uint64_t paged_hash(uint64_t seed, struct slice name)
 
 enum located { UNKNOWN, ABSENT, FOUND };
 
-static enum located locate_key(struct tree *t, const struct element *key,
+static bool seek_key(struct paged *p, const struct element *key,
+                     struct tree_path *out)
+{
+    if (!p->long_members)
+        return tree_seek_key(p->ordered, key, out);
+    return long_member_seek(
+        p->ordered, &(struct member_bound){key->name, &key->score}, out);
+}
+
+/* `key` is not a long member. */
+static enum located locate_key(struct paged *p, const struct element *key,
                                struct tree_path *path, struct cell *out)
 {
-    if (!tree_seek_key(t, key, path))
+    if (!seek_key(p, key, path))
         return UNKNOWN;
-    return tree_cell(t, path, out) && !element_compare(&out->e, key) ? FOUND
-                                                                     : ABSENT;
+    if (!tree_cell(p->ordered, path, out) || element_compare(&out->e, key))
+        return ABSENT;
+    return is_stub(p, out) ? ABSENT : FOUND;
 }
 
 /* Let p->path lead to the cell of that name in the first tree, or to where it
@@ -229,7 +244,7 @@ static enum located locate(struct paged *p, struct slice name, struct cell *out)
     uint64_t hash;
 
     if (t->order == TREE_BY_KEY)
-        return locate_key(t, &(struct element){.name = name}, &p->path, out);
+        return locate_key(p, &(struct element){.name = name}, &p->path, out);
     hash = paged_hash(p->seed, name);
     if (!p->sought || p->hash != hash) {
         p->sought = tree_seek_hash(t, hash, &p->path);
@@ -243,7 +258,7 @@ static enum located locate(struct paged *p, struct slice name, struct cell *out)
         struct slice its = out->e.name;
         if (cell_size_of(out, CELL_NAME_APART) != name.size)
             continue;
-        if (out->apart & CELL_NAME_APART && !fetch(p, &its))
+        if (out->apart & CELL_NAME_APART && !pager_read_apart(&p->pager, &its))
             none = UNKNOWN;
         else if (slice_equal(its, name))
             return FOUND;
@@ -263,7 +278,7 @@ static void rank(struct paged *p, struct slice name, double score, bool gets)
 {
     struct cell c = {.e = {.name = name, .score = score}}, there;
     struct tree_path path;
-    enum located l = locate_key(p->ordered, &c.e, &path, &there);
+    enum located l = locate_key(p, &c.e, &path, &there);
 
     if (l == (gets ? ABSENT : FOUND))
         tree_splice(p->ordered, &path, !gets, gets ? &c : NULL);
@@ -282,6 +297,38 @@ static void reindex(struct paged *p, uint64_t hash, uint64_t from, uint64_t to)
         deadline_index_add(&p->trees[1], to, hash);
 }
 
+static bool is_long(const struct paged *p, struct slice name)
+{
+    return name.size > COLLECTION_MEMBER_MAX && p->type == LAYOUT_TYPE_ZSET;
+}
+
+/* After locate(). With a new score, the member keeps the page of `old`. */
+static void put_long(struct paged *p, const struct element *e,
+                     const struct cell *old)
+{
+    uint8_t where[CELL_APART_BYTES];
+    struct cell c = {.e = {.name = e->name, .score = e->score}};
+    struct tree_path path;
+
+    p->long_members = true;
+    if (old) {
+        c.e.name = slice_of(memcpy(where, old->e.name.data, sizeof where),
+                            sizeof where);
+        c.apart = CELL_NAME_APART;
+        long_member_remove(p->ordered, e->name, old);
+    }
+    if (!seek_key(p, e, &path) || pager_stopped(&p->pager))
+        return;
+    if (!old) {
+        set_apart(p, &c, CELL_NAME_APART, where);
+        p->bytes += cell_weight(&c, CELL_SCORE);
+    }
+    c.hash = p->hash;
+    p->sought = false;
+    long_member_insert(p->ordered, &path, e->name, &c);
+    tree_splice(&p->trees[0], &p->path, old != NULL, &c);
+}
+
 enum paged_put paged_put(struct paged *p, const struct element *e)
 {
     struct cell old;
@@ -291,6 +338,10 @@ enum paged_put paged_put(struct paged *p, const struct element *e)
         (p->type == LAYOUT_TYPE_SET ||
          (p->type == LAYOUT_TYPE_ZSET && old.e.score == e->score)))
         return PAGED_SAME;
+    if (is_long(p, e->name)) {
+        put_long(p, e, l == FOUND ? &old : NULL);
+        return l == FOUND ? PAGED_CHANGED : PAGED_ADDED;
+    }
     if (p->type == LAYOUT_TYPE_ZSET) {
         if (l == FOUND)
             rank(p, e->name, old.e.score, false);
@@ -318,7 +369,9 @@ bool paged_remove(struct paged *p, struct slice name)
 
     if (locate(p, name, &c) != FOUND)
         return false;
-    if (p->type == LAYOUT_TYPE_ZSET)
+    if (is_long(p, name))
+        long_member_remove(p->ordered, name, &c);
+    else if (p->type == LAYOUT_TYPE_ZSET)
         rank(p, name, c.e.score, false);
     reindex(p, c.hash, c.e.deadline, 0);
     remove_located(p, &c);
@@ -423,6 +476,23 @@ void paged_walk(struct paged *p, uint32_t from, uint32_t n, bool backwards,
     tree_walk(p->ordered, from, n, backwards, visit_cell, &v);
 }
 
+/* As locate(), without reading the member. */
+static enum located locate_stub(struct paged *p, const struct cell *stub,
+                                struct cell *out)
+{
+    const struct cell wanted = long_member_cell(stub);
+    struct tree *t = &p->trees[0];
+
+    p->sought = false;
+    if (!tree_seek_hash(t, wanted.hash, &p->path))
+        return UNKNOWN;
+    for (; tree_cell(t, &p->path, out) && out->hash == wanted.hash;
+         p->path.steps[0].at++)
+        if (out->apart && slice_equal(out->e.name, wanted.e.name))
+            return FOUND;
+    return ABSENT;
+}
+
 static bool cut_cell(void *arg, const struct cell *c)
 {
     struct paged *p = arg;
@@ -434,7 +504,7 @@ static bool cut_cell(void *arg, const struct cell *c)
         release(p, c);
         return true;
     }
-    l = locate(p, c->e.name, &twin);
+    l = is_stub(p, c) ? locate_stub(p, c, &twin) : locate(p, c->e.name, &twin);
     if (l == FOUND)
         remove_located(p, &twin);
     else if (l == ABSENT)
@@ -456,6 +526,48 @@ uint32_t paged_search(struct paged *p, collection_before *before,
     return tree_seek_before(p->ordered, before, arg, &path)
                ? tree_place(p->ordered, &path)
                : 0;
+}
+
+uint32_t paged_search_member(struct paged *p, const struct member_bound *b)
+{
+    struct tree_path path;
+
+    return long_member_seek(p->ordered, b, &path)
+               ? tree_place(p->ordered, &path)
+               : 0;
+}
+
+struct budget {
+    uint64_t bytes;
+    uint32_t members; /* that have fitted */
+};
+
+static bool spend(void *arg, const struct cell *c)
+{
+    const struct cell whole = long_member_is_stub(c) ? long_member_cell(c) : *c;
+    size_t size = cell_size_of(&whole, CELL_NAME_APART);
+    struct budget *b = arg;
+
+    if (size > b->bytes)
+        return false;
+    b->bytes -= size;
+    b->members++;
+    return true;
+}
+
+/* How many of these members, from the first on, fit into `bytes`. */
+static uint32_t fitting(struct tree *t, uint32_t from, uint32_t n,
+                        uint64_t bytes)
+{
+    struct budget b = {bytes};
+
+    tree_walk(t, from, n, false, spend, &b);
+    return b.members;
+}
+
+bool paged_fits(struct paged *p, uint32_t from, uint32_t n, uint64_t bytes)
+{
+    return fitting(p->ordered, from, n, bytes) == n;
 }
 
 void paged_insert(struct paged *p, uint32_t place, bool replace,
@@ -481,6 +593,10 @@ uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
         return 0;
     place = tree_place(t, &path);
     n = (uint32_t)MIN_OF(MAX_OF(count, 1), t->count - place);
+    if (p->long_members && n > 1) {
+        n = fitting(t, place, n, SCAN_BYTES);
+        n += !n;
+    }
     tree_walk(t, place, n, false, visit_cell, &v);
     if (!n || pager_stopped(&p->pager) ||
         !tree_seek_place(t, place + n - 1, &path))
@@ -496,6 +612,7 @@ uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
 
 struct copying {
     struct paged *from, *to;
+    uint32_t *copies; /* with long members: their new pages, by the old ones */
 };
 
 static void copy_apart(void *arg, struct slice cell, uint8_t *copy)
@@ -507,20 +624,43 @@ static void copy_apart(void *arg, struct slice cell, uint8_t *copy)
         return;
     for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
         struct slice where = *part_of(&c.e, parts[i]), bytes = where;
-        if (c.apart & parts[i] && fetch(y->from, &bytes) && copy)
-            put_u32(copy + (where.data - cell.data),
-                    pager_add(&y->to->pager, bytes, NULL));
+        uint32_t page;
+        if (!(c.apart & parts[i]) ||
+            !pager_read_apart(&y->from->pager, &bytes) || !copy)
+            continue;
+        page = pager_add(&y->to->pager, bytes, NULL);
+        put_u32(copy + (where.data - cell.data), page);
+        if (y->copies)
+            y->copies[get_u32(where.data)] = page;
     }
+}
+
+static void copy_stub(void *arg, struct slice cell, uint8_t *copy)
+{
+    const struct copying *y = arg;
+    struct cell c;
+
+    if (!y->copies || !cell_read(cell, CELL_SCORE, &c) ||
+        !long_member_is_stub(&c) ||
+        get_u32(c.e.value.data) >= y->from->pager.next)
+        pager_damaged(&y->from->pager);
+    else if (copy)
+        put_u32(copy + (c.e.value.data - cell.data),
+                y->copies[get_u32(c.e.value.data)]);
 }
 
 struct paged *paged_copy(struct paged *p, struct slice key)
 {
     struct copying y = {p, paged_new(p->pager.call, key, p->type, p->seed)};
+    size_t size = p->pager.next * sizeof *y.copies;
 
     if (!y.to)
         return NULL;
+    if (p->long_members && (y.copies = call_alloc(p->pager.call, size)))
+        memset(y.copies, 0xff, size); /* PAGE_NONE */
+    y.to->long_members = p->long_members;
     y.to->bytes = p->bytes;
     tree_copy(&p->trees[0], &y.to->trees[0], copy_apart, &y);
-    tree_copy(&p->trees[1], &y.to->trees[1], copy_apart, &y);
+    tree_copy(&p->trees[1], &y.to->trees[1], copy_stub, &y);
     return y.to;
 }

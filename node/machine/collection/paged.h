@@ -3,7 +3,7 @@
  *   type        first tree           second tree
  *   hash        BY_HASH              BY_KEY: deadline_index.h
  *   set         BY_HASH
- *   sorted set  BY_HASH, with score  BY_KEY, with score
+ *   sorted set  BY_HASH, with score  BY_KEY, with score: long_member.h
  *   list        BY_PLACE
  *   stream      BY_KEY
  *
@@ -34,6 +34,7 @@ struct paged {
     struct tree trees[2];
     struct tree *ordered; /* the one that gives places */
     uint8_t type;         /* enum layout_type */
+    bool long_members;    /* it has had one: its indirect keys may remain */
     uint64_t seed;
     uint64_t bytes;       /* as quotas count */
     size_t wanted;        /* collection_want_only(), or PAGED_ANY_SIZE */
@@ -88,6 +89,10 @@ void paged_walk(struct paged *p, uint32_t from, uint32_t n, bool backwards,
 void paged_cut(struct paged *p, uint32_t from, uint32_t n);
 uint32_t paged_search(struct paged *p, collection_before *before,
                       const void *arg);
+/* Only with `long_members`. */
+uint32_t paged_search_member(struct paged *p, const struct member_bound *b);
+/* Do the members at these places have at most `bytes`? It reads no long one. */
+bool paged_fits(struct paged *p, uint32_t from, uint32_t n, uint64_t bytes);
 /* Lists: `value` gets that place; the one that had it goes if `replace`. */
 void paged_insert(struct paged *p, uint32_t place, bool replace,
                   struct slice value);

@@ -57,6 +57,14 @@ bool pager_read(struct pager *p, uint32_t number, struct slice *out)
     return false;
 }
 
+bool pager_read_apart(struct pager *p, struct slice *s)
+{
+    size_t size = get_u32(s->data + 4);
+
+    return pager_read(p, get_u32(s->data), s) &&
+           (s->size == size || pager_damaged(p));
+}
+
 uint8_t *pager_write(struct pager *p, uint32_t number, size_t size, size_t kept)
 {
     struct call *c = p->call;

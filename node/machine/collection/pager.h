@@ -52,6 +52,8 @@ bool pager_damaged(struct pager *p);
 
 /* False: the call has stopped. Lent until that page is written. */
 MUST_CHECK bool pager_read(struct pager *p, uint32_t number, struct slice *out);
+/* The same of what is apart (cell.h): `*s` says where, and becomes that. */
+MUST_CHECK bool pager_read_apart(struct pager *p, struct slice *s);
 /* As the host's page_write. NULL: the call has stopped. */
 uint8_t *pager_write(struct pager *p, uint32_t number, size_t size,
                      size_t kept);

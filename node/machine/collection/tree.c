@@ -307,7 +307,7 @@ static uint32_t copy_page(struct copy *y, const struct tree_child *page,
                 put_u32(at, below);
         } else if (level || !cell_read(s, t->has, &c)) {
             pager_damaged(t->pager);
-        } else if (c.apart) {
+        } else if (c.apart || (t->has & CELL_SCORE && c.e.value.size)) {
             y->copied(y->arg, s, at);
         }
     }

@@ -13,6 +13,8 @@
  * of a page's first child means nothing. No page is empty, and all leaves are
  * equally deep. A collection's record has of a tree: u32 root | u8 height.
  *
+ * long_member.h adds a kind of cell and a kind of key for sorted sets.
+ *
  * When pages are split and joined is not part of the format; but replicas must
  * agree on it, so it can only change with a feature level.
  *
@@ -101,14 +103,14 @@ void tree_cut(struct tree *t, uint32_t from, uint32_t n, tree_visit *visit,
  * are named in one round, however many cells went. */
 void tree_settle(struct tree *t);
 
-/* Is given each cell that has something apart, and its bytes in the copy, which
- * it may change; NULL if the call has stopped. */
+/* Is given each cell that refers to a page, and its bytes in the copy, which it
+ * may change; NULL if the call has stopped. */
 typedef void tree_copied(void *arg, struct slice cell, uint8_t *copy);
 /* `to`, which is empty and of the same kind, gets copies of the pages. */
 void tree_copy(struct tree *from, struct tree *to, tree_copied *copied,
                void *arg);
 
-/* ---- for tree.c and tree_change.c ---- */
+/* ---- for tree.c, tree_change.c and long_member.c ---- */
 
 struct tree_child {
     uint32_t number, count;

@@ -137,6 +137,7 @@ static size_t leaf_key(struct tree *t, const struct page *p, uint32_t at,
 {
     struct cell a, b;
     size_t same = 0;
+    bool indirect; /* long_member.h */
 
     if (t->order == TREE_BY_PLACE)
         return 0;
@@ -153,7 +154,11 @@ static size_t leaf_key(struct tree *t, const struct page *p, uint32_t at,
     if (t->has & CELL_SCORE)
         b.e.name.size =
             a.e.score != b.e.score ? 0 : MIN_OF(same + 1, b.e.name.size);
-    b.e.value.size = 0;
+    indirect = t->has & CELL_SCORE && a.e.score == b.e.score &&
+               same >= CELL_PREFIX_BYTES && (a.e.value.size || b.e.value.size);
+    if (indirect)
+        b.e.name.size = CELL_PREFIX_BYTES;
+    b.e.value = slice_of("", indirect);
     b.apart = 0;
     return cell_write(key, t->has, &b).size;
 }

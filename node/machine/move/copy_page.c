@@ -207,7 +207,7 @@ bool copy_has_types(struct slice page)
     return false;
 }
 
-bool copy_has_field_deadlines(struct slice page)
+bool copy_has_flag(struct slice page, unsigned flag)
 {
     struct copy_reader r = copy_reader_of(page);
     struct layout_value v;
@@ -216,7 +216,7 @@ bool copy_has_field_deadlines(struct slice page)
     while (copy_next(&r, &i))
         if (i.kind == COPY_RECORD && copy_item_is_data(&i) &&
             layout_value_parse(i.value, &v) == STATUS_OK && v.type &&
-            v.flags & LAYOUT_FIELD_DEADLINES)
+            v.flags & flag)
             return true;
     return false;
 }

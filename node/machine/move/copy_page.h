@@ -84,8 +84,8 @@ MUST_CHECK enum status copy_check(struct slice page, struct copy_head *out);
 
 /* Of a whole one: has it something that came with feature level 5? */
 bool copy_has_types(struct slice page);
-/* ... a hash whose fields expire, which came with level 6? */
-bool copy_has_field_deadlines(struct slice page);
+/* ... a collection with this enum layout_flag? */
+bool copy_has_flag(struct slice page, unsigned flag);
 
 /* What `after` is for a place. */
 uint64_t copy_place(struct slice at);

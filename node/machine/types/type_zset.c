@@ -147,11 +147,6 @@ void call_zscore(struct call *c)
     }
 }
 
-static bool is_before(const void *arg, const struct element *e)
-{
-    return zset_compare(e, arg) < 0;
-}
-
 void call_zrank(struct call *c)
 {
     bool scored = call_is(c, 3, "WITHSCORE");
@@ -170,8 +165,8 @@ void call_zrank(struct call *c)
         (scored ? answer_no_array : answer_null)(c->out);
         return;
     }
-    e.name = c->words[2];
-    rank = collection_search(k, is_before, &e);
+    rank = collection_search_member(
+        k, &(struct member_bound){c->words[2], &e.score});
     if (c->kind->number == CALL_ZREVRANK)
         rank = collection_count(k) - 1 - rank;
     if (scored)

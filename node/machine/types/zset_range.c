@@ -137,12 +137,22 @@ static bool before_score(const void *arg, const struct element *e)
     return e->score < end->score || (end->behind && e->score == end->score);
 }
 
-static bool before_name(const void *arg, const struct element *e)
+static bool before_beyond(const void *arg, const struct element *e UNUSED)
 {
     const struct end *end = arg;
 
-    return end->beyond ? end->beyond > 0
-                       : slice_compare(e->name, end->name) < end->behind;
+    return end->beyond > 0;
+}
+
+static uint64_t place_of(struct collection *k, enum by by,
+                         const struct end *end)
+{
+    if (by == BY_SCORE)
+        return collection_search(k, before_score, end);
+    if (end->beyond)
+        return collection_search(k, before_beyond, end);
+    return collection_search_member(
+        k, &(struct member_bound){.name = end->name, .after = end->behind});
 }
 
 static void place_ranks(const struct collection *k, struct range *r)
@@ -160,15 +170,14 @@ static void place_ranks(const struct collection *k, struct range *r)
 
 static void place(struct collection *k, struct range *r)
 {
-    collection_before *before = r->by == BY_SCORE ? before_score : before_name;
     uint64_t from, to, offset = (uint64_t)r->offset;
 
     if (r->by == BY_RANK) {
         place_ranks(k, r);
         return;
     }
-    from = collection_search(k, before, &r->least);
-    to = collection_search(k, before, &r->most);
+    from = place_of(k, r->by, &r->least);
+    to = place_of(k, r->by, &r->most);
     if (from >= to || offset >= to - from) /* a negative one, too */
         return;
     r->n = MIN_OF(to - from - offset, (uint64_t)r->limit);

@@ -38,7 +38,7 @@ coat_unit_tests(
   LIBS coat_machine)
 coat_unit_tests(
   apply_host overlay page_prefetch
-  calls/piece calls/read_call
+  calls/piece calls/read_call collection/long_member
   ops/machine_sweep_fields
   ops/machine_call ops/machine_evict ops/machine_round
   txn/predict txn/remote txn/split txn/transact txn/txn_run

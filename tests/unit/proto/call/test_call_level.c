@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -70,12 +71,38 @@ static void a_call_of_level_5_has_no_new_option(void **state UNUSED)
     buf_release(&words);
 }
 
+static unsigned level_with(const char *commands, int bytes)
+{
+    struct buf room = {0};
+    struct operation o;
+    unsigned level;
+    char line[4200];
+
+    snprintf(line, sizeof line, "%s %0*d", commands, bytes, 1);
+    o = typed_exec((struct exec){0}, line, &room);
+    level = call_level(&o);
+    buf_release(&room);
+    return level;
+}
+
+/* Broken: below level 7, a MULTI pops a job and then cannot add it. */
+static void a_long_member_needs_level_7(void **state UNUSED)
+{
+    assert_int_equal(level_with("LPOP l;ZADD z NX 1", 4097), 7);
+    assert_int_equal(level_with("ZINCRBY z 1", 4097), 7);
+    assert_int_equal(level_with("GEOADD z 1 1", 4097), 7);
+    assert_int_equal(level_with("ZADD z 1", 4096), 5);
+    assert_int_equal(level_with("ZADD z XX 1", 4097), 5);
+    assert_int_equal(level_with("ZREM z", 4097), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(new_options_and_calls_need_level_6),
         cmocka_unit_test(keys_values_and_patterns_are_no_options),
         cmocka_unit_test(a_call_of_level_5_has_no_new_option),
+        cmocka_unit_test(a_long_member_needs_level_7),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

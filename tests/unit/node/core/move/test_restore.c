@@ -192,6 +192,7 @@ static void types_wait_for_their_level(void **state)
 {
     (void)state;
     is_refused_at(4, LAYOUT_TYPE_SET, 0);
+    is_refused_at(6, LAYOUT_TYPE_ZSET, LAYOUT_LONG_MEMBERS);
     is_refused_at(5, LAYOUT_TYPE_HASH, LAYOUT_FIELD_DEADLINES);
 }
 

@@ -10,6 +10,7 @@ struct key {
     double score;
     struct slice name;
     uint64_t deadline;
+    bool indirect; /* an inner key that has only the prefix of a tie */
 };
 
 struct check {
@@ -18,6 +19,7 @@ struct check {
     uint8_t type;
     bool hashed, scored, keyed; /* the cells at hand */
     bool any, fenced;
+    bool long_members;      /* the record's flag */
     struct key last, fence; /* the last cell; a key that is behind it */
     uint64_t bytes, sum;    /* of the cells; of their names and scores */
     uint32_t numbers;       /* that are used or spare */
@@ -70,6 +72,22 @@ static struct slice whole(struct check *k, struct slice s, bool apart)
     return page;
 }
 
+/* The member of a stub, whose page the tree by hash has used. */
+static struct slice long_member(struct check *k, struct slice prefix,
+                                struct reader *r)
+{
+    struct shelf_record *page =
+        shelf_page(k->s, k->shape.head.tree, reader_u32(r));
+    struct slice name = slice_of(page->now.data, reader_u32(r));
+    uint64_t hash = reader_u64(r);
+
+    assert(page->seen == k->s->round && name.size == page->now.size);
+    assert(name.size > 4096 && !memcmp(name.data, prefix.data, prefix.size));
+    assert(hash ==
+           XXH3_64bits_withSeed(name.data, name.size, k->shape.seed) >> 12);
+    return name;
+}
+
 static struct key read_cell(struct check *k, struct slice s, size_t *value)
 {
     struct reader r = reader_of(s);
@@ -80,6 +98,13 @@ static struct key read_cell(struct check *k, struct slice s, size_t *value)
     memcpy(&key.score, &score, sizeof score);
     key.name = whole(k, reader_bytes(&r, form & 0x1fff), form & 0x4000);
     key.deadline = form & 0x2000 ? reader_u64(&r) : 0;
+    if (k->scored && !k->hashed && reader_left(&r)) {
+        assert(k->long_members && key.name.size == 256);
+        if (reader_left(&r) == 1)
+            key.indirect = !reader_u8(&r);
+        else
+            key.name = long_member(k, key.name, &r);
+    }
     *value = whole(k, reader_bytes(&r, reader_left(&r)), form & 0x8000).size;
     assert(!r.failed);
     return key;
@@ -131,6 +156,7 @@ static void check_cell(struct check *k, struct slice s)
 
 static void check_key(struct check *k, struct slice s)
 {
+    struct key last = k->last;
     size_t value = 0;
 
     assert(k->keyed || !s.size);
@@ -139,7 +165,9 @@ static void check_key(struct check *k, struct slice s)
         return;
     k->fence = k->hashed ? (struct key){.hash = get_u64(s.data)}
                          : read_cell(k, s, &value);
-    assert(!value && compare(k, k->last, k->fence) < 0);
+    if (k->fence.indirect)
+        last.name.size = MIN_OF(last.name.size, k->fence.name.size);
+    assert(!value && compare(k, last, k->fence) < k->fence.indirect);
     k->fenced = true;
 }
 
@@ -231,7 +259,7 @@ static void check_paged(struct check *k, struct slice rest)
 static struct shelf_shape check_record(struct shelf *s,
                                        const struct shelf_value *v)
 {
-    struct check k = {.s = s, .type = v->type,
+    struct check k = {.s = s, .type = v->type, .long_members = v->flags & 4,
                       .scored = v->type == LAYOUT_TYPE_ZSET};
     struct reader r = reader_of(slice_of(v->data, v->size));
     struct layout_collection *head = &k.shape.head;

@@ -94,10 +94,23 @@ static void new_calls_and_options_wait_for_their_level(void **state UNUSED)
     }
 }
 
+/* Broken: below level 7, a script pops a job and then cannot reserve it. */
+static void a_long_member_below_its_level_writes_nothing(void **state UNUSED)
+{
+    SAYS("return redis.call('sadd', 's', string.rep('j', 5000))", "1");
+    theatre_clear(t);
+    t->script_run.level = 6;
+    theatre_script(t, "redis.pcall('zadd', 'z', 1, redis.call('spop', 's'))",
+                   "0");
+    assert_non_null(strstr(theatre_play(t), "coatcheck upgrade"));
+    SAYS("return redis.call('scard', 's')", "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         THEATRE_TEST(new_calls_and_options_wait_for_their_level),
+        THEATRE_TEST(a_long_member_below_its_level_writes_nothing),
         THEATRE_TEST(lists_need_the_right_to_their_beginning),
         THEATRE_TEST(commands_without_keys_are_few),
         THEATRE_TEST(messages_wait_for_the_log),

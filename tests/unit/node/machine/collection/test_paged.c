@@ -213,13 +213,16 @@ static void put_member(struct call *c, void *arg)
     collection_end(k, KEY_EVENT_NONE);
 }
 
-static void a_member_that_is_too_long_fails_the_call(void **state)
+/* Broken: earlier releases cannot read a set of short members. */
+static void only_a_long_member_changes_the_format(void **state)
 {
     struct shelf *s = *state;
 
     assert_int_equal(shelf_do(s, put_member, &(size_t){4096}), STATUS_OK);
-    assert_int_equal(shelf_do(s, put_member, &(size_t){4097}), STATUS_NOT_MET);
-    assert_int_equal(shelf_shape(s, "k").head.count, 1);
+    assert_int_equal(shelf_key(s, key)->now.flags, LAYOUT_TREE);
+    assert_int_equal(shelf_do(s, put_member, &(size_t){4097}), STATUS_OK);
+    assert_true(shelf_key(s, key)->now.flags & LAYOUT_LONG_MEMBERS);
+    assert_int_equal(shelf_shape(s, "k").head.bytes, 4096 + 4097 + 2 * 12);
 }
 
 /* ---- what is apart ---- */
@@ -287,7 +290,7 @@ int main(void)
         SHELF_TEST(the_seed_comes_from_the_calls_chance_alone),
         SHELF_TEST(a_scan_outlives_growth_copies_and_a_new_tree),
         SHELF_TEST(a_cut_names_the_pages_of_both_trees_at_once),
-        SHELF_TEST(a_member_that_is_too_long_fails_the_call),
+        SHELF_TEST(only_a_long_member_changes_the_format),
         SHELF_TEST(a_large_value_is_read_only_by_who_wants_it),
         SHELF_TEST(a_page_apart_of_another_size_is_damage),
         SHELF_TEST(what_grows_and_goes_in_one_call_leaves_no_page),

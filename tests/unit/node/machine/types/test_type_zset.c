@@ -39,7 +39,6 @@ static void an_error_changes_nothing(void **state)
     assert_says(c, "ZADD z NX XX 1 a",
                 "-ERR XX and NX options at the same time are not compatible");
     assert_says(c, "ZADD z 1 a 2", "-ERR syntax error");
-    assert_int_equal(*caller_says(c, "ZADD z 1 b 1 %05000d", 0), '-');
     assert_says(c, "ZCARD z", "1");
 }
 

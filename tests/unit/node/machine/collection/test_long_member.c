@@ -1,0 +1,299 @@
+/* test_long_member.c - members of sorted sets above 4 KiB. */
+#include "tests/unit/node/machine/txn/rounds.h"
+
+#include "node/machine/collection/collection.h"
+#include "proto/call/call_level.h"
+#include "proto/rdb/rdb_io.h"
+#include "tests/unit/node/machine/calls/shelf.h"
+
+/* ---- against an array ---- */
+
+enum { NAMES = 400, NAME_BYTES = 4300 };
+
+static struct model {
+    char names[NAMES][NAME_BYTES]; /* in order */
+    unsigned n;
+    unsigned scores[NAMES]; /* 0: absent */
+    unsigned order[NAMES], count;
+} model;
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* They end and differ around the sizes of a prefix and of a short member. */
+static void make_names(struct rng *rng)
+{
+    static const unsigned sizes[] = {3,    255,  256,  257, 4096,
+                                     4097, 4098, 4200, 4299};
+
+    memset(&model, 0, sizeof model);
+    for (unsigned i = 0; i < NAMES; i++) {
+        unsigned last = (unsigned)rng_below(rng, ARRAY_LEN(sizes));
+        memset(model.names[i], 'm', sizes[last]);
+        for (uint64_t n = rng_below(rng, 3); n--;) {
+            unsigned at = sizes[rng_below(rng, last + 1)] - 1;
+            model.names[i][at] = (char)('a' + rng_below(rng, 26));
+        }
+    }
+    qsort(model.names, NAMES, NAME_BYTES, by_text);
+    for (unsigned i = 0; i < NAMES; i++)
+        if (!i || by_text(model.names[i], model.names[model.n - 1]))
+            memmove(model.names[model.n++], model.names[i], NAME_BYTES);
+}
+
+static unsigned rank_of(unsigned score, unsigned name)
+{
+    unsigned rank = 0;
+
+    for (unsigned i = 0; i < model.n; i++)
+        rank += model.scores[i] && (model.scores[i] < score ||
+                                    (model.scores[i] == score && i < name));
+    return rank;
+}
+
+static void sort_model(unsigned scores)
+{
+    model.count = 0;
+    for (unsigned score = 1; score <= scores; score++)
+        for (unsigned i = 0; i < model.n; i++)
+            if (model.scores[i] == score)
+                model.order[model.count++] = i;
+}
+
+static void assert_number(const char *reply, unsigned n)
+{
+    char text[16];
+
+    snprintf(text, sizeof text, "%u", n);
+    assert_string_equal(reply, text);
+}
+
+static void change(struct shelf *s, struct rng *rng, unsigned scores,
+                   bool grows)
+{
+    unsigned i = (unsigned)rng_below(rng, model.n);
+    unsigned score = 1 + (unsigned)rng_below(rng, scores);
+
+    if (rng_below(rng, 10) < (grows ? 9 : 2)) {
+        assert_number(shelf_says(s, "ZADD z %u %s", score, model.names[i]),
+                      !model.scores[i]);
+        model.scores[i] = score;
+    } else if (rng_below(rng, 8) || model.count < 6) {
+        assert_number(shelf_says(s, "ZREM z %s", model.names[i]),
+                      model.scores[i] != 0);
+        model.scores[i] = 0;
+    } else {
+        i %= model.count - 5;
+        assert_number(shelf_says(s, "ZREMRANGEBYRANK z %u %u", i, i + 4), 5);
+        for (unsigned j = 0; j < 5; j++)
+            model.scores[model.order[i + j]] = 0;
+    }
+    sort_model(scores);
+}
+
+static void query(struct shelf *s, unsigned i, unsigned scores)
+{
+    unsigned rank = rank_of(model.scores[i], i);
+    const char *name = model.names[i], *reply;
+
+    if (scores == 1) {
+        assert_number(shelf_says(s, "ZLEXCOUNT z - (%s", name), rank_of(1, i));
+        assert_number(shelf_says(s, "ZLEXCOUNT z - [%s", name),
+                      rank_of(1, i + 1));
+    }
+    if (!model.scores[i])
+        return;
+    assert_number(shelf_says(s, "ZRANK z %s", name), rank);
+    reply = shelf_says(s, "ZRANGE z %u %u", rank, rank);
+    assert_int_equal(strlen(reply), strlen(name) + 4);
+    assert_memory_equal(reply + 2, name, strlen(name));
+}
+
+/* Broken: the order is wrong where prefixes tie, or a page is left behind. */
+static void random_members_keep_the_order_of_redis(void **state)
+{
+    struct shelf *s = *state;
+    struct rng rng;
+
+    for (unsigned seed = 0; seed < 4; seed++) {
+        unsigned scores = seed % 2 ? 3 : 1;
+        rng_init(&rng, seed);
+        make_names(&rng);
+        s->lacking = seed / 2 % 2 * 30;
+        for (unsigned step = 0; step < 2000; step++) {
+            change(s, &rng, scores, step / 500 % 2 == 0);
+            query(s, (unsigned)rng_below(&rng, model.n), scores);
+            if (step % 50 == 0)
+                shelf_check(s);
+            if (step % 500 == 400 && model.count) {
+                assert_number(shelf_says(s, "COPY z copy"), 1);
+                shelf_says(s, "RENAME copy z");
+            }
+        }
+        shelf_says(s, "DEL z");
+        assert_int_equal(s->pages, 0);
+    }
+}
+
+/* ---- cost ---- */
+
+enum { JOB = 20000 };
+
+/* They differ only in their last bytes. */
+static void add_jobs(struct shelf *s, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        assert_number(shelf_says(s, "ZADD z 1 %0*u", JOB, i * 7 % n), 1);
+}
+
+/* By the last call, on a shelf that lacks all records. */
+static unsigned jobs_read(const struct shelf *s)
+{
+    unsigned n = 0;
+
+    for (size_t i = 0; i < s->n; i++)
+        n += s->all[i]->named >= s->first_round && s->all[i]->now.size == JOB;
+    return n;
+}
+
+/* Broken: the cost of one job grows with the backlog. */
+static void a_call_reads_few_members(void **state)
+{
+    struct shelf *s = *state;
+
+    add_jobs(s, 500);
+    s->lacking = 100;
+    s->forgets = true;
+    assert_number(shelf_says(s, "ZADD z 2 %0*u", JOB, 500), 1);
+    assert_int_equal(jobs_read(s), 0);
+    assert_number(shelf_says(s, "ZCOUNT z 1 1"), 500);
+    assert_int_equal(jobs_read(s), 0);
+    assert_number(shelf_says(s, "ZREMRANGEBYRANK z 0 400"), 401);
+    assert_int_equal(jobs_read(s), 0);
+    assert_number(shelf_says(s, "ZREM z %0*u", JOB, 3), 1);
+    assert_int_equal(jobs_read(s), 1);
+    shelf_says(s, "ZPOPMIN z 100");
+    assert_int_equal(jobs_read(s), 100);
+    assert_in_range(s->rounds, 1, 12);
+    assert_number(shelf_says(s, "ZADD z 1 %0*u", JOB, 500), 1);
+    assert_in_range(jobs_read(s), 1, 14);
+    assert_number(shelf_says(s, "ZRANK z %0*u", JOB, 321), 321);
+    assert_in_range(jobs_read(s), 1, 14);
+}
+
+/* Broken: removing many short members copies the long ones that stay. */
+static void a_cut_moves_only_a_few_megabytes(void **state)
+{
+    struct shelf *s = *state;
+
+    add_jobs(s, 500);
+    shelf_fill(s, "ZADD z", "0 #", 0, 2000);
+    s->lacking = 100;
+    s->forgets = true;
+    assert_number(shelf_says(s, "ZREMRANGEBYSCORE z 0 0"), 2000);
+    assert_int_equal(jobs_read(s), 0);
+    s->forgets = false;
+    assert_number(shelf_says(s, "ZREMRANGEBYRANK z 0 -11"), 2490);
+    assert_in_range(s->touched, 20, 50);
+    shelf_check(s);
+}
+
+/* Broken: a scan fails because COUNT members exceed one reply. */
+static void a_scan_returns_fewer_long_members(void **state)
+{
+    struct shelf *s = *state;
+    unsigned long long cursor = 0;
+    size_t members = 0;
+
+    add_jobs(s, 900);
+    do {
+        const char *reply = shelf_says(s, "ZSCAN z %llu COUNT 1000", cursor);
+        cursor = strtoull(reply + 2, NULL, 10);
+        members += strlen(reply) / JOB;
+    } while (cursor);
+    assert_int_equal(members, 900);
+}
+
+/* ---- feature levels ---- */
+
+static const char *with_job(const char *command)
+{
+    static char line[JOB + 64];
+
+    snprintf(line, sizeof line, "%s %0*u", command, JOB, 1);
+    return line;
+}
+
+static void add_restore(struct rig *r)
+{
+    struct slice words[] = {slice_str("restore"), slice_str("restored"),
+                            slice_str("0"), {0}};
+    struct buf payload = {0}, value = {0};
+    struct operation o;
+
+    buf_append(&payload, "\5\1\x50\1", 4); /* one member of 4,097 bytes */
+    memset(buf_grow(&payload, 4097 + 8), 0, 4097 + 8);
+    rdb_payload_finish(&payload, 0, RDB_VERSION_REDIS_MAX);
+    words[3] = buf_slice(&payload);
+    call_encode(&(struct call_words){call_kind(CALL_RESTORE), words, 4}, 0,
+                &value, &o);
+    rig_add(r, &o);
+    buf_release(&payload);
+    buf_release(&value);
+}
+
+static void apply_each_source(struct rig *r, unsigned level)
+{
+    rig_call(r, with_job("ZADD z 1 short 1"));
+    rig_call(r, with_job("GEOADD places 1 1"));
+    rig_call(r, "ZUNIONSTORE union 1 set");
+    add_restore(r);
+    rig_exec(r, (struct exec){0}, with_job("ZINCRBY raised 1"));
+    rig_close(r, NOW);
+    entry_mark_level(r->entries[0].data, level);
+    rig_apply(r);
+}
+
+/* Broken: a replay executes what a released leader has refused, or caches
+ * another reply than the replicas of that release. */
+static void only_a_marked_entry_stores_a_long_member(void **state)
+{
+    const char *const exists = "EXISTS z places union restored raised";
+    struct rig *r = *state;
+
+    assert_number(rig_says(r, with_job("SADD set")), 1);
+    apply_each_source(r, 6);
+    assert_int_equal(r->entries[0].data[0], 1);
+    for (unsigned i = 0; i < 4; i++)
+        assert_string_equal(
+            rig_said(r, i),
+            "-ERR a member of a sorted set has at most 4096 bytes");
+    assert_number(rig_says(r, exists), 0);
+    apply_each_source(r, LEVEL_OF_LONG_MEMBERS);
+    assert_number(rig_says(r, exists), 5);
+}
+
+/* Broken: a participant that has not yet heard of the upgrade drops its share
+ * of a transaction. The entries of these rigs are not marked. */
+static void a_commit_needs_no_mark(void **state UNUSED)
+{
+    assert_number(across(with_job("SADD a")), 1);
+    assert_number(across("ZUNIONSTORE b 1 a"), 1);
+    assert_number(rig_says(rig_of("b"), with_job("ZRANK b")), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SHELF_TEST(random_members_keep_the_order_of_redis),
+        SHELF_TEST(a_call_reads_few_members),
+        SHELF_TEST(a_cut_moves_only_a_few_megabytes),
+        SHELF_TEST(a_scan_returns_fewer_long_members),
+        RIG_TEST(only_a_marked_entry_stores_a_long_member),
+        ROUNDS_TEST(a_commit_needs_no_mark),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
