@@ -438,6 +438,14 @@ static void end_pass(struct shard *s, struct coordinator *c,
         round->state = TXN_GATHERING;
         return;
     }
+    /* In a new round, a long chain would be fetched link by link again. */
+    if (run->next == STATUS_INCOMPLETE && round->passes >= PASSES_OF_CHAIN &&
+        !s->coordinators->slow && !round->skew[0]) {
+        s->coordinators->slow = round;
+        round->slow = next->slow = true;
+        round->state = TXN_GATHERING;
+        return;
+    }
     /* One that was never asked may still need its stored decision. */
     for (unsigned i = 0; i < c->n_partners; i++)
         if (c->partners[i].state == PARTNER_LOCKING &&
