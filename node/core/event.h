@@ -463,6 +463,7 @@ struct effect {
             bool backup;
             uint64_t gone_ms;     /* what has a deadline up to here has expired,
                                      whatever clock the state has */
+            uint64_t due_ms;      /* request/overdue.h */
         } scan;
         struct {
             uint64_t token;

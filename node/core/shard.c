@@ -400,7 +400,7 @@ instant shard_wake_at(const struct shard *s)
 {
     instant t = instant_min(s->next_deadline, s->next_hedge);
 
-    if (s->apply_waiting || watches_want_turn(s))
+    if (s->dirty || s->apply_waiting || watches_want_turn(s))
         return s->now;
     /* Answers that came while the last turn's effects were carried out. */
     for (unsigned i = 0; i < s->n_peers; i++)

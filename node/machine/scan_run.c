@@ -152,6 +152,10 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
     r->work++;
     if (!wanted(r, key, &v))
         return true;
+    if (layout_value_expired(&v, r->due_ms)) {
+        r->status = STATUS_EXPIRED;
+        return false;
+    }
     if (r->scan.flags & SCAN_COUNT_ONLY) {
         r->counted++;
         return true;

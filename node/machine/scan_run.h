@@ -28,6 +28,8 @@ struct scan_run {
     struct scan scan;
     uint32_t keyspace;
     uint64_t gone_ms;          /* may be set behind the begin: EFFECT_SCAN's */
+    uint64_t due_ms;           /* likewise: the page fails with EXPIRED if one
+                                  of its keys has a deadline up to here */
     struct buf lower, upper;   /* of the walk, as store keys */
     struct group_record record;
     uint8_t slots[SLOT_TABLE_BYTES]; /* the group owns, bit per slot */

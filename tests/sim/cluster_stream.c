@@ -59,6 +59,7 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
     if (s->status == STATUS_OK) {
         record = mem_table_record(&r->open->live);
         run.gone_ms = e->scan.gone_ms;
+        run.due_ms = e->scan.due_ms;
         if (scan_run_state(&run, &record,
                            mem_table_single(&r->open->live, LAYOUT_SLOTS)) ==
             STATUS_OK)

@@ -211,6 +211,22 @@ static bool propose_sweep(struct shard *s, struct replica *r,
     return ok;
 }
 
+void reaper_advance_clock(struct shard *s, struct replica *r,
+                          struct effects *fx)
+{
+    struct operation o = {.op = OP_SWEEP, .argument = r->applied};
+    struct buf value = {0};
+
+    sweep_begin(&value);
+    o.value = buf_slice(&value);
+    if (propose_own(s, r, &o, fx)) {
+        r->machine.expiry.in_flight++;
+        r->jobs->reaper.look_at = s->now;
+        look_by(s, s->now);
+    }
+    buf_release(&value);
+}
+
 /* Stale lines go; then on to the next ones, when that is applied. */
 static void on_walked(struct shard *s, struct replica *r,
                       const struct event *e, struct effects *fx)

@@ -31,6 +31,11 @@ void reaper_turn(struct shard *s, struct effects *fx);
 void reaper_on_due(struct shard *s, const struct event *e,
                    struct effects *fx);
 
+/* Propose an empty sweep for the sake of its timestamp, and sweep what is due
+ * without waiting for the grid. Does nothing if no entry can be proposed. */
+void reaper_advance_clock(struct shard *s, struct replica *r,
+                          struct effects *fx);
+
 /* Something was applied. */
 void reaper_applied(struct shard *s, struct replica *r);
 /* A sweep that was proposed here was applied, or came to nothing. */

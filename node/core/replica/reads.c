@@ -43,6 +43,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
     r->next = NULL;
     r->stale = r->meta = r->backup = r->absence = r->wide = false;
     r->confirmed = r->may_lease = false;
+    r->in_lane = r->rereads = r->overtaken = false;
     r->after = r->index = r->due_ms = 0;
     r->out_next = p->first_out;
     r->out_slot = &p->first_out;
@@ -58,6 +59,8 @@ void read_free(struct read_pool *p, struct read *r)
 {
     assert(p->out > 0);
     p->out--;
+    if (r->in_lane)
+        LIST_REMOVE(r, lane);
     *r->out_slot = r->out_next;
     if (r->out_next)
         r->out_next->out_slot = r->out_slot;
@@ -133,6 +136,7 @@ void reads_init(struct reads *r)
     read_list_init(&r->ready);
     read_list_init(&r->locked);
     read_list_init(&r->locking);
+    read_list_init(&r->overdue);
 }
 
 bool reads_all_confirmed(const struct reads *r)
@@ -197,6 +201,7 @@ void reads_fail(struct reads *r, enum status why, reads_answer *a, void *arg)
     fail_list(&r->ready, why, a, arg);
     fail_list(&r->locked, why, a, arg);
     fail_list(&r->locking, why, a, arg);
+    fail_list(&r->overdue, why, a, arg);
 }
 
 static instant expire_list(struct read_list *l, instant now, instant earliest,
@@ -226,5 +231,6 @@ instant reads_expire(struct reads *r, instant now, reads_answer *a, void *arg)
     earliest = expire_list(&r->asking, now, earliest, a, arg);
     earliest = expire_list(&r->locked, now, earliest, a, arg);
     earliest = expire_list(&r->locking, now, earliest, a, arg);
+    earliest = expire_list(&r->overdue, now, earliest, a, arg);
     return expire_list(&r->ready, now, earliest, a, arg);
 }

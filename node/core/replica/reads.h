@@ -5,6 +5,7 @@
  * READY    confirmed; waits until `index` is applied and the writes that its
  *          connection sent before it are decided
  * LOCKED   ready, but a transaction across groups has locked its key
+ * OVERDUE  waits to be read again (request/overdue.h)
  * LOCKING  an OP_LOCK, until its locks are applied (txn/participant.h)
  *
  * A read's index is the highest commit index known when its round started,
@@ -17,13 +18,16 @@
 #ifndef NODE_CORE_REPLICA_READS_H
 #define NODE_CORE_REPLICA_READS_H
 
+#include <sys/queue.h>
+
 #include "node/core/event.h"
 
-enum { READ_KEY_INLINE = 80 };
+enum { READ_KEY_INLINE = 80, READ_LANES = 251 };
 
 struct read {
     struct read *next;
     struct read *out_next, **out_slot; /* the pool's list of all that are out */
+    LIST_ENTRY(read) lane;             /* while `in_lane` */
     struct origin from;
     enum op op;          /* GET, LOOK, LOCK, SCAN, WATCH, AWAIT; else a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
@@ -40,7 +44,10 @@ struct read {
     bool stale;
     bool confirmed;      /* by its forwarder: it needs no round */
     bool may_lease;      /* of OP_BACKUP: see readpath_confirm() */
-    bool wide;           /* it waits for a lock, and has several keys */
+    bool wide;           /* it has several keys; set only if it may wait */
+    bool in_lane;
+    bool rereads;        /* the store has to be asked once more */
+    bool overtaken;      /* a later read of its key was answered */
     uint16_t locked;     /* of OP_LOCK: slots that its round held */
     uint32_t partial;    /* locks.partial when the store was asked */
     uint64_t clock_ms;   /* the group clock when the store was asked */
@@ -65,6 +72,9 @@ struct read_pool {
     struct read *free, *first_out;
     unsigned out, max, kept;
     size_t key_bytes, key_bytes_max; /* of keys that are not inlined */
+    /* Reads whose order request/overdue.h tracks, by a hash of connection and
+     * group; the newest first. */
+    LIST_HEAD(read_lane, read) lanes[READ_LANES];
 };
 
 void read_pool_init(struct read_pool *p, unsigned max, size_t key_bytes_max);
@@ -82,7 +92,7 @@ struct read *read_list_pop(struct read_list *l); /* NULL when empty */
 void read_list_move(struct read_list *to, struct read_list *from);
 
 struct reads {
-    struct read_list next, asking, ready, locked, locking;
+    struct read_list next, asking, ready, locked, locking, overdue;
     uint64_t asking_seq;     /* the asking set's number, grows */
     uint64_t asking_term;
     uint32_t confirmed;      /* bit per voter position */
@@ -97,7 +107,8 @@ void reads_init(struct reads *r);
 
 static inline unsigned reads_count(const struct reads *r)
 {
-    return r->next.n + r->asking.n + r->ready.n + r->locked.n + r->locking.n;
+    return r->next.n + r->asking.n + r->ready.n + r->locked.n + r->locking.n +
+           r->overdue.n;
 }
 
 /* Does no read in NEXT need a round? */

@@ -10,6 +10,7 @@
 #include "node/core/peer/lease.h"
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/blocked.h"
+#include "node/core/request/overdue.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
@@ -27,6 +28,7 @@ static void scan_store(struct read *x, struct effects *fx)
     e->scan.keyspace = x->keyspace;
     e->scan.request = slice_of(x->key, x->key_size);
     e->scan.gone_ms = x->gone_ms;
+    e->scan.due_ms = x->due_ms;
     e->scan.backup = x->backup;
 }
 
@@ -57,13 +59,6 @@ static bool follow(struct shard *s, const struct replica *r, struct read *x,
     requests_again(s, &q, fx);
     read_free(&s->read_pool, x);
     return true;
-}
-
-/* Is every key expired, by the applied state, that was due when `x` came? */
-static bool is_swept_for(const struct replica *r, const struct read *x)
-{
-    return r->applied_clock_ms >= x->due_ms ||
-           r->machine.expiry.next_due > x->due_ms;
 }
 
 /* Deadlines up to this one have passed. A stale read may reach a replica that
@@ -107,6 +102,8 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
         refuse(s, x, replies_no_keyspace(s, x->from.conn, x->keyspace), fx);
         return;
     }
+    if (overdue_before_read(s, r, x))
+        return;
     if (participant_keeps(r, x)) {
         shard_wake_by(&s->earliest, x->deadline);
         return;
@@ -148,6 +145,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .operation = read_operation(x),
         .keyspace = x->keyspace,
         .clock_ms = expired_up_to(s, r, x),
+        .due_ms = x->due_ms,
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
     if (x->op == OP_LOOK && read_call_tells_ttl(call_kind_of(&out->operation)))
@@ -334,29 +332,6 @@ static void ask(struct shard *s, struct replica *r, unsigned count, bool once)
     }
 }
 
-/* After an outage the applied clock is that of the last entry before it. Note
- * for the reads of the next round how far sweeps have to get first. False: too
- * few of the voters' clocks are known yet. Entries up to the read `index` that
- * are not applied may have deadlines, too. */
-static bool note_due(struct shard *s, struct replica *r, uint64_t index)
-{
-    enum { SWEEP_LAG_MS = 100 }; /* usual; nobody waits for less */
-    uint64_t now_ms;
-    int64_t offset;
-
-    if (!r->group || PLANTED(READ_BY_OLD_CLOCK) ||
-        (r->machine.expiry.next_due == UINT64_MAX && r->applied >= index))
-        return true;
-    if (!timekeeper_offset(s, r, &offset))
-        return false;
-    now_ms = clock_peek(&r->clock, s->now, offset);
-    for (struct read *x = r->reads.next.head; x; x = x->next)
-        if (x->op == OP_GET || x->op == OP_LOOK ||
-            (x->op == OP_SCAN && !x->backup))
-            x->due_ms = now_ms - MIN_OF(now_ms, (uint64_t)SWEEP_LAG_MS);
-    return true;
-}
-
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct reads *q = &r->reads;
@@ -364,8 +339,9 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
     unsigned needed;
     enum confirmed_by by;
 
+    overdue_run(s, r, fx);
     if (!r->raft || r->role != GROUP_LEADER || !q->next.n || q->asking.n ||
-        !group_read_index(r->raft, &index) || !note_due(s, r, index))
+        !group_read_index(r->raft, &index) || !overdue_note_time(s, r, index))
         return; /* marked again when that changes */
     by = reads_all_confirmed(q) ? CONFIRMED_BY_FORWARD
          : lease_covers(s, r)   ? CONFIRMED_BY_LEASE
@@ -437,21 +413,12 @@ static void answer_users(struct shard *s, const struct replica *r,
     replies_send(s, x->from, x->op, &reply, fx);
 }
 
-/* The first read that is ready waits only for a sweep that can come. */
-static bool waits_for_sweep(struct shard *s, struct replica *r)
-{
-    const struct read *x = r->reads.ready.head;
-
-    return x && !is_swept_for(r, x) && !s->log_full &&
-           !backup_barrier_stands(s, r);
-}
-
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct read *x;
 
-    while (!waits_for_sweep(s, r) &&
-           (x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
+    overdue_run(s, r, fx);
+    while ((x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
         if (x->op == OP_GET || x->op == OP_LOOK || x->op == OP_SCAN) {
             readpath_read(s, r, x, fx);
             continue;
@@ -491,6 +458,9 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
                           .argument = e->read.asked};
     enum status st = e->read.status;
 
+    if ((st == STATUS_OK || st == STATUS_EXPIRED) &&
+        overdue_after_read(s, x, st == STATUS_EXPIRED, fx))
+        return;
     if (x->op == OP_LOCK)
         participant_grant(s, x, &reply);
     else if (s->map->level >= LEVEL_OF_LOOKUPS)
@@ -533,6 +503,7 @@ void readpath_on_read(struct shard *s, const struct event *e,
     struct layout_value v;
     uint64_t clock_ms =
         PLANTED(EXPIRY_BY_OWN_CLOCK) ? s->timekeeper.wall_ms : x->gone_ms;
+    bool overdue;
 
     if (x->op == OP_AWAIT) {
         blocked_on_read(s, x, e, fx);
@@ -562,6 +533,10 @@ void readpath_on_read(struct shard *s, const struct event *e,
         reply.status = layout_value_parse(e->read.record, &v);
     if (reply.status == STATUS_OK && layout_value_expired(&v, clock_ms))
         reply.status = STATUS_NOT_FOUND; /* not swept yet */
+    overdue = reply.status == STATUS_OK && layout_value_expired(&v, x->due_ms);
+    if ((reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND) &&
+        overdue_after_read(s, x, overdue, fx))
+        return;
     if (reply.status == STATUS_OK)
         give_value(x, e, &v, &reply);
     if (reply.status == STATUS_NOT_FOUND && x->absence && r) {
@@ -593,6 +568,9 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
                           .has_value = e->scanned.status == STATUS_OK,
                           .value = e->scanned.page};
 
+    if (reply.status == STATUS_EXPIRED && x->due_ms &&
+        overdue_after_read(s, x, true, fx))
+        return;
     if (reply.status != STATUS_OK)
         backup_barrier_read_failed(s, x);
     switch (reply.status) {

@@ -71,12 +71,29 @@ static bool owns_place(void *arg, uint32_t place, unsigned use)
     return x->owned == STATUS_OK;
 }
 
+/* A hash's record has only the earliest deadline of its fields. */
+static bool is_overdue(const struct read_call *l, struct slice record)
+{
+    struct layout_value v;
+    uint64_t field;
+
+    if (layout_value_parse(record, &v) != STATUS_OK ||
+        layout_value_expired(&v, l->clock_ms))
+        return false;
+    field = layout_fields_due(v.flags, v.bytes);
+    return layout_value_expired(&v, l->due_ms) || (field && field <= l->due_ms);
+}
+
 static enum status read_record(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size)
 {
     const struct looking *x = arg;
+    enum status st = x->read(x->arg, key, want, record, size);
 
-    return x->read(x->arg, key, want, record, size);
+    if (st == STATUS_OK && x->l->due_ms > x->l->clock_ms &&
+        key.data[0] == LAYOUT_DATA && is_overdue(x->l, *record))
+        return STATUS_EXPIRED;
+    return st;
 }
 
 static struct blob *share_page(void *arg, struct slice key)

@@ -13,6 +13,7 @@ struct read_call {
     struct operation operation; /* a LOOK or a LOCK that was checked */
     uint32_t keyspace;
     uint64_t clock_ms;     /* what has a deadline up to here has expired */
+    uint64_t due_ms;       /* what has one up to here must not be served */
     uint64_t now_ms;       /* times that are left are told as of this */
     const uint8_t *slots;  /* the group's, a bit each */
     const uint8_t *frozen; /* those that may be soon again; or NULL */
@@ -59,6 +60,7 @@ void looker_rest(struct looker *k);
  *   INCOMPLETE   on a loop: a worker has to
  *   MOVED        its first key is not the group's
  *   CROSS_GROUP  another one is not; BUSY: it may be soon, or one is locked
+ *   EXPIRED      a key or field may expire between `clock_ms` and `due_ms`
  *   TOO_LARGE    the answer is, or what it has to read
  *   or what `read` gives, CORRUPT, WRONG_VERSION */
 MUST_CHECK enum status read_call_run(struct looker *k,

@@ -27,7 +27,7 @@ enum {
 struct scan_job {
     struct view_job job;
     uint32_t group, keyspace;
-    uint64_t token, gone_ms;
+    uint64_t token, gone_ms, due_ms;
     struct slice request; /* the shard keeps it until EVENT_SCANNED */
     struct buf page;
 };
@@ -125,6 +125,7 @@ static enum status scan_work(void *job)
     if (st != STATUS_OK)
         return st;
     run.gone_ms = j->gone_ms;
+    run.due_ms = j->due_ms;
     st = state_of(&run, j);
     if (st == STATUS_OK)
         walked = walk(&run, j->job.view);
@@ -157,6 +158,7 @@ void scans_begin(struct loop *l, const struct effect *e)
     j->keyspace = e->scan.keyspace;
     j->token = e->scan.token;
     j->gone_ms = e->scan.gone_ms;
+    j->due_ms = e->scan.due_ms;
     j->request = e->scan.request;
     view_job_start(&j->job);
 }

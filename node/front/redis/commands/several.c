@@ -5,7 +5,9 @@
  *
  * A read across groups takes no locks. It reads all keys, and then all their
  * versions again. If none has changed, all values held at one moment between
- * the two. After two failures the coordinator runs it. */
+ * the two. Group clocks differ slightly, so a try also fails if it found a key
+ * whose deadline has passed in a group where it missed one. After two failures
+ * the coordinator runs it. */
 #include "node/front/redis/redis.h"
 
 #include <stdlib.h>
@@ -132,6 +134,7 @@ void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
 
 enum {
     TRIES = 2,
+    SKEW_MS = 1000,
     CALL_KEYS_MAX = 4096, /* more are read key by key, also within a group */
     CALL_BYTES_MAX = 1 << 20,
 };
@@ -141,6 +144,7 @@ struct collecting {
     enum { STEP_CALL, STEP_READ, STEP_CHECK } step;
     unsigned failures;
     bool changed;          /* this step has failed */
+    uint64_t missed_at;    /* the latest clock at which a key was absent */
     struct buf value;      /* of STEP_CALL, as is ... */
     struct operation call;
     struct key_state seen[];
@@ -212,6 +216,8 @@ static bool read_gather(struct redis_cmd *cmd, uint32_t part,
         return call_gather(cmd, r);
     if (x && x->step == STEP_CHECK) {
         x->changed |= !key_state_holds(x->seen[part], r);
+        if (r->status == STATUS_NOT_FOUND)
+            x->missed_at = MAX_OF(x->missed_at, r->clock);
         return found;
     }
     if (x) /* a key of another type never passes the check */
@@ -253,10 +259,25 @@ static void begin_call(struct redis_cmd *cmd, bool crosses)
     x->step = STEP_CALL;
 }
 
+/* Could a key that was found share its deadline with one that has expired? A
+ * group whose clock is far ahead must not fail every read of a missing key. */
+static bool straddles_deadline(const struct redis_cmd *cmd)
+{
+    const struct collecting *x = cmd->state;
+
+    for (const struct key_state *k = x->seen; k < x->seen + cmd->n_parts; k++)
+        if (k->version && k->deadline && k->deadline <= x->missed_at &&
+            k->deadline <= shard_clock(cmd->client->door->l->shard) + SKEW_MS)
+            return true;
+    return false;
+}
+
 static void read_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
     struct collecting *x = cmd->state;
 
+    if (x->step == STEP_CHECK)
+        x->changed |= straddles_deadline(cmd);
     if (x->step == STEP_READ) {
         x->step = STEP_CHECK;
     } else if (!x->changed) {

@@ -16,7 +16,7 @@ coat_unit_tests(
   replica/snapshots replica/switch
   request/blocked request/large_write request/propose request/readpath
   request/replies request/requests request/script_queue request/slot_hints
-  request/forward_term request/stalled_reads
+  request/forward_term request/overdue request/stalled_reads
   watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(

@@ -55,6 +55,24 @@ static void a_second_try_takes_later_reads_along(void **state UNUSED)
     assert_asks("GET:a");
 }
 
+/* Would break: of two keys with one deadline, only one is found, because its
+ * group's clock is a millisecond behind. */
+static void keys_with_one_deadline_expire_together(void **state UNUSED)
+{
+    const struct operation_reply live = {.version = 1, .expire_at = CLOCK,
+                                         .clock = CLOCK - 1};
+
+    assert_begins("exists a b");
+    for (unsigned i = 0; i < 4; i += 2) {
+        reply(i, live);
+        decide(i + 1, STATUS_NOT_FOUND);
+    }
+    staged_hears(client, "");
+    for (unsigned i = 4; i < 8; i++)
+        decide(i, STATUS_NOT_FOUND);
+    staged_hears(client, ":0\r\n");
+}
+
 static void within_a_group_it_is_one_call(void **state UNUSED)
 {
     assert_begins("exists a d");
@@ -88,6 +106,7 @@ int main(void)
         ANSWERING(a_read_counts_if_no_key_has_changed_since),
         ANSWERING(after_two_failures_the_coordinator_reads),
         ANSWERING(a_second_try_takes_later_reads_along),
+        ANSWERING(keys_with_one_deadline_expire_together),
         ANSWERING(within_a_group_it_is_one_call),
         ANSWERING(a_write_is_one_call),
         ANSWERING(a_keyspace_may_treat_each_key_by_itself),

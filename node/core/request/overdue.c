@@ -1,0 +1,160 @@
+/* overdue.c - see overdue.h. */
+#include "node/core/request/overdue.h"
+
+#include "node/core/jobs/reaper.h"
+#include "node/core/request/readpath.h"
+#include "node/core/request/replies.h"
+#include "node/core/shard_state.h"
+#include "proto/base/planted.h"
+#include "proto/call/calls.h"
+#include "proto/call/pieces.h"
+
+bool overdue_note_time(struct shard *s, struct replica *r, uint64_t index)
+{
+    uint64_t now_ms;
+    int64_t offset;
+
+    /* Entries that are not applied yet may have deadlines too. */
+    if (!r->group || PLANTED(READ_BY_OLD_CLOCK) ||
+        (r->machine.expiry.next_due == UINT64_MAX && r->applied >= index))
+        return true;
+    if (!timekeeper_offset(s, r, &offset))
+        return false;
+    now_ms = clock_peek(&r->clock, s->now, offset);
+    for (struct read *x = r->reads.next.head; x; x = x->next)
+        x->due_ms = x->backup ? 0 : now_ms;
+    return true;
+}
+
+/* A full log takes no entry, so reads then go by its last one. */
+static bool may_be_overdue(const struct shard *s, const struct replica *r,
+                           const struct read *x)
+{
+    return x->due_ms > r->applied_clock_ms &&
+           x->due_ms >= r->machine.expiry.next_due && !s->log_full;
+}
+
+/* ---- the order of a connection's reads ---- */
+
+static struct read_lane *lane_of(struct shard *s, const struct read *x)
+{
+    uint64_t hash = (x->from.conn + origin_sender(x->from)) * 31 + x->group;
+
+    return &s->read_pool.lanes[hash % READ_LANES];
+}
+
+static void join_lane(struct read_lane *lane, struct read *x)
+{
+    const struct operation o = read_operation(x);
+
+    if (pieces_goes_on(&o)) { /* it reads a pinned view, at that view's time */
+        x->due_ms = 0;
+        return;
+    }
+    x->wide = x->op == OP_LOOK && call_kind_of(&o)->last != 1;
+    x->in_lane = true;
+    LIST_INSERT_HEAD(lane, x, lane);
+}
+
+static bool must_keep_order(const struct read *a, const struct read *b)
+{
+    return (a->slot == b->slot || a->wide || b->wide) &&
+           a->from.conn == b->from.conn && a->group == b->group &&
+           origin_sender(a->from) == origin_sender(b->from);
+}
+
+static bool is_behind_reread(const struct read *x)
+{
+    for (const struct read *y = x; x->in_lane && (y = LIST_NEXT(y, lane));)
+        if (y->rereads && must_keep_order(x, y))
+            return true;
+    return false;
+}
+
+static void overtake_earlier(struct read *x)
+{
+    for (struct read *y = x; x->in_lane && (y = LIST_NEXT(y, lane));)
+        y->overtaken |= must_keep_order(x, y);
+}
+
+static void park(struct shard *s, struct replica *r, struct read *x)
+{
+    for (struct read *y = LIST_FIRST(lane_of(s, x)); x->in_lane && y != x;
+         y = LIST_NEXT(y, lane))
+        y->rereads |= must_keep_order(x, y);
+    x->rereads = true;
+    read_list_add(&r->reads.overdue, x);
+    shard_wake_by(&s->earliest, x->deadline);
+    shard_mark(s, r);
+}
+
+bool overdue_before_read(struct shard *s, struct replica *r, struct read *x)
+{
+    struct read_lane *lane = lane_of(s, x);
+
+    if (!may_be_overdue(s, r, x))
+        x->due_ms = 0;
+    if ((x->due_ms || !LIST_EMPTY(lane)) && !x->in_lane && !x->stale &&
+        x->op != OP_SCAN)
+        join_lane(lane, x);
+    x->rereads = r->reads.overdue.n && is_behind_reread(x);
+    if (x->rereads)
+        park(s, r, x);
+    return x->rereads;
+}
+
+bool overdue_after_read(struct shard *s, struct read *x, bool found,
+                        struct effects *fx)
+{
+    struct answering a = {s, NULL, fx};
+    struct replica *r;
+
+    if (!found && !x->rereads && !is_behind_reread(x)) {
+        overtake_earlier(x);
+        return false;
+    }
+    r = shard_find(s, x->group);
+    if (!r || !r->raft || r->role != GROUP_LEADER || r->id != x->replica)
+        replies_on_read_ended(&a, x, STATUS_NOT_LEADER);
+    else if (x->overtaken)
+        replies_on_read_ended(&a, x, STATUS_BUSY);
+    else
+        park(s, r, x);
+    return true;
+}
+
+/* ---- waiting ---- */
+
+/* True: some read still waits for an entry. */
+static bool reread_ready(struct shard *s, struct replica *r, struct effects *fx)
+{
+    uint64_t now_ms = UINT64_MAX;
+    bool wants_entry = false;
+
+    (void)timekeeper_stamp(s, r, &now_ms);
+    for (unsigned left = r->reads.overdue.n; left; left--) {
+        struct read *x = read_list_pop(&r->reads.overdue);
+        x->due_ms = MIN_OF(x->due_ms, now_ms); /* clocks may be set back */
+        wants_entry |= may_be_overdue(s, r, x);
+        if (may_be_overdue(s, r, x) || is_behind_reread(x))
+            read_list_add(&r->reads.overdue, x);
+        else
+            readpath_read(s, r, x, fx);
+    }
+    return wants_entry;
+}
+
+void overdue_run(struct shard *s, struct replica *r, struct effects *fx)
+{
+    bool wants_entry = false;
+
+    /* Workers finish in any order, so a read may be listed before its turn. */
+    for (unsigned before = 0; r->reads.overdue.n != before;) {
+        before = r->reads.overdue.n;
+        wants_entry = reread_ready(s, r, fx);
+    }
+    /* Any entry may do. If one is on its way, this runs again after it. */
+    if (wants_entry && proposals_open_empty(&r->proposals) &&
+        r->applied == group_last(r->raft))
+        reaper_advance_clock(s, r, fx);
+}

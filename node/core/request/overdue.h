@@ -1,0 +1,40 @@
+/* overdue.h - reads that find a key just after its deadline.
+ *
+ * Only the log may expire a key: a later leader with a slower clock would bring
+ * it back otherwise. A key is OVERDUE for a read if its deadline lies after the
+ * applied clock, but not after `due_ms`, the time that the leader would have
+ * stamped when the read's round began. Such a read drops its result, waits
+ * until an entry of that time is applied, and reads again. Its `due_ms` does
+ * not advance, so it waits once, however many keys expire meanwhile.
+ *
+ * A connection's reads of a key must not go backwards. So its later reads that
+ * may share a key are read again too, in order. If one of them was answered
+ * while a worker had the overdue read, that read is refused with BUSY.
+ *
+ * See SAFETY, Time, and docs/decisions/0112. */
+#ifndef NODE_CORE_REQUEST_OVERDUE_H
+#define NODE_CORE_REQUEST_OVERDUE_H
+
+#include "node/core/event.h"
+
+struct read;
+struct replica;
+struct shard;
+
+/* Set `due_ms` in the reads of the next round, whose read index is `index`.
+ * False: too few of the voters' clocks are known yet. */
+bool overdue_note_time(struct shard *s, struct replica *r, uint64_t index);
+
+/* Call before the store is asked. Clears `due_ms` if no key can be overdue.
+ * True: takes `x`, which has to wait behind an earlier read. */
+bool overdue_before_read(struct shard *s, struct replica *r, struct read *x);
+
+/* Call when the store has given a result, or has `found` an overdue key.
+ * True: takes `x`, and the result must be dropped. */
+bool overdue_after_read(struct shard *s, struct read *x, bool found,
+                        struct effects *fx);
+
+/* Read again what has waited long enough, and advance the log for the rest. */
+void overdue_run(struct shard *s, struct replica *r, struct effects *fx);
+
+#endif
