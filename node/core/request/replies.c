@@ -2,6 +2,7 @@
 #include "node/core/request/replies.h"
 
 #include "node/core/backup_barrier.h"
+#include "node/core/budget.h"
 #include "node/core/control/controller.h"
 #include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/reaper.h"
@@ -19,7 +20,10 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 
-enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
+enum {
+    VALUE_SMALL = 64,       /* a value that is no burden to a peer */
+    VALUE_MODEST = 4 << 10, /* a limited number of them is none either */
+};
 
 /* The limits of calls/read_call.c and apply_host.h. */
 static const char look_too_large[] =
@@ -59,6 +63,17 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
         log_warn("address_refused", "status=%s", status_name(r->status));
 }
 
+/* Large replies that fill the link must not keep small ones out. */
+static bool link_takes(struct peer *p, size_t size, bool write)
+{
+    if (size <= (write ? VALUE_SMALL : 0) || !peers_crowded(p))
+        return true;
+    if (size > VALUE_MODEST || p->beyond > budget(BUDGET_PEER_OUTPUT) / 4)
+        return false;
+    p->beyond += size;
+    return true;
+}
+
 void replies_send(struct shard *s, struct origin to, enum op op,
                   const struct reply *r, struct effects *fx)
 {
@@ -85,7 +100,9 @@ void replies_send(struct shard *s, struct origin to, enum op op,
             .status = write ? STATUS_UNKNOWN : STATUS_BUSY};
         if (!p || !p->up[CHANNEL_BULK] || to.conn != peers_origin(p))
             return;
-        if (r->value.size > (write ? VALUE_SMALL : 0) && peers_crowded(p))
+        if (!write && s->map->level >= SINCE_7)
+            instead.argument = r->value.size;
+        if (!link_takes(p, r->value.size, write))
             r = &instead;
         forward_reply_encode(peers_out(p, CHANNEL_BULK), to.id, p->refused, r);
         return;

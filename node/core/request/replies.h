@@ -15,7 +15,8 @@ struct waiter;
 
 /* Give `r` to who asked for `op`. Its value is borrowed until the effects have
  * been carried out. To a shard that is gone, or that has no room for a value,
- * it is not given, or as BUSY (a read) or UNKNOWN (a write). */
+ * it is not given, or as BUSY (a read) or UNKNOWN (a write). From level 7 on,
+ * the `argument` of that BUSY is the size of the value. */
 void replies_send(struct shard *s, struct origin to, enum op op,
                   const struct reply *r, struct effects *fx);
 

@@ -14,6 +14,7 @@ enum {
     SMALL_HOLD_BYTES = 24 << 20,
     FETCHING_MAX = 16,    /* on workers, for one client */
     TAKEN_MAX = 32 << 20, /* waits for one client, with what comes */
+    STARVING_TICKS = 3 * REDIS_TICKS,
     GARBLED_TICKS = 10 * REDIS_TICKS,
 };
 
@@ -23,6 +24,7 @@ void redis_room_init(struct redis_client *c)
     c->usual = USUAL_FIRST;
     c->told = TOLD_FIRST;
     c->fetching = 0;
+    c->admission.last.what = NULL;
     c->taking = (struct room_taking){.moved = c->door->l->ticks};
 }
 
@@ -65,6 +67,8 @@ static bool fits(const struct redis_cmd *cmd, size_t size)
     size_t all = conn_set_pending(c->door->l->conns);
     bool first = TAILQ_FIRST(&c->cmds) == cmd;
 
+    if (cmd->ticket.state == TICKET_ADMITTED)
+        return true;
     /* Early replies wait for the first, so they must not keep it out. */
     if (room_is_exhausted(all + (first ? 0 : c->door->early), size))
         return false;
@@ -119,7 +123,8 @@ static bool is_shut(const struct redis_client *c)
 
 bool redis_has_room_to_tell(const struct redis_cmd *cmd)
 {
-    return cmd->write.by || !is_shut(cmd->client);
+    return cmd->write.by || cmd->ticket.state == TICKET_ADMITTED ||
+           !is_shut(cmd->client);
 }
 
 void redis_takes_written(struct redis_cmd *cmd, const struct operation_reply *r)
@@ -142,7 +147,9 @@ struct redis_cmd *redis_first_without_room(const struct redis_client *c)
     struct redis_cmd *cmd;
 
     TAILQ_FOREACH(cmd, &c->cmds, next) {
-        if (cmd->is_retrying &&
+        if (cmd->ticket.state == TICKET_QUEUED)
+            return cmd;
+        if (cmd->is_retrying && cmd->ticket.state == TICKET_NONE &&
             (shut || before >= room_to_tell(c) || !fits(cmd, cmd->dropped)))
             return cmd;
         if (cmd->done) {
@@ -164,6 +171,10 @@ static bool has_room(const struct redis_client *c, const struct redis_cmd *cmd)
     /* A write may wait for it, and keep its group from forgetting results. */
     if (c->retrying && c->in_doubt)
         return c->fetching < FETCHING_MAX;
+    /* Other clients' output holds up no small value: admission.h. */
+    if (cmd && (cmd->ticket.state == TICKET_ADMITTED ||
+                (TAILQ_FIRST(&c->cmds) == cmd && !pending && !c->block)))
+        return true;
     if (room_is_short(all, pending))
         return false;
     if (cmd && TAILQ_FIRST(&c->cmds) == cmd)
@@ -272,12 +283,20 @@ static void end_if_garbled(struct redis_client *c)
         conn_close(c->conn, STATUS_BAD_FRAME, c->farewell);
 }
 
+/* Call after room_is_stuck(), which updates `taking`. */
+static bool has_stopped_reading(const struct redis_client *c)
+{
+    return c->door->l->ticks - c->taking.moved >= STARVING_TICKS;
+}
+
 void redis_tick(struct loop *l)
 {
     struct redis *d = redis_of(l);
+    bool starved;
 
     if (l->ticks % ROOM_LOOK_TICKS)
         return;
+    starved = redis_admission_is_starved(d);
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];
         if (c->conn && c->garbled)
@@ -285,7 +304,8 @@ void redis_tick(struct loop *l)
         if (!c->conn || conn_closing(c->conn))
             continue;
         if (room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),
-                          conn_pending(c->conn), conn_set_pending(l->conns)))
+                          conn_pending(c->conn), conn_set_pending(l->conns)) ||
+            (starved && has_stopped_reading(c)))
             redis_cut_off(c);
     }
 }

@@ -142,6 +142,7 @@ static void settle(struct redis_cmd *cmd)
     c->door->kept -= cmd->kept;
     cmd->kept = 0;
     c->telling -= cmd->tells;
+    redis_admission_leave(cmd);
     if (cmd->is_retrying)
         redis_retry_ends(cmd);
     if (!cmd->outdated && !(cmd->buckets & (cmd->buckets - 1))) /* reread.h */
@@ -410,6 +411,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         refused.status = may_write(cmd, o);
     else if (refused.status == STATUS_OK && o->flags & OPERATION_ABSENCE)
         refused.status = redis_watch_ready(cmd, o->key);
+    if (refused.status == STATUS_OK && redis_admission_defers(cmd))
+        refused.status = STATUS_BUSY;
     if (refused.status != STATUS_OK) {
         meter_refused(&l->meter, DOOR_REDIS, o->op, refused.status);
         redis_result(cmd, part, &refused);

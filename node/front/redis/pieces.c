@@ -35,6 +35,15 @@ static void let_go(const struct redis_cmd *cmd)
     authorize_own(c->door->l, &q, now);
 }
 
+void redis_pieces_dropped(struct redis_cmd *cmd, size_t size)
+{
+    if (!(cmd->op.flags & OPERATION_PIECES) || pieces_goes_on(&cmd->op) ||
+        size < PIECE_BYTES)
+        return;
+    let_go(cmd);
+    pieces_ask_anew(&cmd->op, (uint32_t)rng_next(&cmd->client->door->rng));
+}
+
 static void release(struct redis_cmd *cmd)
 {
     struct redis_pieces *p = cmd->state;

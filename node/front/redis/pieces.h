@@ -16,6 +16,10 @@
  * the command's reply, as for any other. Else `cmd` may be gone on return. */
 bool redis_pieces_take(struct redis_cmd *cmd, const struct operation_reply *r);
 
+/* A reply of `size` bytes to this command was dropped. If it may have been a
+ * first piece, release its view. */
+void redis_pieces_dropped(struct redis_cmd *cmd, size_t size);
+
 /* Ask for those that there is room for. Are there such? */
 void redis_pieces_turn(struct redis *d);
 bool redis_pieces_want_turn(const struct redis *d);

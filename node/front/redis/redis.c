@@ -574,6 +574,7 @@ static void *make(struct loop *l)
     TAILQ_INIT(&d->holding);
     TAILQ_INIT(&d->blocks);
     TAILQ_INIT(&d->pieces);
+    redis_admission_init(&d->admission);
     channels_init(&d->channels, d->seed);
     redis_deliveries_init(&d->deliveries);
     redis_command_table_init(&d->stats.commands);
@@ -593,6 +594,7 @@ static void turn(struct loop *l)
         resume_yielded(d);
     redis_turn(l);
     redis_pieces_turn(d);
+    redis_admission_turn(d);
     redis_take_leave(d);
     redis_block_turn(d);
     redis_deliveries_turn(d);
@@ -607,6 +609,7 @@ static void turn(struct loop *l)
 static bool wants_turn(const struct loop *l)
 {
     return redis_of(l)->hurry || redis_wants_turn(l) ||
+           redis_admission_wants_turn(redis_of(l)) ||
            redis_pieces_want_turn(redis_of(l)) ||
            redis_deliveries_want_turn(redis_of(l));
 }
@@ -617,6 +620,7 @@ static void tick(struct loop *l)
 
     redis_tick(l);
     redis_acl_tick(l);
+    redis_admission_tick(d);
     redis_block_tick(d);
     redis_notify_tick(d);
     redis_notify_set_tick(d);

@@ -26,8 +26,8 @@
  * BOUNDS per client: CMDS_MAX commands and KEEP_BYTES of their arguments under
  * way; above, nothing is read from it, unless it does not take its replies:
  * then AHEAD_MAX, as it may have to send everything before it reads. For all
- * clients of a loop: KEEP_ALL of arguments, and a bound of what MGET and KEYS
- * gather; above, TRYAGAIN. Replies that wait: backpressure.h.
+ * clients of a loop: KEEP_ALL of arguments; above, TRYAGAIN. Replies that wait:
+ * backpressure.h for one client, admission.h for all together.
  *
  * WAITING. A command that nobody can execute is asked again for 5 s. One behind
  * a command that was given up so has waited just as long: it is asked once.
@@ -42,6 +42,7 @@
 #include "node/front/backpressure.h"
 #include "node/front/doors.h"
 #include "node/front/redis/admin/gateway.h"
+#include "node/front/redis/admission.h"
 #include "node/front/redis/database.h"
 #include "node/front/redis/keys.h"
 #include "node/front/redis/pubsub/channels.h"
@@ -231,6 +232,7 @@ struct redis_client {
     STAILQ_HEAD(, redis_held) held; /* reads there is no room for now */
     TAILQ_ENTRY(redis_client) in_holding; /* while `held` is not empty */
     struct room_taking taking;
+    struct admission_client admission;
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
     bool rerouted;          /* one has changed its route: across.h */
@@ -346,6 +348,7 @@ struct redis_cmd {
     uint32_t n_again, again_cap;
     uint32_t marked;                    /* its first parts: their keys are in
                                            client->again */
+    struct admission_ticket ticket;
     uint32_t dropped;                   /* bytes read that had no room */
     enum status refused;                /* why they have to be */
     bool touched;                       /* a part of it was executed */
@@ -446,6 +449,7 @@ struct redis {
     instant stopping;       /* since when the node stops; 0: it does not */
     uv_timer_t retry;
     TAILQ_HEAD(, redis_client) holding;
+    struct admission admission;
     size_t early, kept;     /* of all clients */
     size_t gathered;        /* of all commands */
     size_t queued;          /* for transactions, of all clients */
@@ -564,6 +568,8 @@ instant redis_attempt_ends(const struct redis_cmd *cmd,
 /* None of its parts is out: begin with them when others are asked again. */
 void redis_issue_later(struct redis_cmd *cmd);
 void redis_on_retry(uv_timer_t *t);
+/* Send now what this client has to send again, as far as it may. */
+void redis_retry_client(struct redis_client *c);
 /* What commands waited for is there. */
 void redis_retry_soon(struct redis *d);
 

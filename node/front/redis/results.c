@@ -77,7 +77,8 @@ void redis_reply(struct loop *l, const struct effect *e)
         return;
     if (write)
         redis_takes_written(cmd, r);
-    if (!write && !redis_takes(cmd, r->value.size)) {
+    if (!redis_admission_takes(cmd, write, r) ||
+        (!write && !redis_takes(cmd, r->value.size))) {
         instead = (struct operation_reply){.status = STATUS_BUSY};
         r = &instead;
     } else if (r->status == STATUS_NO_KEYSPACE) {

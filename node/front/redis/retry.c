@@ -179,7 +179,7 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
         cmd->failed = r.status == STATUS_OK ? STATUS_INTERNAL : r.status;
     d->gathered += cmd->gathered.size - cmd->counted;
     cmd->counted = cmd->gathered.size;
-    if (cmd->counted && d->gathered > budget(BUDGET_REDIS_GATHERED) &&
+    if (cmd->counted > budget(BUDGET_REDIS_GATHERED) &&
         cmd->failed == STATUS_OK)
         cmd->failed = STATUS_BUSY;
     cmd->begun = node_now(); /* it gets on: its time begins anew */
@@ -347,7 +347,7 @@ static void hold_without_room(struct redis_client *c)
             hold(cmd);
 }
 
-static void retry_client(struct redis_client *c)
+void redis_retry_client(struct redis_client *c)
 {
     struct leaving x;
 
@@ -376,7 +376,7 @@ void redis_on_retry(uv_timer_t *t)
         TAILQ_INSERT_TAIL(&d->retrying, cmd, in_retrying);
         if (cmd->client->retried != d->round) {
             cmd->client->retried = d->round;
-            retry_client(cmd->client);
+            redis_retry_client(cmd->client);
         }
     }
     d->round++;

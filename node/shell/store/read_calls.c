@@ -95,17 +95,31 @@ struct look_job {
     struct slot_set locked;
     struct call_piece piece;
     struct looker looker;
+    size_t produced; /* looks->produced when it was queued */
 };
+
+/* Have the calls ahead of it made more replies than the loop can hold? Then its
+ * own would be dropped, and it would delay all other work of the workers. */
+static bool is_in_burst(const struct look_job *j)
+{
+    return j->look.operation.op == OP_LOOK &&
+           !pieces_goes_on(&j->look.operation) &&
+           j->looks->produced - j->produced > budget(BUDGET_CLIENT_OUTPUT) / 2;
+}
 
 static enum status look_work(void *job)
 {
-    bool locked = memory_limit_lock(); /* it may fill BUDGET_READ_CALL */
     struct look_job *j = job;
     struct store_reader r = store_reader_of(j->job.view);
     enum status st;
+    bool locked;
 
+    if (is_in_burst(j))
+        return STATUS_BUSY;
+    locked = memory_limit_lock(); /* it may fill BUDGET_READ_CALL */
     st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
                        store_reader_read, &r);
+    j->looks->produced += j->looker.answer.size;
     store_reader_release(&r);
     scratch_host_free(j->looker.draft); /* here: it may be large */
     j->looker.draft = NULL;
@@ -193,6 +207,7 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     j->job = (struct view_job){.l = l, .view = view, .work = look_work,
                                .done = look_done};
     j->looks = k;
+    j->produced = k->produced;
     j->group = e->group;
     j->token = e->read.token;
     j->from = e->read.from;

@@ -6,6 +6,8 @@
 #ifndef NODE_SHELL_STORE_READ_CALLS_H
 #define NODE_SHELL_STORE_READ_CALLS_H
 
+#include <stdatomic.h>
+
 #include "node/machine/calls/read_call.h"
 #include "node/machine/page_prefetch.h"
 #include "node/shell/store/inline_reads.h"
@@ -41,6 +43,7 @@ struct read_calls {
     struct page_prefetch prefetch;
     struct pinned_views bookmarks;
     struct rng rng;
+    atomic_size_t produced; /* bytes of all replies that workers have made */
 };
 
 void read_calls_init(struct read_calls *k);

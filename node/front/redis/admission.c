@@ -1,0 +1,268 @@
+/* admission.c - see admission.h. */
+#include "node/front/redis/admission.h"
+
+#include "node/front/redis/backpressure.h"
+#include "node/front/redis/pieces.h"
+#include "node/front/redis/retry_private.h"
+#include "proto/call/pieces.h"
+
+enum {
+    TINY_BYTES = 1 << 10,   /* a reply that costs no more than its command */
+    SMALL_BYTES = 16 << 10, /* a reply that does not queue behind large ones */
+    SLOW_MS = 250,          /* then a command no longer counts in the window */
+    SAMPLE_TICKS = 2 * REDIS_TICKS,
+};
+
+/* Bytes to ask for at once: about what the links from two leaders hold. More
+ * would be refused there, and would delay small replies. */
+#define WINDOW_BYTES (2 * budget(BUDGET_PEER_OUTPUT))
+/* Of unsent output and reservations. The rest is left to other protocols. */
+#define ADMITTED_MAX (ROOM_ALL_MAX / 4 * 3)
+
+void redis_admission_init(struct admission *a)
+{
+    TAILQ_INIT(&a->queue);
+    TAILQ_INIT(&a->admitted);
+}
+
+void redis_admission_leave(struct redis_cmd *cmd)
+{
+    struct redis_client *c = cmd->client;
+    struct admission *a = &c->door->admission;
+
+    if (cmd->ticket.state == TICKET_QUEUED && !--c->admission.queued)
+        TAILQ_REMOVE(&a->queue, c, admission.link);
+    if (cmd->ticket.state == TICKET_ADMITTED) {
+        TAILQ_REMOVE(&a->admitted, cmd, ticket.link);
+        a->reserved -= cmd->ticket.need;
+        a->gave_up.ms = MAX_OF(a->gave_up.ms, c->in_vain.ms);
+    }
+    cmd->ticket.state = TICKET_NONE;
+}
+
+/* ---- queueing ---- */
+
+/* A blocking command has its own timeout, and a reply in pieces would lose its
+ * view. A write with an unknown outcome must fetch its result first. */
+static bool may_queue(const struct redis_cmd *cmd)
+{
+    return !cmd->client->block && !pieces_goes_on(&cmd->op) &&
+           (cmd->is_read || (cmd->tells && !cmd->write.lost));
+}
+
+/* It waits for memory, not for a group. */
+static void restart_timeout(struct redis_cmd *cmd)
+{
+    cmd->begun = node_now();
+    cmd->hurried = false;
+}
+
+static void enqueue(struct redis_cmd *cmd, size_t need)
+{
+    struct redis_client *c = cmd->client;
+    struct admission_ticket *t = &cmd->ticket;
+
+    restart_timeout(cmd);
+    if (t->state == TICKET_ADMITTED)
+        return;
+    need = MIN_OF(need, MAX_OF(WINDOW_BYTES, (size_t)VALUE_BYTES_MAX));
+    t->need = MAX_OF(t->need, (uint32_t)MAX_OF(need, (size_t)SMALL_BYTES));
+    if (t->state == TICKET_QUEUED)
+        return;
+    t->state = TICKET_QUEUED;
+    if (!c->admission.queued++)
+        TAILQ_INSERT_TAIL(&c->door->admission.queue, c, admission.link);
+    /* Later commands wait for this one, and must not hold its room. */
+    while ((cmd = TAILQ_NEXT(cmd, next)))
+        if (cmd->ticket.state == TICKET_ADMITTED)
+            redis_admission_leave(cmd);
+}
+
+/* The reply to a write cannot be dropped, so for a write the replies of other
+ * clients count too while memory is short. */
+bool redis_admission_defers(struct redis_cmd *cmd)
+{
+    const struct redis_client *c = cmd->client;
+    const struct redis *d = c->door;
+    const struct admission_sample *last = &c->admission.last;
+
+    if (cmd->tells && conn_set_pending(d->l->conns) > ADMITTED_MAX)
+        last = &d->admission.last;
+    else if (TAILQ_EMPTY(&d->admission.queue))
+        return false;
+    if (last->what != cmd->what || c->count > 1 || cmd->ticket.need ||
+        cmd->touched || cmd->issued > 1 || !may_queue(cmd))
+        return false;
+    enqueue(cmd, last->bytes);
+    return true;
+}
+
+/* If all its open parts are of this size. */
+static size_t estimate(const struct redis_cmd *cmd, size_t size)
+{
+    return cmd->part_of ? size * (cmd->n_parts - cmd->answered) : size;
+}
+
+/* A leader that has dropped a value reports its size. Otherwise a recent reply
+ * to the same kind of command is the best guess. */
+static void on_busy(struct redis_cmd *cmd, size_t dropped)
+{
+    const struct redis *d = cmd->client->door;
+    const struct admission_sample *last = &d->admission.last;
+
+    if (dropped && estimate(cmd, dropped) > SMALL_BYTES)
+        enqueue(cmd, estimate(cmd, dropped));
+    else if (!dropped && !cmd->ticket.need && cmd->op.op != OP_GET &&
+             last->what == cmd->what && d->l->ticks - last->tick < SAMPLE_TICKS)
+        enqueue(cmd, last->bytes);
+}
+
+static bool has_room(const struct redis_cmd *cmd, size_t size)
+{
+    const struct redis *d = cmd->client->door;
+    size_t total = cmd->gathered.size + size, used;
+
+    if (size <= 1 || total <= TINY_BYTES) /* one byte: a key's type */
+        return true;
+    if (cmd->ticket.state == TICKET_ADMITTED &&
+        (total <= cmd->ticket.limit ||
+         cmd == TAILQ_FIRST(&d->admission.admitted)))
+        return true;
+    used = conn_set_pending(d->l->conns) + d->early + d->gathered +
+           d->admission.reserved;
+    if (used <= cmd->counted + SMALL_BYTES) /* it is alone */
+        return true;
+    return used + size <= (total <= SMALL_BYTES ? 2 * ROOM_ALL_MAX : ROOM_MANY);
+}
+
+static void sample(struct redis_cmd *cmd, size_t bytes)
+{
+    struct redis_client *c = cmd->client;
+
+    if (bytes > SMALL_BYTES)
+        c->admission.last = c->door->admission.last =
+            (struct admission_sample){cmd->what, bytes, c->door->l->ticks};
+    else if (c->admission.last.what == cmd->what)
+        c->admission.last.what = NULL;
+}
+
+bool redis_admission_takes(struct redis_cmd *cmd, bool write,
+                           const struct operation_reply *r)
+{
+    size_t size = r->value.size;
+
+    if (r->status == STATUS_BUSY) {
+        size = write ? 0 : (uint32_t)r->argument;
+        if (may_queue(cmd))
+            on_busy(cmd, size);
+        else if (size && pieces_goes_on(&cmd->op))
+            restart_timeout(cmd);
+        redis_pieces_dropped(cmd, size);
+        return true;
+    }
+    sample(cmd, cmd->gathered.size + size);
+    if (write || has_room(cmd, size) || !may_queue(cmd))
+        return true;
+    enqueue(cmd, estimate(cmd, size));
+    redis_pieces_dropped(cmd, size);
+    return false;
+}
+
+/* ---- admitting ---- */
+
+/* The first client whose next reply could be sent at once, or NULL. */
+static struct redis_client *next_client(const struct redis *d)
+{
+    size_t unread_max =
+        conn_set_pending(d->l->conns) > ROOM_MANY / 2 ? 0 : REDIS_HOLD_BYTES;
+    struct redis_client *c;
+
+    TAILQ_FOREACH(c, &d->admission.queue, admission.link)
+        if (TAILQ_FIRST(&c->cmds)->ticket.state == TICKET_QUEUED &&
+            conn_pending(c->conn) <= unread_max && !conn_closing(c->conn))
+            return c;
+    return NULL;
+}
+
+static bool may_admit(const struct redis *d, const struct redis_cmd *cmd)
+{
+    const struct admission *a = &d->admission;
+    size_t unsent = conn_set_pending(d->l->conns), recent = a->reserved;
+    const struct redis_cmd *slow = TAILQ_FIRST(&a->admitted);
+    instant now = node_now();
+
+    if (!a->reserved)
+        return unsent <= ADMITTED_MAX;
+    for (; slow && instant_since(now, slow->ticket.since).ms >= SLOW_MS;
+         slow = TAILQ_NEXT(slow, ticket.link))
+        recent -= slow->ticket.need;
+    return recent + cmd->ticket.need <= WINDOW_BYTES &&
+           unsent + a->reserved + cmd->ticket.need <= ADMITTED_MAX;
+}
+
+static void admit(struct admission *a, struct redis_cmd *cmd)
+{
+    struct admission_ticket *t = &cmd->ticket;
+
+    redis_admission_leave(cmd);
+    redis_cmd_begins(cmd);
+    t->state = TICKET_ADMITTED;
+    t->since = cmd->begun;
+    t->limit = cmd->gathered.size + t->need + t->need / 4;
+    a->reserved += t->need;
+    TAILQ_INSERT_TAIL(&a->admitted, cmd, ticket.link);
+}
+
+/* Its first command, and those of a pipeline that fit with it. */
+static void admit_client(struct redis *d, struct redis_client *c)
+{
+    struct admission *a = &d->admission;
+    size_t before = a->reserved;
+    struct redis_cmd *cmd;
+
+    /* If a group is down, not every queued command waits for it in turn. */
+    c->in_vain.ms = MAX_OF(c->in_vain.ms, a->gave_up.ms);
+    TAILQ_REMOVE(&a->queue, c, admission.link);
+    TAILQ_INSERT_TAIL(&a->queue, c, admission.link);
+    TAILQ_FOREACH(cmd, &c->cmds, next) {
+        if (cmd->done)
+            continue;
+        if (cmd->ticket.state != TICKET_QUEUED ||
+            a->reserved - before >= REDIS_HOLD_BYTES || !may_admit(d, cmd))
+            break;
+        admit(a, cmd);
+    }
+    redis_retry_client(c);
+    redis_hurry(d);
+}
+
+bool redis_admission_wants_turn(const struct redis *d)
+{
+    const struct redis_client *c = next_client(d);
+
+    return c && may_admit(d, TAILQ_FIRST(&c->cmds));
+}
+
+void redis_admission_turn(struct redis *d)
+{
+    while (redis_admission_wants_turn(d))
+        admit_client(d, next_client(d));
+}
+
+/* A reply in pieces gives up its reservation when it waits for its client. */
+void redis_admission_tick(struct redis *d)
+{
+    struct redis_cmd *cmd = TAILQ_FIRST(&d->admission.admitted), *next;
+
+    for (; cmd; cmd = next) {
+        next = TAILQ_NEXT(cmd, ticket.link);
+        if (TAILQ_FIRST(&cmd->client->cmds)->waits)
+            redis_admission_leave(cmd);
+    }
+}
+
+bool redis_admission_is_starved(const struct redis *d)
+{
+    return !d->admission.reserved && next_client(d) &&
+           !redis_admission_wants_turn(d);
+}

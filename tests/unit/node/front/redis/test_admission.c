@@ -1,0 +1,138 @@
+/* test_admission.c - large replies take turns when memory is short. */
+#include "tests/unit/node/front/redis/answering.h"
+
+enum { LARGE = 100000, HUGE = 16 << 20 };
+
+static void find_large(unsigned number)
+{
+    static const uint8_t value[LARGE];
+
+    reply(number, (struct operation_reply){.has_value = true, .version = 1,
+                                           .value = slice_of(value, LARGE)});
+}
+
+static void leader_drops(unsigned number, size_t size)
+{
+    reply(number,
+          (struct operation_reply){.status = STATUS_BUSY, .argument = size});
+}
+
+#define assert_admits(expected)                                                \
+    do {                                                                       \
+        news[0] = 0;                                                           \
+        staged_turn();                                                         \
+        assert_asks(expected);                                                 \
+    } while (0)
+
+/* A new client whose GET was dropped by its leader. Two fill the window. */
+static struct redis_client *queued_client(const char *line)
+{
+    struct redis_client *c = staged_client();
+
+    assert_true(staged_says(c, line));
+    leader_drops(n_asked - 1, HUGE);
+    return c;
+}
+
+/* Would break: it fails with TRYAGAIN, at once or after five seconds. */
+static void an_mget_without_room_waits_and_goes_on(void **state UNUSED)
+{
+    keyspace.atomic = false;
+    assert_begins("mget a b");
+    find_large(0);
+    staged.ballast = ROOM_ALL_MAX;
+    find_large(1);
+    assert_true(staged.door->gathered < LARGE + 100);
+    staged.now.ms += 60000;
+    assert_admits("");
+    assert_true(redis_admission_is_starved(staged.door));
+    staged.ballast = ROOM_MANY;
+    assert_admits("GET:b");
+    find_large(2);
+    assert_true(client->conn->out.size / 2 > LARGE);
+    assert_int_equal(staged.door->admission.reserved, 0);
+}
+
+static void clients_are_admitted_in_turn(void **state UNUSED)
+{
+    struct redis_client *first = queued_client("get a\r\n");
+
+    queued_client("get b\r\n");
+    queued_client("get c\r\n");
+    queued_client("get d\r\n");
+    assert_admits("GET:a GET:b");
+    find_large(4);
+    buf_clear(&first->conn->out);
+    assert_true(staged_says(first, "get e\r\n"));
+    assert_asks(""); /* it is queued before anything is read */
+    assert_admits("GET:c");
+    staged.now.ms += 1000; /* slow ones do not hold up the rest */
+    assert_admits("GET:d GET:e");
+}
+
+static void a_small_reply_does_not_wait(void **state UNUSED)
+{
+    staged.ballast = ROOM_ALL_MAX;
+    queued_client("get a\r\n");
+    assert_begins("get b");
+    find(1, "1");
+    staged_hears(client, "$1\r\n1\r\n");
+}
+
+static void a_client_that_does_not_read_is_skipped(void **state UNUSED)
+{
+    struct redis_client *slow = queued_client("get a\r\n");
+
+    staged.ballast = ROOM_MANY;
+    buf_u8(&slow->conn->out, 0);
+    queued_client("get b\r\n");
+    assert_admits("GET:b");
+    buf_clear(&slow->conn->out);
+    assert_admits("GET:a");
+}
+
+static void a_client_that_leaves_frees_its_room(void **state UNUSED)
+{
+    struct redis_client *admitted = queued_client("get a\r\n"), *queued;
+
+    queued_client("get b\r\n");
+    queued = queued_client("get c\r\n");
+    queued_client("get d\r\n");
+    assert_admits("GET:a GET:b");
+    redis_cmds_drop(admitted);
+    redis_cmds_drop(queued);
+    assert_admits("GET:d");
+}
+
+/* Would break: low estimates exhaust the memory, or no command can finish. */
+static void only_the_oldest_exceeds_its_estimate(void **state UNUSED)
+{
+    struct redis_client *second = staged_client();
+
+    staged.ballast = ROOM_MANY;
+    assert_true(says("get a") && staged_says(second, "get b\r\n"));
+    leader_drops(0, LARGE / 2);
+    leader_drops(1, LARGE / 2);
+    assert_admits("GET:a GET:b");
+    find_large(3);
+    staged_hears(second, "");
+    find_large(2);
+    assert_true(client->conn->out.size > LARGE);
+    assert_admits("GET:b");
+    find_large(4);
+    assert_true(second->conn->out.size > LARGE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ANSWERING(an_mget_without_room_waits_and_goes_on),
+        ANSWERING(clients_are_admitted_in_turn),
+        ANSWERING(a_small_reply_does_not_wait),
+        ANSWERING(a_client_that_does_not_read_is_skipped),
+        ANSWERING(a_client_that_leaves_frees_its_room),
+        ANSWERING(only_the_oldest_exceeds_its_estimate),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
