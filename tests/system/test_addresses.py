@@ -289,7 +289,9 @@ def lost_nodes_learn_it_from_a_survivor_that_has_moved():
             node.start()
         for node in lost:
             wait_until(lambda: not node.running(), 30, "a lost node stops")
-            expect("declared lost" in node.said(), node.said()[-500:])
+            # The survivor may have removed it from the map by now.
+            expect("peer_refused_us node=1 status=NOT_FOUND" in node.said(),
+                   node.said()[-500:])
 
 
 class NamedCluster(NetCluster):

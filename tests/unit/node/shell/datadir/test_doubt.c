@@ -21,7 +21,7 @@ static int setup(void **state)
     ask_close(&a);
     daemon_stop(d);
     assert_int_equal(datadir_open(&dir, d->data, true, error), STATUS_OK);
-    dir.lineage.refused = true;
+    dir.lineage.suspended = true; /* a restart turns that into a refusal */
     dir.lineage.met = (struct boot){.count = 40, .number = 4};
     assert_int_equal(datadir_save_lineage(&dir), STATUS_OK);
     datadir_close(&dir);
