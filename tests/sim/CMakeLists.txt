@@ -82,7 +82,7 @@ planted_tests(
   WITH node/shell/turns.c)
 planted_tests(
   node/machine/ops/machine_call node/machine/ops/machine_round
-  node/core/txn/participant
+  node/core/txn/participant node/core/txn/pass_time
   WITH tests/unit/node/machine/calls/caller.c)
 planted_tests(
   raft/group raft/group_forgot raft/group_receive raft/group_send

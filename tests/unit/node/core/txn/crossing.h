@@ -46,7 +46,7 @@ static void crossing_replied(void *arg, struct sim_node *n,
         snprintf(x->text, sizeof x->text, "!%s", status_name(r->status));
         return;
     }
-    if (operation_has_calls(e->reply.op))
+    if (operation_has_calls(e->reply.op) || e->reply.op == OP_EVAL)
         caller_text(r->value, &text);
     else
         buf_append(&text, r->value.data, r->value.size);

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "node/core/control/planner.h"
-#include "node/core/move/mover.h"
+#include "node/core/jobs/jobs.h"
 #include "proto/call/eval.h"
 #include "tests/unit/node/core/slot_moves.h"
 
@@ -140,7 +140,8 @@ static void race_with_expiry(const char *source, unsigned step_ms)
 {
     unsigned found = 0, gone = 0;
 
-    for (uint64_t ttl = 1; found < 3; ttl += step_ms) {
+    replica_of(Y)->jobs->reaper.look_at = INSTANT_NEVER; /* Y is not removed */
+    for (uint64_t ttl = 1; found < 20; ttl += step_ms) {
         struct operation set = on_key(OP_SET, Y), poll = set;
         bool expired = false;
         struct told *x;
