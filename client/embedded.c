@@ -27,6 +27,18 @@ struct coat_client *embedded_client_new(struct uv_loop_s *loop,
     return c;
 }
 
+static void postpone(void *time, uint64_t id UNUSED, void *request)
+{
+    struct request *r = request;
+
+    r->deadline = instant_add(r->deadline, *(const duration *)time);
+}
+
+void embedded_client_postpone(struct coat_client *c, duration time)
+{
+    calls_postpone(&c->calls, time, postpone, &time);
+}
+
 void embedded_watch_pause(struct coat_watch *watch)
 {
     watch->paused = true;

@@ -4,6 +4,7 @@
 #define CLIENT_EMBEDDED_H
 
 #include "client/coatcheck.h"
+#include "proto/base/time.h"
 
 struct stream;
 
@@ -14,6 +15,9 @@ struct coat_client *embedded_client_new(struct uv_loop_s *loop,
                                         struct coat_options options,
                                         struct stream *(*open)(void *user),
                                         void *user);
+
+/* Give each outstanding request this much more time. */
+void embedded_client_postpone(struct coat_client *c, duration time);
 
 /* Deliver no events, and stop fetching them, until the watch is resumed. It
  * can still end meanwhile. */

@@ -73,6 +73,8 @@ void backup_barrier_read_failed(struct shard *s, const struct read *x)
 static void release(struct shard *s, struct replica *r, const struct request *q,
                     const struct backup_ask *ask, struct effects *fx)
 {
+    if (r->hold.id == ask->view && ask->known)
+        coordinator_resume(s, r);
     end(s, r, ask->view);
     if ((!stands_at(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN)) ||
         (locks_meet(&r->machine.locks, NULL) && !PLANTED(BACKUP_WITH_LOCK)))

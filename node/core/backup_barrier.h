@@ -9,7 +9,8 @@
  *
  * A view with locks (txn/participant.h) may show half a transaction, so both
  * are NOT_MET then. A HOLD also pauses the group's coordinators for a moment.
- * The backup's next try therefore finds no locks.
+ * The backup's next try therefore finds no locks. A failed try releases its
+ * groups with version 0, which leaves that pause; any other RELEASE ends it.
  *
  * The pause only makes success likely. No clock is trusted, and a late or
  * duplicate HOLD is harmless. A group that is not released resumes after

@@ -81,7 +81,7 @@ def main() -> int:
     keys, value = [f"key:{i}" for i in range(o.keys)], "v" * o.value_size
     mset = ["MSET", *(word for key in keys for word in (key, value))]
     errors: list[str] = []
-    with Cluster(3, o.groups) as c:
+    with Cluster(3, o.groups, options=["--http-api"]) as c:
         c.wait_homes()
         rows = [measure(c, command, errors)
                 for command in (mset, mset, ["DEL", *keys])]

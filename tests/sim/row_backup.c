@@ -141,8 +141,7 @@ static void check(const struct asker *x, struct backups_row *s)
 static void begin(struct asker *x, struct backups_row *s)
 {
     s->taking = true;
-    /* Not while waits are judged: every HOLD pauses coordinators by design. */
-    s->consistent = asker_below(x, 4) && !x->of->deadline_ms;
+    s->consistent = asker_below(x, 4);
     s->hold++;
     for (unsigned i = 0; i < RELAYS; i++)
         s->floor[i] = s->steps[i];

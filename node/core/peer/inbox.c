@@ -13,6 +13,7 @@
 #include "node/core/request/readpath.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/progress.h"
 #include "proto/base/log.h"
 
 static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
@@ -154,6 +155,8 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return lease_on_bind(s, p, body);
     case ITEM_BOUND:
         return lease_on_bound(s, p, body);
+    case ITEM_PROGRESS:
+        return progress_on_report(s, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

@@ -99,6 +99,10 @@ static void pass_on(struct shard *s, const struct routed *q,
                    origin_sender(q->from) * 31;
     f.remaining_ms =
         (uint32_t)MIN_OF(instant_since(q->deadline, s->now).ms, 3600000u);
+    /* These wait for locks until their deadline. The leader's TIMEOUT has to
+     * arrive before ours, or their outcome would be unknown. */
+    if (op == OP_EVAL || q->operation->flags & OPERATION_ANY_GROUP)
+        f.remaining_ms -= f.remaining_ms / 16;
     shard_wake_by(&s->earliest, q->deadline);
     forward_encode(peers_out(p, CHANNEL_BULK), &f);
 }

@@ -12,6 +12,7 @@
 
 enum {
     COMMIT_MS = 2000, /* then it is sent again */
+    BURSTS_BYTES = 4 << 20, /* to all participants, which share disks */
     RESEND_MS = 20,
     RESEND_MAX_MS = 500,
     CLEAN_AFTER_MS = 1000,
@@ -84,8 +85,10 @@ void partner_send(struct shard *s, const struct coordinator *c,
     requests_route(s, &q, fx);
 }
 
-/* Of several chunks the first is empty, and each other is a segment. */
-static struct slice operations_of(const struct partner *p)
+/* Of several chunks the first is empty, and each other is a segment. That of
+ * `chunk` begins at `*at`, which moves past it. */
+static struct slice take_chunk(const struct partner *p, uint32_t chunk,
+                               size_t *at)
 {
     struct reader r = reader_of(buf_slice(&p->segments));
     struct slice operations = slice_str("");
@@ -93,24 +96,34 @@ static struct slice operations_of(const struct partner *p)
 
     if (p->commit.chunks <= 1)
         return buf_slice(&p->segments);
-    reader_bytes(&r, p->segment);
-    if (p->commit.chunk)
-        segment_read(&r, &place, &operations);
+    reader_bytes(&r, *at);
+    if (chunk && segment_read(&r, &place, &operations))
+        *at += SEGMENT_HEADER_BYTES + operations.size;
     return operations;
 }
 
-static void send_chunk(struct shard *s, const struct coordinator *c,
-                       struct partner *p, struct effects *fx)
+/* Only the last one's answer is awaited. A participant ignores a chunk that is
+ * not its next one, and each answer names that. */
+static void send_chunks(struct shard *s, const struct coordinator *c,
+                        struct partner *p, struct effects *fx)
 {
     struct buf *value = &s->coordinators->value;
+    struct commit next = p->commit;
+    const uint32_t end = MIN_OF(next.chunks, next.chunk + TXN_BURST_CHUNKS);
+    const size_t bytes_max =
+        MIN_OF((unsigned)TXN_BURST_BYTES, BURSTS_BYTES / c->n_partners);
+    size_t at = p->segment;
 
-    buf_clear(value);
-    p->commit.operations = operations_of(p);
-    if (p->found.size)
-        buf_append(value, p->found.data, p->found.size);
-    else
-        commit_encode(&p->commit, value);
-    partner_send(s, c, p, OP_COMMIT, MS(COMMIT_MS + p->patience.ms), fx);
+    do {
+        buf_clear(value);
+        next.operations = take_chunk(p, next.chunk, &at);
+        if (p->found.size)
+            buf_append(value, p->found.data, p->found.size);
+        else
+            commit_encode(&next, value);
+        partner_send(s, c, p, OP_COMMIT, MS(COMMIT_MS + p->patience.ms), fx);
+    } while (p->ticket && !p->found.size && !p->is_struggling &&
+             ++next.chunk < end && at - p->segment < bytes_max);
 }
 
 static void look_up(struct shard *s, struct coordinator *c, struct partner *p,
@@ -160,8 +173,7 @@ static void go_to(struct partner *p, uint32_t chunk)
         p->segment = p->commit.chunk = 0;
     for (; p->commit.chunk < MIN_OF(chunk, p->commit.chunks - 1);
          p->commit.chunk++)
-        if (p->commit.chunk)
-            p->segment += SEGMENT_HEADER_BYTES + operations_of(p).size;
+        take_chunk(p, p->commit.chunk, &p->segment);
 }
 
 void partner_told(struct shard *s, struct partner *p, const struct reply *r)
@@ -169,6 +181,7 @@ void partner_told(struct shard *s, struct partner *p, const struct reply *r)
     uint64_t took = instant_since(s->now, p->sent).ms;
     uint64_t silent = instant_since(s->now, p->progress).ms;
 
+    p->is_struggling = r->status != STATUS_OK;
     if (r->status != STATUS_OK && r->status != STATUS_NO_KEYSPACE) {
         p->again = instant_add(s->now, MS(MIN_OF(RESEND_MS + silent / 8,
                                                  (uint64_t)RESEND_MAX_MS)));
@@ -248,7 +261,7 @@ bool partners_advance(struct shard *s, struct coordinator *c,
         if (!instant_reached(s->now, p->again))
             shard_wake_by(&s->coordinators->next, p->again);
         else if (p->state == PARTNER_SENDING)
-            send_chunk(s, c, p, fx);
+            send_chunks(s, c, p, fx);
         else
             look_up(s, c, p, fx);
     }

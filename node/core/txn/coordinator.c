@@ -13,6 +13,7 @@ enum {
     SWEEP_MS = 50,
     POSTPONED_MS = 1000,
     PAUSE_MS = 300,
+    PAUSE_MAX_MS = 1000,
     LINGER_MS = 5000,    /* one that is deposed still sends its COMMITs */
 };
 
@@ -227,8 +228,11 @@ void coordinator_told(struct shard *s, struct origin to, const struct reply *r,
 {
     coordinator_wake(s, 0);
     for (struct coordinator *c = s->coordinators->first; c; c = c->next) {
-        if (c->round && c->round->ticket == to.id)
+        instant progress = r->status == STATUS_OK ? s->now : c->progress;
+        if (c->round && c->round->ticket == to.id) {
+            c->progress = progress;
             decide_told(s, c, r, fx);
+        }
         if (c->cleaning == to.id)
             c->cleaning = 0;
         for (unsigned i = 0; i < c->n_partners; i++) {
@@ -236,6 +240,7 @@ void coordinator_told(struct shard *s, struct origin to, const struct reply *r,
             if (p->ticket != to.id)
                 continue;
             p->ticket = 0;
+            c->progress = progress;
             if (p->state == PARTNER_LOCKING)
                 gather_told(s, c, p, r);
             else
@@ -278,6 +283,7 @@ void txn_round_end(struct shard *s, struct coordinator *c)
     all->spent = round;
     c->round = NULL;
     c->idle_since = s->now;
+    c->last_round = instant_since(s->now, round->began);
     shard_wake_by(&c->next_sweep, instant_add(s->now, MS(SWEEP_MS)));
     coordinator_wake(s, 0);
 }
@@ -288,6 +294,35 @@ bool coordinator_pause(struct shard *s, struct replica *r)
     for (struct coordinator *c = s->coordinators->first; c; c = c->next)
         if (c->group == r->group && c->round)
             return false;
+    return true;
+}
+
+void coordinator_resume(struct shard *s, struct replica *r)
+{
+    r->rounds_paused = s->now;
+    coordinator_look(s);
+}
+
+/* A backup that waits for another keyspace's locks renews the pause again and
+ * again, so each coordinator limits it. Where rounds are slow, the limit leaves
+ * time for the other coordinators to finish theirs. */
+static bool is_paused(struct shard *s, struct coordinator *c,
+                      const struct replica *r)
+{
+    uint64_t limit_ms =
+        MIN_OF(PAUSE_MS + c->last_round.ms, (uint64_t)PAUSE_MAX_MS);
+
+    if (c->pause_ends.ms && instant_reached(s->now, c->pause_ends))
+        c->next_pause = instant_add(s->now, MS(2 * limit_ms));
+    if (TAILQ_EMPTY(&c->queue) || instant_reached(s->now, r->rounds_paused) ||
+        !instant_reached(s->now, c->next_pause)) {
+        c->pause_ends = (instant){0};
+        return false;
+    }
+    if (!c->pause_ends.ms)
+        c->pause_ends = instant_add(s->now, MS(limit_ms));
+    shard_wake_by(&s->coordinators->next,
+                  instant_min(c->pause_ends, r->rounds_paused));
     return true;
 }
 
@@ -385,13 +420,15 @@ static bool advance(struct shard *s, struct coordinator *c, struct effects *fx)
     if (c->round && c->round->state == TXN_COMMITTING)
         decide_advance(s, c, fx);
     cleans = partners_clean(s, c, fx);
-    if (r && !c->round)
+    if (r && !c->round && !is_paused(s, c, r))
         gather_begin(s, c, r, fx);
     if (r && c->round && c->round->state <= TXN_RUNNING)
         gather_advance(s, c, r, fx);
     if (c->round && c->round->state > TXN_RUNNING)
         decide_advance(s, c, fx);
     sends = partners_advance(s, c, fx);
+    if (c->round || sends)
+        progress_report(s, c);
     if (!TAILQ_EMPTY(&c->queue))
         shard_wake_by(&s->coordinators->next, c->next_sweep);
     return c->round || !TAILQ_EMPTY(&c->queue) ||

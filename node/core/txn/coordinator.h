@@ -48,8 +48,10 @@ void coordinator_told(struct shard *s, struct origin to, const struct reply *r,
 void coordinator_on_evaluated(struct shard *s, const struct event *e);
 
 /* A consistent backup needs a moment without locks: coordinators of this group
- * begin no round for a while. False: one has not finished its last yet. */
+ * begin no round for a while, or until they are resumed. A renewed pause takes
+ * at most a third of a coordinator's time. False: one is still in a round. */
 bool coordinator_pause(struct shard *s, struct replica *r);
+void coordinator_resume(struct shard *s, struct replica *r);
 
 /* The group has applied a PURGE: delete the decisions that earlier coordinators
  * of dropped keyspaces have left there. */

@@ -5,6 +5,7 @@
  *   pass_time.c    the time of a pass; groups with wrong clocks
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       the participants: COMMITs, and rounds of predecessors
+ *   progress.c     reports about long rounds
  *   upload.c       requests that come in parts */
 #ifndef NODE_CORE_TXN_COORDINATOR_PRIVATE_H
 #define NODE_CORE_TXN_COORDINATOR_PRIVATE_H
@@ -24,6 +25,9 @@ enum {
     TXN_AGAIN_MS = 5,      /* for what tells nobody when it is over */
     TXN_PATIENCE_MS = 250, /* with a participant, at least */
     TXN_PATIENCE_MAX_MS = 4000,
+    TXN_BURST_CHUNKS = 8,  /* are staged, or sent, before an answer is due, */
+    TXN_BURST_BYTES = 1 << 20, /* ... unless fewer reach this size */
+    TXN_REPORTS_MAX = 64,  /* keyspaces: progress.h */
 };
 
 /* A transaction in the queue. It stays there until it is answered. */
@@ -58,6 +62,7 @@ struct partner {
     bool has_garbage;       /* its decision may be stored still */
     bool has_staged;        /* ... with chunks: those go at once */
     bool is_finished;       /* it has had no locks since that was */
+    bool is_struggling;     /* its last request failed: it gets one chunk */
     bool is_awaited;        /* its abort holds up the next round */
 
     struct commit commit;   /* without operations; `chunk` is the next one */
@@ -99,6 +104,7 @@ struct txn_round {
     char skew[160];         /* why a participant was excluded; empty: none */
 
     uint64_t ticket;        /* of its entry that is not applied; 0: none */
+    unsigned in_flight;     /* staged entries, which share that ticket */
     unsigned staging;       /* the participant whose segments are staged, */
     size_t staged;          /* ... up to here */
     uint64_t clock_ms;      /* of the entry that has decided it */
@@ -120,6 +126,12 @@ struct coordinator {
     instant next_sweep;
     struct txn_round *round;  /* NULL: none */
     instant idle_since;
+    duration last_round;      /* how long it took */
+    instant progress;         /* when a request of its own last succeeded */
+    instant next_report;
+    instant pause_ends;       /* a backup delays its next round at most until
+                                 then; 0: none does */
+    instant next_pause;       /* it ignores backups until then */
     struct partner *partners;
     unsigned n_partners;
     uint64_t cleaning;        /* the ticket of an entry that deletes garbage */
@@ -136,6 +148,10 @@ struct coordinators {
     struct txn_round *spent;      /* of this turn: effects may borrow */
     struct deferred_queue answered;
     struct upload *uploads;
+    struct progress_report {
+        uint32_t keyspace;
+        instant at;
+    } reports[TXN_REPORTS_MAX];
     struct buf value;             /* scratch */
     instant next;
 };
@@ -224,7 +240,7 @@ void decision_call(unsigned number, const struct slice *words, uint32_t n,
                    struct buf *calls);
 
 /* Propose `n` such calls as an entry; `*ticket` gets its reply. Takes `calls`.
- * False: not now, and `*ticket` is 0. */
+ * Makes a ticket if it is 0. False: not now, and `*ticket` is unchanged. */
 bool decision_propose(struct shard *s, struct coordinator *c, struct buf *calls,
                       uint32_t n, uint64_t *ticket, struct effects *fx);
 
@@ -251,6 +267,11 @@ bool partners_advance(struct shard *s, struct coordinator *c,
                       struct effects *fx);
 /* Of one that is not LOCKING. */
 void partner_told(struct shard *s, struct partner *p, const struct reply *r);
+
+/* ---- progress.c ---- */
+
+/* Report, if that is due. Call it whenever `c` has a round or sends COMMITs. */
+void progress_report(struct shard *s, struct coordinator *c);
 
 /* ---- upload.c ---- */
 

@@ -72,10 +72,13 @@ static bool propose(struct shard *s, const struct coordinator *c,
 {
     struct replica *r = coordinator_leader(s, c);
     struct waiter waiters[TXN_ROUND_MAX + 1];
+    const uint64_t shared = *ticket;
     struct origin from = coordinator_origin(s, ticket);
     uint64_t stamp;
     bool proposed;
 
+    if (shared)
+        from.id = *ticket = shared;
     for (unsigned i = 0; i < entry->count; i++)
         waiters[i] = (struct waiter){.from = from, .op = OP_DECIDE,
                                      .deadline = INSTANT_NEVER};
@@ -84,7 +87,7 @@ static bool propose(struct shard *s, const struct coordinator *c,
     entry_writer_release(entry);
     if (proposed)
         return true;
-    *ticket = 0;
+    *ticket = shared;
     coordinator_wake(s, TXN_AGAIN_MS);
     return false;
 }
@@ -141,8 +144,8 @@ static void fail_round(struct shard *s, struct coordinator *c, enum status why,
 }
 
 /* Append the next segment to its participant's list. Deletes may use the disk's
- * reserve for that. */
-static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
+ * reserve for that. Returns its size; 0: nothing was proposed. */
+static size_t stage(struct shard *s, struct coordinator *c, struct effects *fx)
 {
     struct replica *leader = coordinator_leader(s, c);
     struct txn_round *round = c->round;
@@ -159,15 +162,16 @@ static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
         round->staged = 0;
     }
     if (round->staging == round->run.n_writes) {
-        round->state = TXN_READY;
-        return;
+        if (!round->in_flight)
+            round->state = TXN_READY;
+        return 0;
     }
     r = reader_of(share_of(round, round->staging));
     reader_bytes(&r, round->staged);
     segment_read(&r, &place, &operations);
     if (s->nearly_full && txn_segment_adds(operations)) {
         fail_round(s, c, STATUS_DISK_FULL, fx);
-        return;
+        return 0;
     }
     p = partner_of(c, remote_group(round->remote, round->staging)->id);
     p->has_garbage = p->has_staged = true;
@@ -184,11 +188,26 @@ static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
     words[2] = buf_slice(&chunk);
     decision_call(CALL_RPUSH, words, 3, &calls);
     buf_release(&chunk);
-    if (decision_propose(s, c, &calls, round->staged ? 1 : 2, &round->ticket,
-                         fx))
-        round->staged += SEGMENT_HEADER_BYTES + p->commit.operations.size;
-    else
+    round->in_flight++;
+    if (!decision_propose(s, c, &calls, round->staged ? 1 : 2, &round->ticket,
+                          fx)) {
+        round->in_flight--;
         p->commit.chunk--;
+        return 0;
+    }
+    round->staged += SEGMENT_HEADER_BYTES + operations.size;
+    return SEGMENT_HEADER_BYTES + operations.size;
+}
+
+/* Slots are locked meanwhile, so several entries share a sync. */
+static void stage_burst(struct shard *s, struct coordinator *c,
+                        struct effects *fx)
+{
+    size_t bytes = 0, size;
+
+    while (c->round && c->round->in_flight < TXN_BURST_CHUNKS &&
+           bytes < TXN_BURST_BYTES && (size = stage(s, c, fx)))
+        bytes += size;
 }
 
 static void add_decisions(struct shard *s, struct coordinator *c,
@@ -372,6 +391,8 @@ void decide_told(struct shard *s, struct coordinator *c, const struct reply *r,
         round->results[round->n_results++] = (uint8_t)st;
         return;
     }
+    if (round->state == TXN_STAGING && st == STATUS_OK && --round->in_flight)
+        return;
     round->ticket = 0;
     if (round->state == TXN_STAGING && st != STATUS_OK)
         fail_round(s, c, status_retry(st) == RETRY_SAFE ? st : STATUS_BUSY, fx);
@@ -419,7 +440,7 @@ void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx)
         fail_round(s, c, STATUS_DISK_FULL, fx);
     } else {
         if (round->state == TXN_STAGING)
-            stage(s, c, fx);
+            stage_burst(s, c, fx);
         if (c->round && round->state == TXN_READY)
             decide(s, c, fx);
     }

@@ -145,8 +145,7 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
     struct txn *x = TAILQ_FIRST(&c->queue), *next;
     size_t bytes = 0;
 
-    if (x && (r->applied < r->lead_floor ||
-              !instant_reached(s->now, r->rounds_paused))) {
+    if (x && r->applied < r->lead_floor) {
         coordinator_wake(s, TXN_AGAIN_MS);
         return;
     }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/txn/progress.h"
 #include "node/front/http/server.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
@@ -33,6 +34,16 @@ static void finish(struct submission *s, struct reply r)
     s->done(s, &r);
 }
 
+static void extend_deadline(struct submission *s)
+{
+    const struct shard *shard = exchange_loop(s->x)->shard;
+    instant end =
+        instant_add(progress_reported(shard, s->request.keyspace), s->patience);
+
+    if (end.ms > s->request.deadline.ms)
+        s->request.deadline = end;
+}
+
 static void take_reply(struct submission *s, struct reply r)
 {
     enum retry retry = status_retry(r.status);
@@ -45,6 +56,8 @@ static void take_reply(struct submission *s, struct reply r)
                    "ones have expired";
         final = true;
     }
+    if (r.status == STATUS_BUSY && s->patience.ms)
+        extend_deadline(s);
     if (final || exchange_loop(s->x)->closing)
         finish(s, r);
     else

@@ -8,7 +8,7 @@
 #include "node/core/event.h"
 #include "node/front/http/exchange.h"
 
-/* Set the first three fields, and zero the rest. */
+/* Set the first four fields, and zero the rest. */
 struct submission {
     struct exchange *x;
     /* Without `from`. Its slices are borrowed until the end. It needs the
@@ -17,6 +17,9 @@ struct submission {
     /* May free or restart `s`. The status is UNKNOWN if an attempt got no reply
      * and no later one was decided. */
     void (*done)(struct submission *s, const struct reply *r);
+    /* While a long transaction in its keyspace makes progress, the deadline
+     * stays this far ahead. 0: it is fixed. */
+    duration patience;
 
     uint32_t place; /* + 1; 0: it is not running */
     unsigned refusals; /* by a full session table */

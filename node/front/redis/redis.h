@@ -318,6 +318,7 @@ struct redis_cmd {
     uint64_t seen;                      /* client->seen when it began */
     uint64_t buckets;
     instant begun;
+    uint32_t extended_ms; /* `begun` was moved by so much: retry.c */
     struct redis_timing timing;
     struct buf reply;                   /* before its turn */
 

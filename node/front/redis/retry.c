@@ -6,13 +6,15 @@
  * as they are, writes with the session they had (dedup.c), so that they
  * get their first result if there is one. All of it in the order of commands,
  * and nothing of that client begins meanwhile. While the client has no room for
- * the reply a command is held, and its time does not run. */
+ * the reply a command is held, and its time does not run. Nor does it while a
+ * long transaction in its database makes progress (txn/progress.h). */
 #include "node/front/redis/retry_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/txn/progress.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/commands/block.h"
@@ -28,6 +30,7 @@ enum {
     IN_VAIN_MS = 1000,        /* a later command is a new try, with its time */
     ATTEMPT_MS = 5000,        /* a silent leader is waited for so long */
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
+    EXTENDED_MAX_MS = 600000, /* the long transaction may be its own */
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
 };
 
@@ -87,6 +90,7 @@ void redis_cmd_begins(struct redis_cmd *cmd)
     instant in_vain = cmd->client->in_vain;
 
     cmd->begun = node_now();
+    cmd->extended_ms = 0;
     cmd->hurried = in_vain.ms &&
                    instant_since(cmd->begun, in_vain).ms < IN_VAIN_MS;
 }
@@ -404,6 +408,25 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
     return true;
 }
 
+/* Restart its time at the last progress of a long transaction. That does not
+ * explain a group that stays without a leader. */
+static void extend_time(struct redis_cmd *cmd, enum status why)
+{
+    const struct loop *l = cmd->client->door->l;
+    char name[REDIS_KEYSPACE_SIZE];
+    instant at;
+
+    if (!l->shard || cmd->extended_ms >= EXTENDED_MAX_MS ||
+        (why == STATUS_UNAVAILABLE && cmd->refused == why))
+        return;
+    at = progress_reported(l->shard, redis_keyspace_in(l, cmd->database, name));
+    if (at.ms <= cmd->begun.ms)
+        return;
+    cmd->extended_ms += (uint32_t)instant_since(at, cmd->begun).ms;
+    cmd->begun = at;
+    cmd->hurried = false;
+}
+
 static bool may_retry(struct redis_cmd *cmd, uint32_t part)
 {
     uint64_t limit = cmd->lost ? redis_patience(cmd->crosses).ms : RETRY_MS;
@@ -469,6 +492,8 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     enum status why = early ? STATUS_UNAVAILABLE : r->status;
     struct operation_reply failed = {.status = why};
 
+    if (early || (why != STATUS_OK && status_retry(why) != RETRY_NO))
+        extend_time(cmd, r->status);
     if (cmd->op.op == OP_EVAL)
         authorize_evaluated(&cmd->client->pass, r);
     if (cmd->op.op == OP_EVAL && redis_eval_goes_on(cmd, r))

@@ -180,7 +180,8 @@ static bool start(struct key_request *k, const struct http_request *r,
         kv_keyed_write(k->x, idempotency_key, q, &o);
         return false;
     }
-    k->client = kv_pool_acquire(k->x, kv_query_string(q, KV_KEYSPACE));
+    k->client = kv_pool_acquire(k->x, kv_query_string(q, KV_KEYSPACE),
+                                !q->text[KV_TIMEOUT_MS].data);
     if (!k->client)
         return false;
     st = submit(k, q, r->body);

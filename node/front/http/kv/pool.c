@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/txn/progress.h"
 #include "node/front/authorize.h"
 #include "node/front/doors.h"
 
@@ -23,6 +24,7 @@ struct pooled {
     struct pass login; /* a copy; its address has port 0 */
     size_t host_size;  /* of that address, with the colon */
     char keyspace[KEYSPACE_NAME_MAX + 1];
+    bool patient;
     unsigned users, idle_ticks;
     TAILQ_ENTRY(pooled) link;
 };
@@ -31,6 +33,7 @@ struct pool {
     struct loop *l;
     TAILQ_HEAD(pooled_list, pooled) clients; /* most recently used first */
     unsigned count;
+    instant ticked;
 };
 
 static void on_closed(void *user)
@@ -54,19 +57,34 @@ static void *make(struct loop *l)
     struct pool *pool = xcalloc(1, sizeof *pool);
 
     pool->l = l;
+    pool->ticked = node_now();
     TAILQ_INIT(&pool->clients);
     return pool;
+}
+
+static bool waits_for_transaction(const struct pooled *c, instant now)
+{
+    const struct shard *shard = c->pool->l->shard;
+
+    return c->patient && c->users && shard &&
+           instant_since(now, progress_reported(shard, slice_str(c->keyspace)))
+                   .ms < UINT64_C(2) * PROGRESS_EVERY_MS;
 }
 
 /* A client that was disconnected may have a login that no longer works. */
 static void tick(void *state)
 {
     struct pool *pool = state;
+    const instant now = node_now();
+    const duration passed = instant_since(now, pool->ticked);
     struct pooled *next;
 
+    pool->ticked = now;
     for (struct pooled *c = TAILQ_FIRST(&pool->clients); c; c = next) {
         struct coat_counters counters;
         next = TAILQ_NEXT(c, link);
+        if (waits_for_transaction(c, now))
+            embedded_client_postpone(c->client.library, passed);
         coat_client_counters(c->client.library, &counters);
         if (!c->users && (++c->idle_ticks > IDLE_TICKS || counters.disconnects))
             discard(c);
@@ -108,12 +126,14 @@ static bool same_login(const struct pass *a, const struct pass *b)
 }
 
 static struct pooled *find(struct pool *pool, const struct pass *login,
-                           const char *address, const char *keyspace)
+                           const char *address, const char *keyspace,
+                           bool patient)
 {
     struct pooled *c;
 
     TAILQ_FOREACH(c, &pool->clients, link)
-        if (!strncmp(c->login.from, address, c->host_size) &&
+        if (c->patient == patient &&
+            !strncmp(c->login.from, address, c->host_size) &&
             !strcmp(c->keyspace, keyspace) && same_login(&c->login, login))
             return c;
     return NULL;
@@ -158,12 +178,13 @@ static struct pooled *add(struct pool *pool, const struct pass *login,
     return c;
 }
 
-struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace)
+struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace,
+                                  bool patient)
 {
     struct pool *pool = exchange_loop_state(x, &module);
     const struct pass *login = exchange_pass(x);
     const char *address = login->from;
-    struct pooled *c = find(pool, login, address, keyspace);
+    struct pooled *c = find(pool, login, address, keyspace, patient);
 
     if (!pool->l->shard) {
         exchange_fail(x, STATUS_NOT_INITIALISED, NULL);
@@ -171,7 +192,7 @@ struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace)
     }
     if (!c && pool->count >= BY_HOST_MAX) {
         address = shared_address;
-        c = find(pool, login, address, keyspace);
+        c = find(pool, login, address, keyspace, patient);
     }
     if (!c)
         c = add(pool, login, address, keyspace);
@@ -182,6 +203,7 @@ struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace)
     }
     TAILQ_REMOVE(&pool->clients, c, link);
     TAILQ_INSERT_HEAD(&pool->clients, c, link);
+    c->patient = patient;
     c->users++;
     c->idle_ticks = 0;
     return &c->client;

@@ -18,8 +18,11 @@ struct kv_client {
 };
 
 /* A client with the login of `x`. `keyspace` is a valid name, or "" for scans
- * and watches. NULL: `x` was answered with an error. */
-struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace);
+ * and watches. The timeouts of a `patient` client do not run while a long
+ * transaction in that keyspace makes progress (node/core/txn/progress.h).
+ * NULL: `x` was answered with an error. */
+struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace,
+                                  bool patient);
 void kv_pool_release(struct kv_client *client);
 
 #endif

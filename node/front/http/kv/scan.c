@@ -165,7 +165,7 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
 static void start(struct exchange *x, const struct kv_query *q)
 {
     static const struct exchange_events events = {on_cancel, on_drain};
-    struct kv_client *client = kv_pool_acquire(x, "");
+    struct kv_client *client = kv_pool_acquire(x, "", false);
     struct coat_scan_options o;
     struct scan_stream *s;
     enum coat_status st;

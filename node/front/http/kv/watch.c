@@ -216,7 +216,7 @@ static void on_drain(void *user)
 static void start(struct exchange *x, const struct kv_query *q)
 {
     static const struct exchange_events events = {on_cancel, on_drain};
-    struct kv_client *client = kv_pool_acquire(x, "");
+    struct kv_client *client = kv_pool_acquire(x, "", false);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct watch_stream *s;
     enum coat_status st;

@@ -208,26 +208,50 @@ static void only_one_that_is_too_large_is_refused(void **state UNUSED)
     assert_string_equal(insist(LARGE, 2), "!TOO_LARGE");
 }
 
-static void rounds_resume_after_a_backups_last_hold(void **state UNUSED)
+static void ask_backup(enum backup_what what, uint64_t version)
 {
-    const struct backup_ask hold = {.what = BACKUP_HOLD, .group = group_of(X),
-                                    .view = 1};
+    const struct backup_ask a = {.what = what, .group = group_of(X), .view = 1,
+                                 .known = version};
     struct operation o = on_key(OP_BACKUP, "-");
     struct buf value = {0};
+
+    backup_ask_encode(&a, &value);
+    o.value = buf_slice(&value);
+    done(X, o);
+    buf_release(&value);
+}
+
+/* Breaks if every backup stops transactions for the whole pause, or if its
+ * second try meets locks again. */
+static void rounds_resume_when_a_barrier_ends(void **state UNUSED)
+{
+    const struct replica *r = replica_of(X);
     struct told *x;
 
-    backup_ask_encode(&hold, &value);
-    o.value = buf_slice(&value);
-    assert_int_equal(done(X, o)->r.status, STATUS_OK);
+    ask_backup(BACKUP_HOLD, 0);
     x = ask(leader_of(X), 1, multi("incr %s; incr %s", Y, Z), 0);
-    for (unsigned i = 0; i < 16; i++) {
-        trial_run(&sim, 200);
-        assert_int_equal(done(X, o)->r.status, STATUS_OK);
-    }
+    ask_backup(BACKUP_RELEASE, 0);
+    trial_run(&sim, 150);
     assert_false(x->answered);
-    trial_wait(&sim, BACKUP_HOLD_MS + 100, is_told, x, "the transaction");
+    ask_backup(BACKUP_HOLD, 0);
+    ask_backup(BACKUP_RELEASE, machine_version(&r->machine, r->applied));
+    trial_wait(&sim, 80, is_told, x, "the transaction");
     assert_string_equal(x->text, "[1 1]");
-    buf_release(&value);
+}
+
+/* Breaks if a backup that waits for one keyspace stops the others. */
+static void failing_barriers_do_not_starve_rounds(void **state UNUSED)
+{
+    struct told *x;
+
+    ask_backup(BACKUP_HOLD, 0);
+    x = ask(leader_of(X), 1, multi("incr %s; incr %s", Y, Z), 0);
+    for (unsigned i = 0; i < 6; i++) {
+        ask_backup(BACKUP_RELEASE, 0);
+        trial_run(&sim, 100);
+        ask_backup(BACKUP_HOLD, 0);
+    }
+    assert_string_equal(x->text, "[1 1]");
 }
 
 static void change_keyspace(enum keyspace_action action)
@@ -293,7 +317,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_silent_group_stops_only_those_that_need_it, start_without_copies,
             crossing_end),
-        CROSSING_TEST(rounds_resume_after_a_backups_last_hold),
+        CROSSING_TEST(rounds_resume_when_a_barrier_ends),
+        CROSSING_TEST(failing_barriers_do_not_starve_rounds),
         CROSSING_TEST(a_full_share_of_keys_costs_others_no_rounds),
         CROSSING_TEST(decisions_go_with_their_keyspace),
         CROSSING_TEST(only_one_that_is_too_large_is_refused),

@@ -27,6 +27,8 @@ void close_conn(struct conn *c, enum status why, const char *detail)
 void peer_of(const struct conn *c, char *text) IN_PLACE_OF(conn_peer);
 void pause_conn(struct conn *c) IN_PLACE_OF(conn_pause);
 void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
+instant progress_staged(const void *shard, struct slice keyspace)
+    IN_PLACE_OF(progress_reported);
 instant now_staged(void) IN_PLACE_OF(node_now);
 const struct cluster_map *map_staged(const void *shard) IN_PLACE_OF(shard_map);
 void ask_shard(struct loop *l, const struct request *q, instant now)
@@ -86,6 +88,11 @@ void resume_conn(struct conn *c)
 instant now_staged(void)
 {
     return staged.now;
+}
+
+instant progress_staged(const void *shard UNUSED, struct slice keyspace UNUSED)
+{
+    return staged.progress;
 }
 
 const struct cluster_map *map_staged(const void *shard UNUSED)

@@ -22,6 +22,7 @@ extern struct staged {
     struct map_group groups[2]; /* the meta group, and one for all keys */
     struct cluster_map map;
     instant now;
+    instant progress; /* the last report of a long transaction */
     struct conn conns[STAGED_CLIENTS];
     struct redis_client clients[STAGED_CLIENTS], *places[STAGED_CLIENTS];
     size_t ballast;      /* waits for connections that are not the door's */

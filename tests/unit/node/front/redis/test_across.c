@@ -129,6 +129,42 @@ static void a_transaction_has_bounds(void **state UNUSED)
                      EXEC_ITEMS_MAX);
 }
 
+/* Refuse the last request every two seconds, at most 20 times. Returns how
+ * often it was sent again. */
+static unsigned retries(enum status why, bool progress)
+{
+    const unsigned first = n_asked;
+
+    for (unsigned i = 0; i < 20 && n_asked == first + i; i++) {
+        staged.now = instant_add(staged.now, MS(2000));
+        if (progress)
+            staged.progress = staged.now;
+        refuse(n_asked - 1, why);
+        redis_on_retry(&staged.door->retry);
+    }
+    return n_asked - first;
+}
+
+/* Breaks if a large transaction makes others fail, or if locks without a
+ * coordinator make them wait for ever. */
+static void bystanders_wait_as_long_as_there_is_progress(void **state UNUSED)
+{
+    assert_begins("get a");
+    assert_int_equal(retries(STATUS_TIMEOUT, true), 20);
+    find(n_asked - 1, "1");
+    staged_hears(client, "$1\r\n1\r\n");
+    assert_begins("set a 2");
+    assert_int_equal(retries(STATUS_BUSY, true), 20);
+    assert_int_equal(retries(STATUS_BUSY, false), 2);
+    staged_hears(client, "-TRYAGAIN busy, try again later\r\n");
+}
+
+static void progress_does_not_excuse_a_missing_leader(void **state UNUSED)
+{
+    assert_begins("set a 2");
+    assert_int_equal(retries(STATUS_UNAVAILABLE, true), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +175,8 @@ int main(void)
         ANSWERING(only_what_can_be_divided_goes_on_if_too_large),
         ANSWERING(before_the_upgrade_all_is_as_it_was),
         ANSWERING(a_transaction_has_bounds),
+        ANSWERING(bystanders_wait_as_long_as_there_is_progress),
+        ANSWERING(progress_does_not_excuse_a_missing_leader),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,90 @@
+/* test_progress.c - reports about long rounds, in a simulated cluster. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/txn/progress.h"
+
+static uint64_t reported_at(struct sim_node *n)
+{
+    return progress_reported(n->loops[0].shard, slice_str("")).ms;
+}
+
+static bool has_report(struct trial *trial UNUSED, void *node)
+{
+    return reported_at(node);
+}
+
+/* It takes seconds, because of its many chunks and slow disks. */
+static struct told *begin_long_round(void)
+{
+    struct buf lines = {0};
+    struct operation o;
+
+    for (unsigned i = 0; i < 150; i++) {
+        char line[8100];
+        int n = snprintf(line, sizeof line, "set {%s}%u %08000d;", Y, i, 0);
+        buf_append(&lines, line, (size_t)n);
+    }
+    o = multi("%.*s incr %s", (int)lines.size, lines.data, Z);
+    buf_release(&lines);
+    sim.c.disk_max = 40;
+    return ask(leader_of(X), 1, o, 0);
+}
+
+/* Breaks if bystanders give up on a large transaction, or never give up. */
+static void all_nodes_hear_of_a_long_round_until_it_ends(void **state UNUSED)
+{
+    struct sim_node *other = trial_other(&sim, leader_of(X));
+    struct told *x = begin_long_round();
+    uint64_t last;
+
+    trial_wait(&sim, 3000, has_report, other, "a report");
+    for (; !x->answered; trial_run(&sim, 50))
+        assert_in_range(cluster_clock(&sim.c, other).ms - reported_at(other), 0,
+                        2 * PROGRESS_EVERY_MS);
+    assert_int_equal(x->r.status, STATUS_OK);
+    last = reported_at(other);
+    sim.c.disk_max = 2;
+    trial_run(&sim, 500);
+    for (unsigned i = 0; i < 50; i++)
+        done(X, multi("incr %s; incr %s", Y, Z));
+    assert_int_equal(reported_at(other), last);
+}
+
+static void a_coordinator_without_a_majority_falls_silent(void **state UNUSED)
+{
+    struct sim_node *n = leader_of(X);
+    uint64_t last;
+
+    begin_long_round();
+    trial_wait(&sim, 3000, has_report, n, "a report");
+    trial_isolate(&sim, n, true);
+    trial_run(&sim, 4500);
+    last = reported_at(n);
+    trial_run(&sim, 2000);
+    assert_int_equal(reported_at(n), last);
+    trial_isolate(&sim, n, false);
+}
+
+/* An earlier release closes a connection that carries an unknown item. */
+static void no_report_is_sent_below_its_level(void **state UNUSED)
+{
+    struct sim_node *n = leader_of(X);
+    struct cluster_map *map = (struct cluster_map *)n->loops[0].shard->map;
+
+    map->level = LEVEL_OF_PROGRESS - 1;
+    text_of(begin_long_round());
+    map->level = FEATURE_LEVEL;
+    assert_true(reported_at(n));
+    assert_false(reported_at(trial_other(&sim, n)));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CROSSING_TEST(all_nodes_hear_of_a_long_round_until_it_ends),
+        CROSSING_TEST(a_coordinator_without_a_majority_falls_silent),
+        CROSSING_TEST(no_report_is_sent_below_its_level),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
