@@ -158,8 +158,7 @@ struct coat_options {
     const char *keyspace; /* default "default" */
     enum coat_consistency consistency;
 
-    unsigned timeout;         /* of a request with all its retries, from its
-                                 submission; 5000 */
+    unsigned timeout;         /* from submission, with all retries; 5000 */
     unsigned attempt_timeout; /* of silence, then another node is asked; 1000 */
     unsigned connect_timeout; /* to look a host up, then to connect to any of
                                  its addresses; 2000, or half of `timeout` */
