@@ -22,6 +22,7 @@
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/op/round.h"
 #include "proto/op/keyed_session.h"
 
 enum {
@@ -132,6 +133,14 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
     }
 }
 
+static void refusal_error(struct buf *out, struct slice why)
+{
+    char text[320];
+
+    snprintf(text, sizeof text, "ERR %.*s", (int)why.size, why.data);
+    redis_error(out, text);
+}
+
 /* A write that others have overtaken: it was not executed, and whoever sent it
  * again now would undo them. */
 static void overtaken(struct redis_cmd *cmd)
@@ -173,7 +182,9 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
             redis_tracking_result(cmd, &r);
         redis_tell_follower(cmd, r.status);
         out = redis_begin(cmd);
-        if (!cmd->answer(cmd, &r, out))
+        if (round_is_refusal(&r))
+            refusal_error(out, r.value);
+        else if (!cmd->answer(cmd, &r, out))
             redis_command_error(cmd, out, r.status);
         redis_end(cmd);
         return;
