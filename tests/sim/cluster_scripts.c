@@ -156,7 +156,7 @@ static void timed(struct playing *p, struct script_context *c, bool many,
     struct slice expire[] = {slice_str("pexpireat"), eval_word(&words), {0}};
 
     expire[2] = eval_word(&words);
-    p->spent_ms += 2;
+    p->spent_ms += many ? 2 : DELAY_MS;
     read_named(c, slice_str("at"), c->clock_ms);
     for (unsigned i = 0; many && i < 6 && !p->run->lacks; i++)
         read_named(c, expire[1], c->clock_ms % 100 * 6 + i);

@@ -20,7 +20,7 @@ coat_unit_tests(
   watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(
-  txn/coordinator txn/participant txn/progress txn/removals
+  txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
   LIBS coat_sim coat_caller)
 coat_unit_tests(
   budget effects placement shard_lookup

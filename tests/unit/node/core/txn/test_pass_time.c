@@ -142,7 +142,7 @@ static void race_with_expiry(const char *source, unsigned step_ms)
 
     replica_of(Y)->jobs->reaper.look_at = INSTANT_NEVER; /* Y is not removed */
     for (uint64_t ttl = 1; found < 20; ttl += step_ms) {
-        struct operation set = on_key(OP_SET, Y), poll = set;
+        struct operation set = on_key(OP_SET, Y), poll = on_key(OP_GET, Y);
         bool expired = false;
         struct told *x;
         n_asked = 0;
@@ -150,7 +150,6 @@ static void race_with_expiry(const char *source, unsigned step_ms)
         set.flags = OPERATION_TTL;
         set.expire = ttl;
         done(Y, set);
-        poll.flags = OPERATION_IF_PRESENT | OPERATION_KEEP_TTL;
         for (x = script(source); !x->answered;)
             expired |= done(Y, poll)->r.status != STATUS_OK;
         assert_string_equal(x->text, done(Y, poll)->r.status ? "0" : "1");
