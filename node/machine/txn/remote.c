@@ -11,6 +11,9 @@ enum {
     USUAL_BYTES = 4096 + LAYOUT_VALUE_HEADER_BYTES, /* as scratch_host.c */
     SMALL_TREE_PAGES = 16, /* such a tree is fetched whole */
     TREE_PASSES = 3,       /* that miss pages before reading ahead begins */
+    /* The same with long members, where one search among equal prefixes
+     * (collection/long_member.h) misses a page at each of its steps. */
+    LONG_TREE_PASSES = 96,
     AHEAD_PAGES = 16,
     WIDE_PAGES = 4,        /* a pass that misses so many counts for 1/4 */
     AHEAD_BYTES = 256 << 10,  /* of keys, at first */
@@ -39,6 +42,7 @@ struct remote_row {
             uint32_t misses; /* passes that missed some, in quarters */
             uint32_t width;  /* pages missed in `pass` */
             uint32_t element_bytes; /* on average */
+            uint32_t ahead_after;   /* passes */
         } tree;
         struct {
             struct remote_row *whole; /* of one group's part; else NULL */
@@ -260,10 +264,12 @@ static enum status miss_page(struct remote *t, struct slice name)
         tree->tree.width = 0;
         if (tree->tree.pages <= SMALL_TREE_PAGES)
             near = SMALL_TREE_PAGES;
-        else if (tree->tree.misses / 4 >= TREE_PASSES)
+        else if (tree->tree.misses / 4 >= tree->tree.ahead_after)
             near = (uint32_t)AHEAD_PAGES
-                   << MIN_OF(tree->tree.misses / 4 - TREE_PASSES,
+                   << MIN_OF(tree->tree.misses / 4 - tree->tree.ahead_after,
                              (uint32_t)DOUBLINGS_MAX);
+        /* A large element is a page of its own. */
+        near /= 1 + tree->tree.element_bytes / USUAL_BYTES;
     }
     want_pages(t, tree, page - MIN_OF(page, near),
                page + 1 + MIN_OF(tree->tree.pages - page - 1, near));
@@ -566,6 +572,8 @@ static bool note_tree(struct remote *t, const struct remote_row *row)
     if (tree) {
         tree->group = row->group;
         tree->tree.pages = head.pages;
+        tree->tree.ahead_after =
+            v.flags & LAYOUT_LONG_MEMBERS ? LONG_TREE_PASSES : TREE_PASSES;
         tree->tree.element_bytes =
             (uint32_t)(head.bytes / MAX_OF(head.count, 1));
     }

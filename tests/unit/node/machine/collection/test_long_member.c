@@ -284,6 +284,31 @@ static void a_commit_needs_no_mark(void **state UNUSED)
     assert_number(rig_says(rig_of("b"), with_job("ZRANK b")), 0);
 }
 
+/* Broken: the coordinator fetches all jobs of a tree with few pages. */
+static void a_transaction_fetches_no_other_members(void **state UNUSED)
+{
+    static char line[4 * JOB + 64];
+
+    for (unsigned i = 0; i < 10; i++) {
+        snprintf(line, sizeof line, "ZADD a %u %0*u", i, 4 * JOB, i);
+        assert_number(across(line), 1);
+    }
+    assert_string_equal(across("ZCOUNT a 0 4;INCR b"), "[5 1]");
+    assert_in_range(remote_counts(w.run.remote)->wanted, 3, 6);
+}
+
+/* Broken: the steps of one search make the coordinator read ahead. */
+static void a_transaction_searches_a_tie_page_by_page(void **state UNUSED)
+{
+    char line[NAME_BYTES + 64];
+
+    for (unsigned i = 0; i < 200; i++) {
+        snprintf(line, sizeof line, "ZADD a 1 %0*u", NAME_BYTES, i * 7 % 200);
+        assert_number(across(line), 1);
+    }
+    assert_in_range(remote_counts(w.run.remote)->wanted, 5, 30);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +318,8 @@ int main(void)
         SHELF_TEST(a_scan_returns_fewer_long_members),
         RIG_TEST(only_a_marked_entry_stores_a_long_member),
         ROUNDS_TEST(a_commit_needs_no_mark),
+        ROUNDS_TEST(a_transaction_fetches_no_other_members),
+        ROUNDS_TEST(a_transaction_searches_a_tie_page_by_page),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
