@@ -1,7 +1,7 @@
 /* long_member.c - see long_member.h. */
 #include "node/machine/collection/long_member.h"
 
-/* Visiting a stub costs about as much as reading so many bytes of a member. */
+/* Visiting a ref costs about as much as reading so many bytes of a member. */
 enum { VISIT_BYTES = 1024 };
 
 static struct slice prefix_of(struct slice name)
@@ -53,7 +53,7 @@ static bool compare_at(struct tree *t, const struct page *p, unsigned level,
     if (level && c.e.value.size && !compare_prefixes(c.e, *b) &&
         !first_cell(t, child, level - 1, &c))
         return false;
-    if (long_member_is_stub(&c) && !compare_prefixes(c.e, *b)) {
+    if (long_member_is_ref(&c) && !compare_prefixes(c.e, *b)) {
         c = long_member_cell(&c);
         if (!pager_read_apart(t->pager, &c.e.name))
             return false;
@@ -104,19 +104,19 @@ bool long_member_seek(struct tree *t, const struct member_bound *b,
 void long_member_insert(struct tree *t, struct tree_path *path,
                         struct slice name, const struct cell *cell)
 {
-    uint8_t value[LONG_MEMBER_STUB_BYTES];
-    const struct cell stub = {.e = {.name = prefix_of(name),
+    uint8_t value[LONG_MEMBER_REF_BYTES];
+    const struct cell ref = {.e = {.name = prefix_of(name),
                                     .value = slice_of(value, sizeof value),
                                     .score = cell->e.score}};
 
     memcpy(value, cell->e.name.data, CELL_APART_BYTES);
     put_u64(value + CELL_APART_BYTES, cell->hash);
-    tree_splice(t, path, 0, &stub);
+    tree_splice(t, path, 0, &ref);
 }
 
-static bool is_stub_of(const struct cell *c, uint32_t page)
+static bool is_ref_of(const struct cell *c, uint32_t page)
 {
-    return long_member_is_stub(c) && get_u32(c->e.value.data) == page;
+    return long_member_is_ref(c) && get_u32(c->e.value.data) == page;
 }
 
 static bool is_before_tie(const void *arg, const struct element *e)
@@ -145,15 +145,15 @@ static bool scan_cell(void *arg, const struct cell *c)
 {
     struct scan *s = arg;
 
-    s->found = is_stub_of(c, s->page);
+    s->found = is_ref_of(c, s->page);
     s->place += !s->found;
     return !s->found;
 }
 
-/* A stub is known by its page, so scanning the first stubs of a tie reads no
+/* A ref is known by its page, so scanning the first refs of a tie reads no
  * member. That finds the head of a queue, and members so large that a search
  * could exceed the limits of a call. */
-static bool seek_stub(struct tree *t, const struct member_bound *b,
+static bool seek_ref(struct tree *t, const struct member_bound *b,
                       uint32_t page, struct tree_path *out)
 {
     struct scan s = {page, tie_place(t, *b, false)};
@@ -175,11 +175,11 @@ void long_member_remove(struct tree *t, struct slice name,
     const struct member_bound b = {.name = name, .score = &cell->e.score};
     uint32_t page = get_u32(cell->e.name.data);
     struct tree_path path = {0};
-    struct cell stub;
+    struct cell ref;
 
-    if (!seek_stub(t, &b, page, &path))
+    if (!seek_ref(t, &b, page, &path))
         return;
-    if (tree_cell(t, &path, &stub) && is_stub_of(&stub, page))
+    if (tree_cell(t, &path, &ref) && is_ref_of(&ref, page))
         tree_splice(t, &path, 1, NULL);
     else
         pager_damaged(t->pager);

@@ -2,7 +2,7 @@
  * COLLECTION_MEMBER_MAX (feature level 7).
  *
  * A long member is stored once, in a page of its own. In the tree by hash, its
- * name is apart (cell.h). In the tree by score it has a STUB, a cell with
+ * name is apart (cell.h). In the tree by score it has a REF (reference):
  *
  *   name   its first CELL_PREFIX_BYTES
  *   value  u32 page | u32 size | u64 hash
@@ -11,7 +11,7 @@
  * makes a comparison read a member, so a search reads O(log n) of the n members
  * that tie with its bound, and no others.
  *
- * When a leaf is split between a stub and a member that ties with it, the inner
+ * When a leaf is split between a ref and a member that ties with it, the inner
  * key is INDIRECT: it has their score and prefix, and a value of one zero byte.
  * A bound that ties with it is compared with the first member below it. Inner
  * keys thus own no pages, and stay valid when members are removed.
@@ -22,33 +22,33 @@
 
 #include "node/machine/collection/tree.h"
 
-enum { LONG_MEMBER_STUB_BYTES = CELL_APART_BYTES + 8 }; /* of its value */
+enum { LONG_MEMBER_REF_BYTES = CELL_APART_BYTES + 8 }; /* of its value */
 
 /* Takes a cell of a sorted set. */
-static inline bool long_member_is_stub(const struct cell *c)
+static inline bool long_member_is_ref(const struct cell *c)
 {
-    return c->e.value.size == LONG_MEMBER_STUB_BYTES;
+    return c->e.value.size == LONG_MEMBER_REF_BYTES;
 }
 
-/* The member's cell in the tree by hash. Borrows from the stub's page. */
-static inline struct cell long_member_cell(const struct cell *stub)
+/* The member's cell in the tree by hash. Borrows from the ref's page. */
+static inline struct cell long_member_cell(const struct cell *ref)
 {
-    const uint8_t *value = stub->e.value.data;
+    const uint8_t *value = ref->e.value.data;
 
     return (struct cell){.e.name = slice_of(value, CELL_APART_BYTES),
-                         .e.score = stub->e.score,
+                         .e.score = ref->e.score,
                          .hash = get_u64(value + CELL_APART_BYTES),
                          .apart = CELL_NAME_APART};
 }
 
-/* As tree_seek_key(), in a tree that may have stubs and indirect keys. */
+/* As tree_seek_key(), in a tree that may have refs and indirect keys. */
 MUST_CHECK bool long_member_seek(struct tree *t, const struct member_bound *b,
                                  struct tree_path *out);
 
-/* Insert a stub at `path`. `cell` is the member's in the tree by hash. */
+/* Insert a ref at `path`. `cell` is the member's in the tree by hash. */
 void long_member_insert(struct tree *t, struct tree_path *path,
                         struct slice name, const struct cell *cell);
-/* Remove the stub of a member whose page still exists. */
+/* Remove the ref of a member whose page still exists. */
 void long_member_remove(struct tree *t, struct slice name,
                         const struct cell *cell);
 

@@ -126,9 +126,9 @@ static struct slice *part_of(struct element *e, enum cell_apart part)
     return part == CELL_NAME_APART ? &e->name : &e->value;
 }
 
-static bool is_stub(const struct paged *p, const struct cell *c)
+static bool is_ref(const struct paged *p, const struct cell *c)
 {
-    return p->long_members && long_member_is_stub(c);
+    return p->long_members && long_member_is_ref(c);
 }
 
 /* False: stopped. */
@@ -138,7 +138,7 @@ static bool element_of(struct paged *p, const struct cell *c,
     bool known = true;
     size_t size;
 
-    if (is_stub(p, c)) {
+    if (is_ref(p, c)) {
         *out = long_member_cell(c).e;
         return pager_read_apart(&p->pager, &out->name);
     }
@@ -231,7 +231,7 @@ static enum located locate_key(struct paged *p, const struct element *key,
         return UNKNOWN;
     if (!tree_cell(p->ordered, path, out) || element_compare(&out->e, key))
         return ABSENT;
-    return is_stub(p, out) ? ABSENT : FOUND;
+    return is_ref(p, out) ? ABSENT : FOUND;
 }
 
 /* Let p->path lead to the cell of that name in the first tree, or to where it
@@ -477,10 +477,10 @@ void paged_walk(struct paged *p, uint32_t from, uint32_t n, bool backwards,
 }
 
 /* As locate(), without reading the member. */
-static enum located locate_stub(struct paged *p, const struct cell *stub,
+static enum located locate_ref(struct paged *p, const struct cell *ref,
                                 struct cell *out)
 {
-    const struct cell wanted = long_member_cell(stub);
+    const struct cell wanted = long_member_cell(ref);
     struct tree *t = &p->trees[0];
 
     p->sought = false;
@@ -504,7 +504,7 @@ static bool cut_cell(void *arg, const struct cell *c)
         release(p, c);
         return true;
     }
-    l = is_stub(p, c) ? locate_stub(p, c, &twin) : locate(p, c->e.name, &twin);
+    l = is_ref(p, c) ? locate_ref(p, c, &twin) : locate(p, c->e.name, &twin);
     if (l == FOUND)
         remove_located(p, &twin);
     else if (l == ABSENT)
@@ -544,7 +544,7 @@ struct budget {
 
 static bool spend(void *arg, const struct cell *c)
 {
-    const struct cell whole = long_member_is_stub(c) ? long_member_cell(c) : *c;
+    const struct cell whole = long_member_is_ref(c) ? long_member_cell(c) : *c;
     size_t size = cell_size_of(&whole, CELL_NAME_APART);
     struct budget *b = arg;
 
@@ -635,13 +635,13 @@ static void copy_apart(void *arg, struct slice cell, uint8_t *copy)
     }
 }
 
-static void copy_stub(void *arg, struct slice cell, uint8_t *copy)
+static void copy_ref(void *arg, struct slice cell, uint8_t *copy)
 {
     const struct copying *y = arg;
     struct cell c;
 
     if (!y->copies || !cell_read(cell, CELL_SCORE, &c) ||
-        !long_member_is_stub(&c) ||
+        !long_member_is_ref(&c) ||
         get_u32(c.e.value.data) >= y->from->pager.next)
         pager_damaged(&y->from->pager);
     else if (copy)
@@ -661,6 +661,6 @@ struct paged *paged_copy(struct paged *p, struct slice key)
     y.to->long_members = p->long_members;
     y.to->bytes = p->bytes;
     tree_copy(&p->trees[0], &y.to->trees[0], copy_apart, &y);
-    tree_copy(&p->trees[1], &y.to->trees[1], copy_stub, &y);
+    tree_copy(&p->trees[1], &y.to->trees[1], copy_ref, &y);
     return y.to;
 }

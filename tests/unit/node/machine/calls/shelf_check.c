@@ -72,7 +72,7 @@ static struct slice whole(struct check *k, struct slice s, bool apart)
     return page;
 }
 
-/* The member of a stub, whose page the tree by hash has used. */
+/* The member of a ref, whose page the tree by hash has used. */
 static struct slice long_member(struct check *k, struct slice prefix,
                                 struct reader *r)
 {
