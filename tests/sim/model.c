@@ -7,7 +7,7 @@
 
 #include "proto/call/answer.h"
 
-enum { TEXT_MAX = 512, VALUES = 997 };
+enum { TEXT_MAX = 512, VALUES = 997, LONG_NAMES = 2, LONG_BYTES = 4100 };
 
 /* ---- words ---- */
 
@@ -58,11 +58,18 @@ static unsigned name_at(const struct model_step *s, unsigned i)
     return (s->first + i) % MODEL_NAMES;
 }
 
+static bool is_long(uint8_t type, unsigned name)
+{
+    return type == LAYOUT_TYPE_ZSET && name >= MODEL_NAMES - LONG_NAMES;
+}
+
 /* Never 0. Many members have equal scores. */
 static uint16_t value_at(const struct model_step *s, unsigned i)
 {
     unsigned v = (s->salt + i * 31) % VALUES;
 
+    if (is_long(s->type, name_at(s, i)))
+        v %= 2;
     return (uint16_t)(1 + (s->type == LAYOUT_TYPE_ZSET ? v % 50 : v));
 }
 
@@ -81,11 +88,17 @@ static struct slice name_text(unsigned name, char text[TEXT_MAX])
     return slice_str(text);
 }
 
-static void add_name(struct wording *w, unsigned name)
+/* The last members of a sorted set are long, and differ only at their ends.
+ * There are few, because a MULTI has to fit into a simulated log segment. */
+static void add_name(struct wording *w, uint8_t type, unsigned name)
 {
-    char text[TEXT_MAX];
+    char text[LONG_BYTES + 2];
 
-    add_word(w, name_text(name, text));
+    if (is_long(type, name))
+        snprintf(text, sizeof text, "9%0*u", LONG_BYTES, name);
+    else
+        name_text(name, text);
+    add_word(w, slice_str(text));
 }
 
 static void add_elements(const struct model_step *s, struct wording *w)
@@ -96,7 +109,7 @@ static void add_elements(const struct model_step *s, struct wording *w)
         if (s->type == LAYOUT_TYPE_ZSET)
             wording_add(w, "%u", value_at(s, i));
         if (s->type != LAYOUT_TYPE_LIST)
-            add_name(w, name_at(s, i));
+            add_name(w, s->type, name_at(s, i));
         if (s->type == LAYOUT_TYPE_HASH || s->type == LAYOUT_TYPE_LIST)
             add_word(w, value_text(value_at(s, i), text));
     }
@@ -122,9 +135,9 @@ struct call_words model_words(const struct model_step *s, struct slice key,
     else if (s->verb != MODEL_COUNT && list)
         wording_add(w, "%u", s->verb == MODEL_FIND ? s->first : s->n);
     else if (s->verb == MODEL_FIND)
-        add_name(w, s->first);
+        add_name(w, s->type, s->first);
     for (unsigned i = 0; s->verb == MODEL_REMOVE && !list && i < s->n; i++)
-        add_name(w, name_at(s, i));
+        add_name(w, s->type, name_at(s, i));
     return wording_end(w);
 }
 
@@ -253,7 +266,7 @@ struct call_words model_pair_words(enum model_pair verb, uint8_t type,
         add_word(w, slice_str("left"));
         add_word(w, slice_str("right"));
     } else if (verb == MODEL_MOVE) {
-        add_name(w, name);
+        add_name(w, type, name);
     }
     return wording_end(w);
 }
