@@ -15,8 +15,8 @@
  * that of the LPOP.
  *
  * The source "t" reads a key that is named after the time. Only then does it
- * find out its next step: a PEXPIREAT with its two arguments. "T" first reads six
- * more, one by one: the first argument and a number below 600, by the time.
+ * find out its next step: a PEXPIREAT with its two arguments. "T" first reads
+ * six more, one by one: the first argument and a number below 600, by the time.
  * The source "u" reads a key whose name is new in each run. */
 #include <inttypes.h>
 #include <stdio.h>
