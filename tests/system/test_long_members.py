@@ -153,6 +153,7 @@ def long_members_wait_for_level_7():
         r = door(c)
         multi = [["MULTI"], ["LPOP", "{a}ready"], adding[0], ["EXEC"]]
         for got in [*r.pipeline(adding + scripts), r.pipeline(multi)[-1],
+                    r.pipeline([["MULTI"], scripts[0], ["EXEC"]])[-1],
                     c.cli("run", *map(str, adding[1])).err]:
             expect("coatcheck upgrade" in got, repr(got)[:300])
         load(c, "-", stdin=rdb, code=4, says="coatcheck upgrade")
