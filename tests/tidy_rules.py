@@ -222,6 +222,7 @@ TESTED_BY = {
     "node/core/txn/decide.c": "coordinator",
     "node/core/txn/gather.c": "coordinator",
     "node/core/txn/upload.c": "coordinator",
+    "node/core/txn/download.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
     "node/machine/types/dump/dump.c": "restore",
     "node/machine/state/eviction.c": "machine_evict",

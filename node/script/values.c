@@ -239,7 +239,8 @@ static void add(lua_State *L, struct buf *out, unsigned depth)
         answer_null(out);
     lua_settop(L, top - 1);
     if (out->size > (sandbox_of(L)->on_loop ? SCRIPT_CONTEXT_LOOP_BYTES
-                                            : CALL_ANSWER_MAX)) {
+                                            : CALL_ANSWER_MAX) &&
+        out->size > s->context->long_answer_max) {
         script_context_too_large(s->context);
         sandbox_check(L);
     }

@@ -268,7 +268,8 @@ static enum status locate(struct shard *s, struct routed *q)
         q->group = 0;
         return STATUS_OK;
     }
-    if (o->flags & OPERATION_ANY_GROUP || o->op == OP_RESOLVE) {
+    if (o->flags & OPERATION_ANY_GROUP || o->op == OP_RESOLVE ||
+        o->op == OP_DOWNLOAD) {
         q->slot = round_slot(q->keyspace);
         q->group = slot_hints_group(s, q->slot);
         return STATUS_OK;
@@ -316,7 +317,7 @@ static void take(struct shard *s, const struct request *q, bool waited,
     st = backlog_begin(s, &routed);
     if (st != STATUS_OK)
         replies_refuse(s, q->from, q->operation.op, routed.group, st, fx);
-    else if (q->operation.op == OP_AWAIT ||
+    else if (q->operation.op == OP_AWAIT || q->operation.op == OP_DOWNLOAD ||
              (!wait_script_takes(s, &routed, fx) &&
               !large_write_takes(s, &routed, fx)))
         requests_route(s, &routed, fx);
@@ -402,7 +403,7 @@ void requests_forwarded(struct shard *s, struct peer *p,
             ? STATUS_OK
         : op == OP_KEYSPACE
             ? keyspace_change_decode(f->operation.value, false, &change)
-        : op == OP_JOIN || op == OP_AWAIT ? STATUS_OK
+        : op == OP_JOIN || op == OP_AWAIT || op == OP_DOWNLOAD ? STATUS_OK
         : op == OP_PART
             ? part_decode(&f->operation, &part) ? STATUS_OK : STATUS_INVALID
         : operation_is(op, KIND_UNORDERED)

@@ -109,6 +109,7 @@ static const struct route routes[] = {
     [OP_AWAIT] = {locate_await, NULL},
     [OP_BACKUP] = {locate_backup, serve_backup},
     [OP_COMMIT] = {locate_participant, participant_commit},
+    [OP_DOWNLOAD] = {NULL, coordinator_download},
     [OP_EVAL] = {NULL, serve_script},
     [OP_LOCK] = {locate_participant, participant_lock},
     [OP_PLAN] = {NULL, serve_plan},

@@ -60,6 +60,7 @@ void coordinators_free(struct coordinators *all)
     rounds_free(all->spent);
     deferred_clear(&all->answered);
     uploads_expire(all, INSTANT_NEVER);
+    downloads_expire(all, INSTANT_NEVER);
     buf_release(&all->value);
     free(all);
 }
@@ -448,6 +449,7 @@ void coordinator_turn(struct shard *s, struct effects *fx)
         return;
     all->next = INSTANT_NEVER;
     uploads_expire(all, s->now);
+    downloads_expire(all, s->now);
     while ((c = *at)) {
         if (advance(s, c, fx)) {
             at = &c->next;

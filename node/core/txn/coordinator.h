@@ -39,6 +39,8 @@ void coordinators_free(struct coordinators *all);
 
 /* A request with OPERATION_ANY_GROUP, and an OP_RESOLVE: copied, or answered.*/
 route_serve coordinator_take, coordinator_resolve;
+/* An OP_DOWNLOAD: answered. */
+route_serve coordinator_download;
 
 /* The answer to the shard's own origin with COORDINATOR_TAG. */
 void coordinator_told(struct shard *s, struct origin to, const struct reply *r,

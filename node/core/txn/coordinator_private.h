@@ -6,7 +6,8 @@
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       the participants: COMMITs, and rounds of predecessors
  *   progress.c     reports about long rounds
- *   upload.c       requests that come in parts */
+ *   upload.c       requests that come in parts
+ *   download.c     answers that leave in pieces */
 #ifndef NODE_CORE_TXN_COORDINATOR_PRIVATE_H
 #define NODE_CORE_TXN_COORDINATOR_PRIVATE_H
 
@@ -137,6 +138,7 @@ struct coordinator {
     uint64_t cleaning;        /* the ticket of an entry that deletes garbage */
 };
 
+struct download;
 struct upload;
 
 struct coordinators {
@@ -148,6 +150,7 @@ struct coordinators {
     struct txn_round *spent;      /* of this turn: effects may borrow */
     struct deferred_queue answered;
     struct upload *uploads;
+    struct download *downloads;
     struct progress_report {
         uint32_t keyspace;
         instant at;
@@ -280,5 +283,15 @@ void upload_take(struct shard *s, struct replica *r, const struct routed *q,
                  struct effects *fx);
 /* Drop those that nobody has gone on with at `now`. */
 void uploads_expire(struct coordinators *all, instant now);
+
+/* ---- download.c ---- */
+
+/* Only a slow round has a long answer, and a shard runs one at a time. So the
+ * room stays until that round keeps its answer. */
+bool download_has_room(const struct shard *s, size_t bytes);
+/* Takes `answer`. */
+void download_keep(struct shard *s, uint64_t id, struct buf *answer);
+/* Free those that were released or abandoned. */
+void downloads_expire(struct coordinators *all, instant now);
 
 #endif

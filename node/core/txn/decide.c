@@ -298,10 +298,12 @@ static void answer_members(struct shard *s, struct coordinator *c,
     struct txn_round *round = c->round;
 
     for (unsigned i = 0; i < round->n; i++) {
-        const struct take *t = &round->run.takes[i];
+        struct take *t = &round->run.takes[i];
         struct reply reply = {0};
         if (operation_reply_decode(buf_slice(&t->exec), &reply.operation))
             assert(!"it was encoded here");
+        if (t->long_answer.size)
+            download_keep(s, reply.version, &t->long_answer);
         reply.clock = round->clock_ms;
         reply.argument |= reply.status == STATUS_OK ? t->denied : 0;
         txn_answer(s, c, round->members[i], &reply, fx);
@@ -438,6 +440,8 @@ void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx)
         return;
     } else if (s->log_full) {
         fail_round(s, c, STATUS_DISK_FULL, fx);
+    } else if (!download_has_room(s, round->run.takes[0].long_answer.size)) {
+        fail_round(s, c, STATUS_BUSY, fx);
     } else {
         if (round->state == TXN_STAGING)
             stage_burst(s, c, fx);

@@ -103,6 +103,10 @@ void redis_mark_route(const struct redis_cmd *cmd, struct operation *o)
         o->argument |= EVAL_MAY_CROSS;
     if (cmd->crosses && round_takes(o))
         o->flags = OPERATION_ANY_GROUP;
+    if (o->op == OP_EVAL && o->flags & OPERATION_ANY_GROUP &&
+        !cmd->client->over_http &&
+        shard_map(cmd->client->door->l->shard)->level >= SINCE_7)
+        o->argument |= EVAL_LONG_REPLY;
 }
 
 /* ---- when its group has refused it ---- */

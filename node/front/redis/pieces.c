@@ -5,34 +5,55 @@
 
 #include "node/front/redis/answer.h"
 #include "node/front/redis/reread.h"
+#include "node/front/redis/retry_private.h"
 #include "proto/base/log.h"
+#include "proto/call/eval.h"
 #include "proto/call/pieces.h"
 
 enum { AHEAD_BYTES = 2 * PIECE_BYTES }; /* wait for a client, and more is got */
+enum { AGAIN_MS = 50 };
 
 struct redis_pieces {
     TAILQ_ENTRY(redis_pieces) in_line; /* while cmd->waits */
     struct redis_cmd *cmd;
     struct redis_writing writing;
+    uint64_t download; /* the ID of a script's answer; 0: it is a read */
+    uint32_t offset;   /* of its next piece */
+    instant again;     /* after a refusal: not before */
+    struct buf error;  /* the answer if the first piece is unavailable */
 };
 
-/* Nobody waits for the answer to this; if it gets lost the view goes later. */
-static void let_go(const struct redis_cmd *cmd)
+static void send_own(const struct redis_cmd *cmd, struct operation o,
+                     uint64_t id, uint32_t tag)
 {
     const struct redis_client *c = cmd->client;
     char keyspace[REDIS_KEYSPACE_SIZE];
     instant now = node_now();
-    struct request q = {
-        .from = {origin_conn(c->generation, c->place, DOOR_REDIS), UINT64_MAX,
-                 REDIS_TAG_NOBODY},
+    const struct request q = {
+        .from = {origin_conn(c->generation, c->place, DOOR_REDIS), id, tag},
         .keyspace =
             redis_keyspace_in(cmd->client->door->l, cmd->database, keyspace),
-        .operation = cmd->op,
+        .operation = o,
         .deadline = instant_add(now, MS(REDIS_GIVE_UP_MS))};
 
-    pieces_ask(&q.operation, 0);
     redis_hurry(c->door);
     authorize_own(c->door->l, &q, now);
+}
+
+static struct operation download_of(const struct redis_pieces *p,
+                                    struct slice offset)
+{
+    return (struct operation){.op = OP_DOWNLOAD, .argument = p->download,
+                              .key = slice_str(""), .value = offset};
+}
+
+/* Nobody waits for the answer to this; if it gets lost the view goes later. */
+static void let_go(const struct redis_cmd *cmd)
+{
+    struct operation o = cmd->op;
+
+    pieces_ask(&o, 0);
+    send_own(cmd, o, UINT64_MAX, REDIS_TAG_NOBODY);
 }
 
 void redis_pieces_dropped(struct redis_cmd *cmd, size_t size)
@@ -50,7 +71,11 @@ static void release(struct redis_cmd *cmd)
 
     if (cmd->waits)
         TAILQ_REMOVE(&cmd->client->door->pieces, p, in_line);
-    if (pieces_goes_on(&cmd->op))
+    buf_release(&p->error);
+    if (p->download)
+        send_own(cmd, download_of(p, slice_str("")), UINT64_MAX,
+                 REDIS_TAG_NOBODY);
+    else if (pieces_goes_on(&cmd->op))
         let_go(cmd);
 }
 
@@ -142,6 +167,62 @@ bool redis_pieces_take(struct redis_cmd *cmd, const struct operation_reply *r)
     return true;
 }
 
+bool redis_pieces_download(struct redis_cmd *cmd,
+                           const struct operation_reply *r)
+{
+    if (!(cmd->op.argument & EVAL_LONG_REPLY) || r->status != STATUS_OK ||
+        !r->version)
+        return false;
+    state_of(cmd)->download = r->version;
+    if (cmd->muted)
+        return false;
+    buf_append(&state_of(cmd)->error, r->value.data, r->value.size);
+    wait_in_line(cmd);
+    return true;
+}
+
+/* `p` may be gone on return. */
+static void ask_download(struct redis_pieces *p)
+{
+    uint8_t offset[sizeof(uint32_t)];
+
+    if (!p->again.ms)
+        p->cmd->begun = node_now();
+    put_u32(offset, p->offset);
+    send_own(p->cmd, download_of(p, slice_of(offset, sizeof offset)),
+             redis_cmd_id(p->cmd), REDIS_TAG_DOWNLOAD);
+}
+
+void redis_pieces_downloaded(struct redis *d, uint64_t id,
+                             const struct operation_reply *r)
+{
+    struct redis_cmd *cmd = redis_cmd_of(d, id);
+    struct redis_pieces *p;
+    enum status st;
+
+    if (!cmd)
+        return;
+    p = cmd->state;
+    st = write_piece(cmd, r);
+    if (st == STATUS_OK && !r->version) {
+        end(cmd);
+    } else if (st == STATUS_OK) {
+        p->offset = (uint32_t)r->version;
+        p->again = (instant){0};
+        wait_in_line(cmd);
+    } else if (redis_was_not_executed(st) &&
+               instant_since(node_now(), cmd->begun).ms < REDIS_GIVE_UP_MS) {
+        p->again = instant_add(node_now(), MS(AGAIN_MS));
+        wait_in_line(cmd);
+    } else if (p->offset) {
+        break_off(cmd, st);
+    } else {
+        redis_write_answer(redis_begin(cmd), cmd->protocol,
+                           buf_slice(&p->error));
+        redis_end(cmd);
+    }
+}
+
 static bool has_room(const struct redis_pieces *p)
 {
     const struct redis_client *c = p->cmd->client;
@@ -157,7 +238,7 @@ static struct redis_pieces *ready(const struct redis *d)
     struct redis_pieces *p;
 
     TAILQ_FOREACH(p, &d->pieces, in_line)
-        if (has_room(p))
+        if (has_room(p) && instant_reached(node_now(), p->again))
             return p;
     return NULL;
 }
@@ -175,6 +256,10 @@ void redis_pieces_turn(struct redis *d)
         struct redis_cmd *cmd = p->cmd;
         TAILQ_REMOVE(&d->pieces, p, in_line);
         cmd->waits = false;
+        if (p->download) {
+            ask_download(p);
+            continue;
+        }
         cmd->begun = node_now(); /* each piece has the time of a command */
         cmd->lost = cmd->hurried = false;
         if (!pieces_goes_on(&cmd->op))

@@ -6,7 +6,10 @@
  * away, and asks anew when its turn has come.
  *
  * Each piece is asked for again like any read (retry.c). If one is not to be
- * had the client has a part of a reply that nothing can end: it is closed. */
+ * had the client has a part of a reply that nothing can end: it is closed.
+ *
+ * A script cannot be run again, so its long answer waits at the coordinator
+ * until the command's turn has come (DOWNLOAD in proto/op/round.h). */
 #ifndef NODE_FRONT_REDIS_PIECES_H
 #define NODE_FRONT_REDIS_PIECES_H
 
@@ -19,6 +22,13 @@ bool redis_pieces_take(struct redis_cmd *cmd, const struct operation_reply *r);
 /* A reply of `size` bytes to this command was dropped. If it may have been a
  * first piece, release its view. */
 void redis_pieces_dropped(struct redis_cmd *cmd, size_t size);
+
+/* The final result of an EVAL. False: it is all of the command's reply. */
+bool redis_pieces_download(struct redis_cmd *cmd,
+                           const struct operation_reply *r);
+/* The reply to a request with REDIS_TAG_DOWNLOAD. */
+void redis_pieces_downloaded(struct redis *d, uint64_t id,
+                             const struct operation_reply *r);
 
 /* Ask for those that there is room for. Are there such? */
 void redis_pieces_turn(struct redis *d);

@@ -5,6 +5,7 @@
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
+#include "node/front/redis/pieces.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/retry_private.h"
 #include "node/front/redis/tracking/tracking.h"
@@ -54,6 +55,8 @@ static void reply_by_tag(struct redis *d, const struct effect *e)
         redis_notify_answered(d, e);
     else if (tag == REDIS_TAG_TRACKING)
         redis_tracking_answered(d, e);
+    else if (tag == REDIS_TAG_DOWNLOAD)
+        redis_pieces_downloaded(d, e->reply.to.id, r);
     else if (tag >= REDIS_TAG_AWAIT)
         redis_block_answered(d, e);
 }

@@ -181,6 +181,8 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
         if (cmd->client->tracker || cmd->op.op == OP_EVAL)
             redis_tracking_result(cmd, &r);
         redis_tell_follower(cmd, r.status);
+        if (cmd->op.op == OP_EVAL && redis_pieces_download(cmd, &r))
+            return;
         out = redis_begin(cmd);
         if (round_is_refusal(&r))
             refusal_error(out, r.value);

@@ -308,6 +308,7 @@ void script_run_release(struct script_run *r)
     for (unsigned i = 0; i < r->n; i++) {
         buf_release(&r->takes[i].exec);
         buf_release(&r->takes[i].messages);
+        buf_release(&r->takes[i].long_answer);
     }
     buf_release(&r->elsewhere);
     for (unsigned i = 0; i < r->n_writes; i++)

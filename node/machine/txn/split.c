@@ -6,6 +6,7 @@
  *   a move of one element       by a removal and an insertion
  *   a pop from one of n keys    by the pop from that key
  *   an XREADGROUP of n streams  by one for each stream
+ *   a push that is too large    by several pushes
  *   all else                    by an ASSIGN of each key that it wrote
  *
  * The replacements run on the scratch host too. The order of a set depends on
@@ -377,8 +378,8 @@ static bool is_replayed(const struct pass *x, const struct call_words *w)
            bytes + s.key_size <= CALL_BYTES_MAX && !call_reads_any(w);
 }
 
-enum status split_call(struct script_context *c, const struct call_words *w,
-                       uint32_t chance, struct buf *answer)
+static enum status run_one(struct script_context *c, const struct call_words *w,
+                           uint32_t chance, struct buf *answer)
 {
     struct pass *x = CONTAINER_OF(c, struct pass, context);
     bool replayed = w->kind->traits & CALL_WRITES && is_replayed(x, w);
@@ -412,4 +413,40 @@ enum status split_call(struct script_context *c, const struct call_words *w,
     else
         st = replace(x, w, slice_of(answer->data + at, answer->size - at));
     return st == STATUS_INCOMPLETE ? STATUS_OK : st;
+}
+
+/* An ASSIGN would fetch and log the whole list. The last push has the answer:
+ * if one fails, all do. */
+static enum status push_in_parts(struct script_context *c,
+                                 const struct call_words *w, uint32_t chance,
+                                 struct buf *answer)
+{
+    struct slice *words = xcalloc(w->n, sizeof *words);
+    const size_t at = answer->size;
+    enum status st = STATUS_OK;
+
+    memcpy(words, w->words, 2 * sizeof *words);
+    for (uint32_t i = 2; i < w->n && st == STATUS_OK && !c->stop;) {
+        struct call_words part = {w->kind, words, 2};
+        size_t bytes = 0;
+        do {
+            bytes += 4 + w->words[i].size;
+            words[part.n++] = w->words[i++];
+        } while (i < w->n && bytes + w->words[i].size <= SEGMENT_BYTES);
+        answer->size = at;
+        st = run_one(c, &part, chance, answer);
+    }
+    free(words);
+    return st;
+}
+
+enum status split_call(struct script_context *c, const struct call_words *w,
+                       uint32_t chance, struct buf *answer)
+{
+    unsigned number = w->kind->number;
+
+    if ((number == CALL_LPUSH || number == CALL_RPUSH) &&
+        !is_replayed(CONTAINER_OF(c, struct pass, context), w))
+        return push_in_parts(c, w, chance, answer);
+    return run_one(c, w, chance, answer);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/planted.h"
+#include "proto/call/pieces.h"
 
 enum {
     OUTCOME_BYTES = 128,  /* what an entry has around a reply, at most */
@@ -113,6 +114,51 @@ static bool run_multi(struct pass *x, const struct eval *e, struct buf *answer)
     if (hold || x->r->lacks)
         script_context_steps(&x->context, e, answer);
     return hold;
+}
+
+/* ---- long answers ---- */
+
+static size_t long_answer_max(const struct script_run *r, const struct eval *e)
+{
+    bool wanted = e->kind == EVAL_SCRIPT && e->flags & EVAL_LONG_REPLY &&
+                  !(e->flags & EVAL_TRACKED);
+
+    return wanted && r->slow && (!r->level || r->level >= SINCE_7)
+               ? r->writes_max
+               : 0;
+}
+
+size_t txn_piece_end(struct slice answer, size_t offset)
+{
+    const size_t most = MIN_OF(answer.size - offset, (size_t)CALL_ANSWER_MAX);
+    struct reader r = reader_of(slice_of(answer.data + offset, most));
+    struct answer_item item;
+    size_t size = 0;
+
+    while (size < PIECE_BYTES && answer_read_in_piece(&r, &item) == STATUS_OK)
+        size = most - reader_left(&r);
+    return offset + size;
+}
+
+/* Move the answer to `t->long_answer`. The reply, which is logged, gets its ID
+ * and the error for a client that cannot fetch it. False: it is too large. */
+static bool set_aside(const struct pass *x, struct take *t, struct buf *answer,
+                      struct operation_reply *reply)
+{
+    if (x->context.stop || answer->size > x->context.long_answer_max)
+        return false;
+    for (size_t at = 0, end; at < answer->size; at = end) {
+        end = txn_piece_end(buf_slice(answer), at);
+        if (end == at)
+            return false;
+    }
+    t->long_answer = *answer;
+    *answer = (struct buf){0};
+    answer_text(answer, ANSWER_ERROR,
+                slice_str("UNKNOWN the script was executed, but its reply of "
+                          "more than 16 MiB is no longer available"));
+    reply->version = x->r->seed | 1;
+    return true;
 }
 
 /* ---- one take ---- */
@@ -235,6 +281,7 @@ static bool run_take(struct pass *x, struct take *t, struct buf *answer)
     if (x->take && c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS)
         return false;
     script_context_stop(c, decode(t->operation, &e), NULL);
+    c->long_answer_max = long_answer_max(r, &e);
     if (t->fault)
         script_context_stop(c, STATUS_INVALID, t->fault);
     t->verdict = verdict_before(x);
@@ -246,7 +293,7 @@ static bool run_take(struct pass *x, struct take *t, struct buf *answer)
         split_take_back(x); /* what it filed before its first guess */
         return c->stop != STATUS_INCOMPLETE;
     }
-    if (answer->size > CALL_ANSWER_MAX)
+    if (answer->size > CALL_ANSWER_MAX && !set_aside(x, t, answer, &reply))
         script_context_too_large(c);
     if (!c->stop && t->verdict == TAKE_DECIDED)
         check_limits(x);
@@ -266,6 +313,7 @@ static bool run_take(struct pass *x, struct take *t, struct buf *answer)
         scratch_host_drop_turn(c->draft);
         split_take_back(x);
         buf_clear(&t->messages);
+        buf_release(&t->long_answer);
         fail(x, t, answer, &reply);
         x->bytes = bytes + OUTCOME_BYTES + answer->size;
         x->work = work;

@@ -25,6 +25,10 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools);
 /* May these operations, a segment of a run's `writes`, add data? */
 bool txn_segment_adds(struct slice operations);
 
+/* Where the piece of a take's `long_answer` ends that begins at `offset`: after
+ * whole items. `offset` itself if the first one is too large for a reply. */
+size_t txn_piece_end(struct slice answer, size_t offset);
+
 /* The most memory of a round's records, by the most bytes of its writes. */
 static inline size_t txn_records_max(size_t writes_max)
 {

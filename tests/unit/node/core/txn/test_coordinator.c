@@ -304,6 +304,42 @@ static void a_full_disk_stages_only_removals(void **state UNUSED)
     assert_string_equal(done(X, o)->text, "[0]");
 }
 
+static struct told *download(uint64_t id, uint32_t offset, bool release)
+{
+    uint8_t value[sizeof offset];
+    struct told *x;
+
+    put_u32(value, offset);
+    x = ask(trial_other(&sim, leader_of(X)), 1,
+            (struct operation){
+                .op = OP_DOWNLOAD, .argument = id, .key = slice_str(""),
+                .value = slice_of(value, release ? 0 : sizeof value)},
+            0);
+    text_of(x);
+    return x;
+}
+
+/* Broken: a slow reader loses it, or one that has gone keeps its room. */
+static void a_long_answer_stays_while_it_is_read(void **state UNUSED)
+{
+    const size_t all = coordinating()->o.transaction_bytes_max;
+
+    for (uint64_t id = 1; id <= 2; id++) {
+        struct buf answer = {0};
+        answer_integer(&answer, 7);
+        download_keep(coordinating(), id, &answer);
+    }
+    trial_run(&sim, 20000);
+    assert_string_equal(download(1, UINT32_MAX, false)->text, "!INVALID");
+    assert_int_equal(download(1, 0, false)->r.status, STATUS_OK);
+    trial_run(&sim, 20000);
+    assert_string_equal(download(2, 0, false)->text, "!NOT_FOUND");
+    assert_false(download_has_room(coordinating(), all));
+    assert_int_equal(download(1, 0, true)->r.status, STATUS_OK);
+    trial_run(&sim, 100);
+    assert_true(download_has_room(coordinating(), all));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +358,7 @@ int main(void)
         CROSSING_TEST(a_full_share_of_keys_costs_others_no_rounds),
         CROSSING_TEST(decisions_go_with_their_keyspace),
         CROSSING_TEST(only_one_that_is_too_large_is_refused),
+        CROSSING_TEST(a_long_answer_stays_while_it_is_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -131,6 +131,47 @@ static void writes_are_staged_beside_the_largest_reply(void **state UNUSED)
     assert_true(reply_of(0).value.size > VALUE_BYTES_MAX);
 }
 
+static void return_20_mib(void *arg UNUSED, struct script_context *c UNUSED,
+                          const struct eval *script UNUSED, struct buf *answer)
+{
+    static uint8_t element[1 << 20];
+
+    answer_begin(answer, ANSWER_ARRAY, 20);
+    for (unsigned i = 0; i < 20; i++)
+        answer_bytes(answer, slice_of(element, sizeof element));
+}
+
+static bool sets_answer_aside(unsigned level, unsigned flags, size_t most)
+{
+    const struct script_context_tools tools = {
+        .spent_ms = no_time, .killed = not_killed, .run = return_20_mib};
+    bool aside;
+
+    w.n = 0;
+    add_script("any", "");
+    w.asked[0].argument |= flags;
+    round_begin();
+    script_run_release(&w.run);
+    w.takes[0] = (struct take){.operation = &w.asked[0]};
+    w.run = (struct script_run){.slow = true, .level = level, .n = 1,
+                                .takes = w.takes, .remote = w.run.remote,
+                                .writes_max = most};
+    txn_run(&w.run, &tools);
+    aside = w.takes[0].long_answer.size;
+    assert_int_equal(reply_of(0).version != 0, aside);
+    assert_non_null(strstr(said(0), aside ? "was executed" : "nothing was"));
+    return aside;
+}
+
+/* Broken: a script is executed whose sender cannot fetch the answer. */
+static void long_answers_need_level_7_and_a_flag(void **state UNUSED)
+{
+    assert_true(sets_answer_aside(7, EVAL_LONG_REPLY, 21 << 20));
+    assert_false(sets_answer_aside(7, EVAL_LONG_REPLY, 20 << 20));
+    assert_false(sets_answer_aside(6, EVAL_LONG_REPLY, 21 << 20));
+    assert_false(sets_answer_aside(7, 0, 21 << 20));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +182,7 @@ int main(void)
         ROUNDS_TEST(a_key_written_in_the_round_counts_as_changed),
         ROUNDS_TEST(limits_refuse_only_what_adds),
         ROUNDS_TEST(a_large_one_has_a_round_of_its_own),
+        ROUNDS_TEST(long_answers_need_level_7_and_a_flag),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
