@@ -78,7 +78,7 @@ def copies_of_a_write_get_one_reply_at_every_node():
             expect(c.get(name) == b"1", name)
 
 
-@test
+@test(plain="it makes its own users")
 def a_key_is_never_ignored_or_shared():
     """Breaks if a request gets the reply of another request or another user."""
     with Cluster(nodes=1, groups=2, options=API, secure=False) as c:
@@ -97,7 +97,15 @@ def a_key_is_never_ignored_or_shared():
                         ("POST", "/v1/kv/kv?incr=1&keyspace=db1"),
                         (*kv, {"If-Match": "*"})):
             answers(422, b"different request", "k" * 255, *request)
-        answers(200, b"1", "k" * 255, "POST", "/redis", ["DBSIZE"])
+        # What claims a used key gets 422. A claim needs a quorum.
+        for status, commands in {
+                200: ("DBSIZE", "CLIENT LIST", "CONFIG GET save", "ACL WHOAMI",
+                      "SLOWLOG RESET", "FUNCTION LIST", "SCRIPT EXISTS a"),
+                400: ("SCRIPT KILL", "SELECT 1", "MOVE a 1"),
+                422: ("ACL SETUSER a", "ACL DELUSER a", "FUNCTION FLUSH",
+                      "SCRIPT FLUSH", "FLUSHALL", "SPUBLISH c 1")}.items():
+            for line in commands:
+                answers(status, b"", "k" * 255, "POST", "/redis", line.split())
 
         resp2 = {"Upstash-Response-Format": "resp2"}
         got = send(c.nodes[1], "resp", *INCREMENTS["pipeline"], resp2)
@@ -198,7 +206,7 @@ def a_key_lasts_for_its_time_limit():
             expect(got[1] == value, f"after {seconds} s more: {got}")
 
 
-@test(full=True)
+@test(full=True, plain="it starts an earlier release")
 def keys_wait_for_level_7_and_the_console_does_not():
     """Breaks if old replicas get keyed sessions, or the console fails."""
     build_release(3)

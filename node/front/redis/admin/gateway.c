@@ -58,11 +58,17 @@ static bool changes_connection(const struct redis_command *what,
            what->now == redis_reset || what->now == redis_quit;
 }
 
+/* Can it publish, or change data, stored code or users? Other commands claim no
+ * idempotency key, so operators can use them while groups are unavailable. */
 static bool has_effects(const struct redis_command *what)
 {
-    return !only_reads(what) && !is_of_events(what) &&
-           !is_of_transactions(what) && what->now != redis_cluster &&
-           what->now != redis_select;
+    if (only_reads(what) || is_of_events(what))
+        return false;
+    /* The lookups of SCRIPT and FUNCTION are sent as writes, too. */
+    if (what->flags & REDIS_WRITE && strchr(what->name, '|'))
+        return what->flags & REDIS_ALONE;
+    return what->call || what->flags & (REDIS_WRITE | REDIS_PUBSUB) ||
+           what->start == redis_acl_setuser || what->start == redis_acl_deluser;
 }
 
 static enum redis_gateway_plan plan_of(struct loop *l,

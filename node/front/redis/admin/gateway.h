@@ -36,7 +36,7 @@ struct redis_gateway_options {
 /* How a request with an idempotency key has to run. All its copies must reach
  * the same session table, so this depends on nothing but its commands. */
 enum redis_gateway_plan {
-    REDIS_GATEWAY_READS,       /* it changes nothing, and needs no key */
+    REDIS_GATEWAY_READS,       /* it changes no data, and needs no key */
     REDIS_GATEWAY_ONE_KEY,     /* with a session, in its key's group */
     REDIS_GATEWAY_TRANSACTION, /* with a session, between MULTI and EXEC */
     REDIS_GATEWAY_FIRST_ONLY,  /* without a session: a repetition is refused */
