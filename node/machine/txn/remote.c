@@ -19,6 +19,7 @@ enum {
     AHEAD_BYTES = 256 << 10,  /* of keys, at first */
     AHEAD_PER_PASS = 8 << 10,
     AHEAD_PER_BYTE = 4,       /* that was fetched under locks */
+    COSTLY_PASSES = 64,       /* then each byte that is read again counts */
     DOUBLINGS_MAX = 10,
     NO_GROUP = UINT16_MAX,
 };
@@ -69,6 +70,7 @@ struct remote {
     uint64_t depth;     /* the first of them that failed, */
     uint32_t failed_in; /* ... in this pass */
     uint32_t reads_ahead;
+    uint64_t reread;    /* bytes, after COSTLY_PASSES */
     const struct remote_row *missed[2]; /* first, in the last two passes */
     uint32_t missed_in;
     struct buf name;
@@ -81,7 +83,7 @@ struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max)
     t->keyspace = keyspace;
     t->seed = seed;
     arena_init(&t->memory, NULL, 0, bytes_max);
-    arena_init(&t->hints, NULL, 0, bytes_max / 4);
+    arena_init(&t->hints, NULL, 0, bytes_max / 2);
     return t;
 }
 
@@ -296,6 +298,7 @@ enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
     if (row && row->state == PRESENT) {
         *record = slice_of(row->data, row->have);
         *size = row->size;
+        t->reread += t->counts.pass > COSTLY_PASSES ? row->have : 0;
         if (row->have >= MIN_OF(row->size, bytes))
             return STATUS_OK;
     }
@@ -466,9 +469,10 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints)
     struct slice prefix;
 
     if (!a || t->missed_in != t->counts.pass ||
-        bytes > t->memory.bytes_max / 8 ||
+        bytes > t->memory.bytes_max / (hints ? 2 : 4) ||
         bytes > (size_t)AHEAD_PER_PASS * t->counts.pass +
-                    (hints ? AHEAD_PER_BYTE * t->memory.bytes : 0))
+                    AHEAD_PER_BYTE *
+                        (t->reread + (hints ? t->memory.bytes : 0)))
         return;
     while (n < MIN_OF(a->name.size, b->name.size) &&
            a->name.data[n] == b->name.data[n])
