@@ -88,6 +88,9 @@
     X(SLOTS_LOCKED, slots_locked, critical,                                    \
       "a transaction has kept slots locked for more than 30 s",                \
       "restore the coordinating group's majority, or see `coatcheck recover`") \
+    X(DATA_DISPUTED, data_disputed, critical,                                  \
+      "a rejected peer says that this node is outdated or was removed",        \
+      "delete no data directory yet: see docs/how-to/troubleshoot.md")         \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \
       "see `coatcheck plan`; if nothing is planned, add nodes in other zones")

@@ -173,6 +173,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a transaction has kept slots locked for more than 30 s"
           description: "restore the coordinating group's majority, or see `coatcheck recover`"
+      - alert: CoatcheckDataDisputed
+        expr: coatcheck_alarm{alarm="data_disputed"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a rejected peer says that this node is outdated or was removed"
+          description: "delete no data directory yet: see docs/how-to/troubleshoot.md"
       - alert: CoatcheckZoneRisk
         expr: coatcheck_alarm{alarm="zone_risk"} == 1
         for: 30m
@@ -182,7 +189,7 @@ groups:
           description: "see `coatcheck plan`; if nothing is planned, add nodes in other zones"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|zone_risk"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

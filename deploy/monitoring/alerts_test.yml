@@ -32,6 +32,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="address_unconfirmed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="log_dropped"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="data_disputed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="zone_risk"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
@@ -71,6 +72,7 @@ tests:
           - {labels: '{alertname="CoatcheckAddressUnconfirmed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckDataDisputed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckZoneRisk", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'

@@ -141,6 +141,10 @@ static void judge_peers(const struct vitals *v, struct health *h)
             v->expected_by);
     if (v->address_problem[0])
         say(h->alarms[ALARM_ADDRESS_UNCONFIRMED], "%s", v->address_problem);
+    if (v->disputed_by)
+        say(h->alarms[ALARM_DATA_DISPUTED],
+            "node %" PRIu32 " or a copy of it disputes this node's data",
+            v->disputed_by);
     if (down && n_down == 1)
         say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is unreachable",
             down->node);

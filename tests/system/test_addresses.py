@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 
 import login
 from cluster import Cluster, Node, expect, free_base_port, wait_until
@@ -219,6 +220,25 @@ def a_copy_of_a_running_member_is_refused_at_a_new_address():
 
 
 @test(full=True)
+def a_node_that_died_silently_returns_at_a_new_address():
+    with Cluster(groups=1) as c:
+        first, _, dead = c.nodes.values()
+        c.set("a", b"1")
+        c.wait_healthy()
+        moved = c.nodes[4] = Node(c.folder, 4, free_base_port(4))
+        moved.name = dead.name
+        dead.pause()  # its connections stay open, and new ones get no answer
+        shutil.copytree(dead.data, moved.data, dirs_exist_ok=True)
+        start(moved)
+        wait_until(lambda: mapped(c, first)[3][0] == moved.endpoint, 30,
+                   "the map has the new address")
+        halt(dead, first)
+        c.set("b", b"2", endpoint=2)
+        for node in c.nodes.values():
+            expect("dispute" not in node.said(), node.said()[-2000:])
+
+
+@test(full=True)
 def a_clone_of_the_cluster_stops_no_original():
     with Cluster(groups=1) as c:
         originals = first, second, third = list(c.nodes.values())
@@ -241,6 +261,7 @@ def a_clone_of_the_cluster_stops_no_original():
         wait_until(lambda: "data_disputed" in first.said(), 30, "they meet")
         start(second, third)
         c.set("b", b"2", endpoint=1)
+        wait_off(first, "data_disputed")
         halt(third, *clones)
         start(clones[2], options=["--join", c.endpoints])
         for node in first, second:
@@ -250,6 +271,47 @@ def a_clone_of_the_cluster_stops_no_original():
         halt(*originals, clones[2])
         start(*originals)
         wait_mapped(c)
+
+
+@test(full=True)
+def a_late_witness_at_a_new_address_raises_an_alarm():
+    with Cluster(groups=1) as c:
+        first, witness, third = c.nodes.values()
+        c.set("a", b"1")
+        halt(first, third)
+        shutil.copytree(first.data, first.data + "-old")
+        start(first)
+        c.set("a", b"2", endpoint=1)
+        halt(first, witness)
+        first.data += "-old"
+        start(first, third)
+        c.set("b", b"1", endpoint=1)
+        time.sleep(4)  # a node counts as serving after 3 seconds
+        relocate(witness)
+        start(witness)
+        wait_on(c, first, "data_disputed", "node 2 or a copy")
+        halt(first)
+        start(first)
+        wait_until(lambda: "data_refused" in first.said(), 30, "it is refused")
+
+
+@test(full=True)
+def lost_nodes_raise_an_alarm_if_a_moved_survivor_is_late():
+    with Cluster(groups=1) as c:
+        survivor, *lost = c.nodes.values()
+        c.set("a", b"1")
+        c.wait_healthy()
+        halt(*lost)
+        wait_until(lambda: c.cli("recover", "--lost", "2,3", "--force",
+                                 endpoint=1, seconds=150).code == 0,
+                   150, "the survivor goes on alone")
+        halt(survivor)
+        relocate(survivor)
+        start(*lost, options=["--join", survivor.endpoint])
+        c.set("b", b"1", endpoint=2)
+        time.sleep(4)  # a node counts as serving after 3 seconds
+        start(survivor)
+        wait_on(c, lost[0], "data_disputed", "node 1 or a copy")
 
 
 @test(full=True)

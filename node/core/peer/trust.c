@@ -140,20 +140,34 @@ enum status trust_check(const struct trust *t, const struct hello *h,
     return STATUS_BUSY;
 }
 
-bool trust_removal(const struct trust *t, const struct hello *h)
+/* Could the sender be a member, perhaps one that is newer than our map? */
+static bool may_be_member(const struct trust *t, const struct hello *h)
 {
     const struct map_node *row;
 
-    if (h->status != STATUS_NOT_FOUND || h->to != t->self || !t->map ||
+    if (h->to != t->self || !t->map ||
         memcmp(h->cluster, t->map->cluster, ID_BYTES) != 0)
         return false;
     if (h->node >= t->map->next_node)
-        return !is_serving(t);
+        return true;
     row = map_node_find(t->map, h->node);
     return row && !row->lost && h->node != t->self &&
            !memcmp(row->directory, h->directory, ID_BYTES) &&
            boots_is_successor(t->boots, h->node, &h->lineage) &&
-           !has_rival(t, h) && !(is_moved(t, h) && is_serving(t));
+           !has_rival(t, h);
+}
+
+bool trust_removal(const struct trust *t, const struct hello *h)
+{
+    if (h->status != STATUS_NOT_FOUND || !may_be_member(t, h))
+        return false;
+    return !is_serving(t) || (h->node < t->map->next_node && !is_moved(t, h));
+}
+
+bool trust_is_disputed(const struct trust *t, const struct hello *h)
+{
+    return may_be_member(t, h) && !h->lineage.refused &&
+           (h->status == STATUS_NOT_FOUND || lineage_lacks(t->own, &h->known));
 }
 
 bool trust_map(const struct trust *t, const struct hello *h)

@@ -44,6 +44,9 @@ MUST_CHECK enum status trust_check(const struct trust *t, const struct hello *h,
                                    const char **why);
 /* Does `h` credibly say that this node was removed or declared lost? */
 bool trust_removal(const struct trust *t, const struct hello *h);
+/* Does `h` accuse this node or report its removal, with nothing to prove that
+ * the sender is a copy? If this node runs on, an operator has to decide. */
+bool trust_is_disputed(const struct trust *t, const struct hello *h);
 /* May this node take a map from a sender that is not in its own map? */
 bool trust_map(const struct trust *t, const struct hello *h);
 /* Fill in the boots that this node has seen, for a HELLO to `h->to`. */

@@ -136,6 +136,19 @@ struct trust greet_trust(struct links *l, uint32_t sender)
     return t;
 }
 
+static void note_dispute(struct links *l, const struct trust *t,
+                         const struct hello *h)
+{
+    if (t->own->refused || !trust_is_disputed(t, h))
+        return;
+    if (!l->disputed_by)
+        log_warn("peer_disputes_us", "node=%u address=%s claim=%s", h->node,
+                 h->peer_address,
+                 h->status == STATUS_NOT_FOUND ? "removed" : "outdated");
+    l->disputed_by = h->node;
+    l->disputed_at = node_now();
+}
+
 static enum status learn(struct links *l, const struct hello *h,
                          const char **why)
 {
@@ -144,6 +157,10 @@ static enum status learn(struct links *l, const struct hello *h,
     enum status st = trust_check(&t, h, why);
 
     save_boots(l);
+    if (st != STATUS_OK)
+        note_dispute(l, &t, h);
+    else if (h->node == l->disputed_by && !trust_is_disputed(&t, h))
+        l->disputed_by = 0;
     if (!refused && t.own->refused)
         refuse_ourselves(l, h->node);
     else if (suspended != t.own->suspended)
@@ -260,6 +277,8 @@ void greet_end_if_removed(struct links *l, const struct hello *h)
         for (unsigned i = 0; i < n->n_loops; i++)
             loop_post_event(&n->loops[0], &n->loops[i], &e);
         removed_end(n);
+    } else {
+        note_dispute(l, &t, h);
     }
 }
 
@@ -297,9 +316,13 @@ static void mark(struct links *l, struct lane *asked)
 void greet_tick(struct links *l)
 {
     enum { MARK_MS = FAILPOINT_SCALE > 1 ? 1000 : 3600 * 1000 };
+    enum { DISPUTE_MS = 60000 }; /* outlasts the pauses between dials */
     struct lineage *own = &l->n->dir.lineage;
 
     save_boots(l); /* if that has failed */
+    if (own->refused ||
+        instant_since(node_now(), l->disputed_at).ms >= DISPUTE_MS)
+        l->disputed_by = 0;
     if (own->suspended &&
         instant_since(node_now(), l->suspended_at).ms >= TRUST_SUSPEND_MS) {
         lineage_refuse(own, &own->met);

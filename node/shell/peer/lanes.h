@@ -74,6 +74,8 @@ struct links {
     instant marked_at;
     instant suspended_at;   /* see lineage.suspended */
     uint32_t accuser;       /* the node that caused the suspension */
+    uint32_t disputed_by;   /* see trust_is_disputed(); 0: no node */
+    instant disputed_at;    /* its latest claim */
     bool redial;            /* a lane has changed: see to it at the next tick */
     bool stopping;
 };

@@ -70,6 +70,7 @@ static void add_node(const struct loop *main, struct vitals *v)
         return;
     snprintf(v->address_problem, sizeof v->address_problem, "%s",
              links_address_problem(n));
+    v->disputed_by = n->links->disputed_by;
     v->n_peers = vitals_peers(main->shard, v->peers);
     v->cut_off = !vitals_reaches_majority(main->shard);
     v->restoring = shard_map(main->shard)->restoring;

@@ -59,6 +59,7 @@ struct vitals {
     int64_t clock_skew_ms;            /* vitals_clock_skew() */
     char expected_by[80];             /* node.expected_by */
     char address_problem[256];        /* links_address_problem() */
+    uint32_t disputed_by;             /* links.disputed_by */
     struct log_drops log_drops;
     unsigned syncs, slow_syncs;       /* meter_recent() */
     uint64_t unsynced_ms;             /* the log's oldest write that waits */

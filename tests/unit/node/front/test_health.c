@@ -196,6 +196,9 @@ static void dangerous_states_raise_alarms(void **state UNUSED)
                "group 2 has a clock that is up to 3600 s ahead");
     strcpy(v.address_problem, "advertise-peer: refused");
     must_raise(ALARM_ADDRESS_UNCONFIRMED, "advertise-peer: refused");
+    v.disputed_by = 2;
+    must_raise(ALARM_DATA_DISPUTED,
+               "node 2 or a copy of it disputes this node's data");
     v.log_drops = (struct log_drops){9, 2, true};
     must_raise(ALARM_LOG_DROPPED,
                "9 lines were dropped, 2 of them audit lines");

@@ -223,6 +223,25 @@ static void a_moved_witness_isolates_a_rolled_back_node(void **state UNUSED)
     assert_true(real[1].lineage.refused);
 }
 
+/* Would break: a node could serve outdated data without any alarm. */
+static void a_claim_that_may_be_true_is_a_dispute(void **state UNUSED)
+{
+    struct hello h = hello_of(&copy[2], 1);
+
+    h.status = STATUS_NOT_FOUND;
+    assert_false(trust_is_disputed(&real[1].trust, &h));
+    serve(real, N1 | N3);
+    assert_false(trust_removal(&real[1].trust, &h));
+    assert_true(trust_is_disputed(&real[1].trust, &h));
+    h.status = STATUS_OK;
+    assert_false(trust_is_disputed(&real[1].trust, &h));
+    roll_back();
+    serve(real, N1 | N3);
+    real[2].moved = true;
+    h = hello_of(&real[2], 1);
+    assert_true(trust_is_disputed(&real[1].trust, &h));
+}
+
 /* Would break: a removed node would run on. */
 static void a_member_is_believed_about_a_removal(void **state UNUSED)
 {
@@ -273,6 +292,7 @@ int main(void)
         T(a_misled_member_stops_no_majority),
         T(a_witness_stops_a_rolled_back_node),
         T(a_moved_witness_isolates_a_rolled_back_node),
+        T(a_claim_that_may_be_true_is_a_dispute),
         T(a_member_is_believed_about_a_removal),
         T(no_map_is_taken_from_a_clone),
         T(sightings_wait_for_level_7_and_are_bounded),
