@@ -67,6 +67,7 @@ void rejoin_before(struct shard *s, const struct event *e)
         return;
     if (!x->started || is_long_ago(s, x->stepped) ||
         (contact && is_long_ago(s, x->heard))) {
+        x->resumed = x->started && is_long_ago(s, x->stepped);
         x->started = x->open = true;
         x->begun = x->heard = s->now;
         x->n_tried = 0;
@@ -75,7 +76,9 @@ void rejoin_before(struct shard *s, const struct event *e)
     x->stepped = s->now;
     if (contact)
         x->heard = s->now;
-    if (e->type == EVENT_PEER_UP ||
+    /* After a pause, a new connection also counts only while it stays open: its
+     * HELLO may have been queued since before we were declared lost. */
+    if ((e->type == EVENT_PEER_UP && !x->resumed) ||
         (e->type == EVENT_PEER_TRIED && e->peer.since.ms >= x->begun.ms))
         note_tried(x, e->peer.node);
 }

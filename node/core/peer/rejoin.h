@@ -30,6 +30,7 @@ struct rejoin {
     instant begun;          /* ... since then */
     instant stepped, heard; /* the last event; the last one of another node */
     bool started;
+    bool resumed;           /* the check follows a pause */
     unsigned n_tried;
     uint32_t tried[NODE_COUNT_MAX];
 };

@@ -109,6 +109,26 @@ static void the_loss_of_a_peer_holds_nobody_up(void **state UNUSED)
     end();
 }
 
+/* Would break: a HELLO that was sent during a pause would end the check. */
+static void a_connection_that_closes_does_not_count(void **state UNUSED)
+{
+    struct sim_node *n = begin();
+    struct sim_node *peer = &t.c.nodes[(n->place + 1) % 3];
+
+    n->paused_until = t.c.now + 4000;
+    start_crash(&t.c, peer);
+    start_node(&t.c, peer);
+    trial_run(&t, 4500);
+    assert_false(waits(n));
+    dials_take(n, 60000);
+    start_crash(&t.c, peer);
+    trial_run(&t, 500);
+    assert_true(waits(n));
+    trial_run(&t, REJOIN_AT_MOST_MS);
+    assert_false(waits(n));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +137,7 @@ int main(void)
         cmocka_unit_test(a_peer_that_never_answers_is_not_waited_for),
         cmocka_unit_test(the_end_of_a_partition_is_like_a_start),
         cmocka_unit_test(the_loss_of_a_peer_holds_nobody_up),
+        cmocka_unit_test(a_connection_that_closes_does_not_count),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
