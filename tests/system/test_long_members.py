@@ -9,10 +9,11 @@ from resp import Error, Resp
 from spread import Placement
 from test_backup import WAITING, ask
 from test_collections_life import all_done, door
-from test_mixed_releases import THIRD, build_release
+from test_mixed_releases import THIRD, build_release, change
 from test_moves import over
 from test_rdb import load, save
-from test_redis_types import ONE_GROUP, SPREAD, compare
+from test_redis_types import ONE_GROUP, SPREAD, batch, compare
+from test_releases import count_trees
 
 VOTERS = "leader", "follower"
 RESERVE = """local job = redis.call('LPOP', KEYS[1])
@@ -58,6 +59,19 @@ def a_job_of_a_megabyte_is_reserved():
                           ["ZREM", reserved, large, job(2)]])
         expect(got == [1, large, 1, 1, 2], [repr(x)[:200] for x in got])
     r.close()
+
+
+@test(full=True)
+def a_blocking_pop_of_too_much_keeps_the_jobs():
+    """Breaks if it loses jobs, or names the limits of native transactions."""
+    with Cluster(1, 2) as c:
+        r = door(c)
+        all_done(r, [["ZADD", "a", i, job(i, 9 << 20)] for i in range(2)])
+        for keys in ["a"], [far_from_a(c, "empty"), "a"]:
+            got = r.ask("BZMPOP", 0, len(keys), *keys, "MIN", "COUNT", 2)
+            expect("split it into smaller commands" in got, repr(got)[:200])
+        for i in range(2):
+            expect(r.ask("BZPOPMIN", "a", 1)[1] == job(i, 9 << 20), f"job {i}")
 
 
 @test(full=True)
@@ -172,3 +186,45 @@ def long_members_wait_for_level_7():
             ask(old, "upgrade")
             ask(old, "restore", f"{c.folder}/backup")
             holds(door(old), "{a}1", [job(1)])
+
+
+class MostlyShortNames(LongNames):
+    def name(self):
+        size = self.r.choice([1, 255, 256, 257, 4096] * 20 + [4097])
+        return job(self.r.randrange(40), size).decode()
+
+
+def have_equal_pages(c):
+    """They may differ briefly, while deleted trees are being removed."""
+    for node in c.nodes.values():
+        expect(node.stop() == 0, "the node stops")
+        with open(node.log) as log:
+            expect("replica_differs" not in log.read(), "a replica diverged")
+    trees = {count_trees(node) for node in c.nodes.values()}
+    if len(trees) > 1:
+        for node in c.nodes.values():
+            node.start().wait_ready()
+        c.wait_healthy()
+    return len(trees) == 1 and min(trees).pages
+
+
+@test(full=True)
+def replicas_of_release_3_have_the_same_pages():
+    """Breaks if short members are stored differently, or if a long one that a
+    leader or coordinator of either release refused reaches a replica."""
+    patterns = [p for p in PATTERNS if re.match("Z|SADD|COPY", p)]
+    grammar = MostlyShortNames(1, patterns + 9 * ["ZADD zset level"])
+    build_release(3)
+    with Cluster(3, 2, start=False) as c:
+        c.nodes[1].daemon = THIRD
+        c.start()
+        for daemon in THIRD, "coatcheckd":
+            for n in c.nodes:
+                r = door(c, n)
+                for _ in range(30):
+                    r.pipeline(batch(grammar)[1])
+                all_done(r, [["ZADD", f"kept{i % 9}", 0, job(i * n, 300)]
+                             for i in range(300)])
+            change(c, 2, daemon)
+            change(c, 1, "coatcheckd" if daemon == THIRD else THIRD)
+        wait_until(lambda: have_equal_pages(c), 30, "equal pages")

@@ -348,6 +348,8 @@ static bool gather(struct redis_cmd *cmd, uint32_t part,
     buf_clear(&b->answer);
     if (b->phase == PHASE_TAKING)
         cmd->client->in_vain = (instant){0}; /* it has not waited */
+    if (r->status == STATUS_TOO_LARGE) /* fails like the nonblocking form */
+        return redis_answer_call(cmd, r, &cmd->gathered);
     if (r->status != STATUS_OK)
         return bears(b, r->status);
     buf_append(&b->answer, r->value.data, r->value.size);
