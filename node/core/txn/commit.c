@@ -12,7 +12,6 @@
 
 enum {
     COMMIT_MS = 2000, /* then it is sent again */
-    BURSTS_BYTES = 4 << 20, /* to all participants, which share disks */
     RESEND_MS = 20,
     RESEND_MAX_MS = 500,
     CLEAN_AFTER_MS = 1000,
@@ -110,8 +109,8 @@ static void send_chunks(struct shard *s, const struct coordinator *c,
     struct buf *value = &s->coordinators->value;
     struct commit next = p->commit;
     const uint32_t end = MIN_OF(next.chunks, next.chunk + TXN_BURST_CHUNKS);
-    const size_t bytes_max =
-        MIN_OF((unsigned)TXN_BURST_BYTES, BURSTS_BYTES / c->n_partners);
+    /* Participants share disks, and a disk with a long queue seems hung. */
+    const size_t bytes_max = TXN_BURST_BYTES / c->n_partners;
     size_t at = p->segment;
 
     do {

@@ -11,6 +11,7 @@ enum {
     ASK_BYTES = 256 << 10,
     PASSES_TOGETHER = 8,     /* then the first member goes on alone */
     PASSES_OF_CHAIN = 32,    /* then it reads ahead */
+    NEARLY_ALL_SLOTS = SLOT_COUNT - SLOT_COUNT / 64,
     STALLS_MAX = 64,
     ROUND_MS = 20000,
     RETRY_MS = 20,           /* a postponed transaction */
@@ -210,6 +211,7 @@ static void join_all(const struct shard *s, struct coordinator *c,
 static void distribute(const struct shard *s, struct coordinator *c)
 {
     struct remote *remote = c->round->remote;
+    struct slot_set *slots = c->round->slow ? xcalloc(1, sizeof *slots) : NULL;
     struct remote_wanted w;
 
     while (remote_next(remote, &w)) {
@@ -220,6 +222,8 @@ static void distribute(const struct shard *s, struct coordinator *c)
         }
         if (w.whom != REMOTE_OF_GROUP)
             w.number = join(c, slot_hints_group(s, w.slot));
+        if (slots && w.whom != REMOTE_OF_GROUP)
+            slot_set_add(slots, w.slot);
         if (w.whom == REMOTE_LIST_SLOT) {
             remote_list_at(remote, w.row, w.number);
             continue;
@@ -230,6 +234,9 @@ static void distribute(const struct shard *s, struct coordinator *c)
             buf_append(&partner_of(c, g->id)->rows, &w.row,
                        sizeof(struct remote_row *));
     }
+    /* One PREPARE in each group, instead of one for each LOCK. */
+    c->round->locks_all |= slots && slot_set_count(slots) >= NEARLY_ALL_SLOTS;
+    free(slots);
 }
 
 static struct remote_row *row_at(const struct partner *p, size_t at)

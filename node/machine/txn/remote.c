@@ -61,6 +61,7 @@ struct remote {
     bool full;
     struct hash_table rows;
     struct buf all;    /* pointers to the rows in the table */
+    size_t expected;   /* the offset there of the next one that find() tries */
     struct buf wanted; /* pointers to rows */
     size_t taken;      /* bytes of those */
     struct remote_group *groups;
@@ -175,14 +176,21 @@ static struct remote_row *find_in(struct remote *t, struct slice name,
     return row;
 }
 
-static struct remote_row *find(struct remote *t, struct slice name, bool add)
-{
-    return find_in(t, name, add ? &t->memory : NULL);
-}
-
 static struct remote_row *row_at(const struct buf *rows, size_t at)
 {
     return *(struct remote_row **)(void *)(rows->data + at);
+}
+
+/* A pass mostly reads, and then writes, the rows in the order in which the last
+ * one added them. In a large table, that saves a cache miss or two for each. */
+static struct remote_row *find(struct remote *t, struct slice name, bool add)
+{
+    struct remote_row *row = t->all.size ? row_at(&t->all, t->expected) : NULL;
+
+    if (!row || !slice_equal(row->name, name))
+        return find_in(t, name, add ? &t->memory : NULL);
+    t->expected = (t->expected + sizeof(struct remote_row *)) % t->all.size;
+    return row;
 }
 
 static struct slice data_key(struct remote *t, struct slice key)
@@ -222,6 +230,7 @@ void remote_pass(struct remote *t)
 {
     t->counts.pass++;
     t->reads = 0;
+    t->expected = 0;
 }
 
 /* A pass that repeats the reads of the one before fails later than that did. */
