@@ -10,7 +10,8 @@ enum {
     TINY_BYTES = 1 << 10,   /* a reply that costs no more than its command */
     SMALL_BYTES = 16 << 10, /* a reply that does not queue behind large ones */
     SLOW_MS = 250,          /* then a command no longer counts in the window */
-    SAMPLE_TICKS = 2 * REDIS_TICKS,
+    GUESS_MS = 20000,
+    SAMPLE_TICKS = 5 * REDIS_TICKS,
 };
 
 /* Bytes to ask for at once: about what the links from two leaders hold. More
@@ -35,7 +36,8 @@ void redis_admission_leave(struct redis_cmd *cmd)
     if (cmd->ticket.state == TICKET_ADMITTED) {
         TAILQ_REMOVE(&a->admitted, cmd, ticket.link);
         a->reserved -= cmd->ticket.need;
-        a->gave_up.ms = MAX_OF(a->gave_up.ms, c->in_vain.ms);
+        if (cmd->refused != STATUS_BUSY)
+            a->gave_up.ms = MAX_OF(a->gave_up.ms, c->in_vain.ms);
     }
     cmd->ticket.state = TICKET_NONE;
 }
@@ -104,16 +106,23 @@ static size_t estimate(const struct redis_cmd *cmd, size_t size)
 }
 
 /* A leader that has dropped a value reports its size. Otherwise a recent reply
- * to the same kind of command is the best guess. */
+ * to the same kind of command is the best guess. That refusal may have another
+ * cause, which must not keep the command waiting for ever. */
 static void on_busy(struct redis_cmd *cmd, size_t dropped)
 {
     const struct redis *d = cmd->client->door;
     const struct admission_sample *last = &d->admission.last;
+    instant admitted = cmd->ticket.since;
 
-    if (dropped && estimate(cmd, dropped) > SMALL_BYTES)
-        enqueue(cmd, estimate(cmd, dropped));
-    else if (!dropped && !cmd->ticket.need && cmd->op.op != OP_GET &&
-             last->what == cmd->what && d->l->ticks - last->tick < SAMPLE_TICKS)
+    if (dropped) {
+        if (estimate(cmd, dropped) > SMALL_BYTES)
+            enqueue(cmd, estimate(cmd, dropped));
+        return;
+    }
+    if (admitted.ms && instant_since(node_now(), admitted).ms > GUESS_MS)
+        return;
+    if (cmd->op.op != OP_GET && last->what == cmd->what &&
+        d->l->ticks - last->tick < SAMPLE_TICKS)
         enqueue(cmd, last->bytes);
 }
 
@@ -213,7 +222,8 @@ static void admit(struct admission *a, struct redis_cmd *cmd)
     TAILQ_INSERT_TAIL(&a->admitted, cmd, ticket.link);
 }
 
-/* Its first command, and those of a pipeline that fit with it. */
+/* Its first command, and those of a pipeline that fit with it. Their replies
+ * may have to wait, or to be read again (reread.h). */
 static void admit_client(struct redis *d, struct redis_client *c)
 {
     struct admission *a = &d->admission;
@@ -231,6 +241,8 @@ static void admit_client(struct redis *d, struct redis_client *c)
             a->reserved - before >= REDIS_HOLD_BYTES || !may_admit(d, cmd))
             break;
         admit(a, cmd);
+        if (cmd->part_of || d->early > ROOM_MANY)
+            break;
     }
     redis_retry_client(c);
     redis_hurry(d);

@@ -41,7 +41,7 @@ void redis_reread(struct redis_cmd *cmd)
     cmd->failed = STATUS_OK;
     cmd->complaint = NULL;
     cmd->sum = 0;
-    buf_clear(&cmd->reply);
+    buf_release(&cmd->reply); /* no budget counts it any more */
     redis_cmd_begins(cmd);
     if (cmd->part_of) {
         redis_parts_anew(cmd);

@@ -226,11 +226,20 @@ static bool read_gather(struct redis_cmd *cmd, uint32_t part,
                              : count_gather(cmd, part, r);
 }
 
+/* The command may now be queued, and must not keep memory that is uncounted. */
+static void drop_values(struct redis_cmd *cmd)
+{
+    if (cmd->gathered.size)
+        buf_release(&cmd->gathered);
+    cmd->client->door->gathered -= cmd->counted;
+    cmd->counted = 0;
+}
+
 static void begin_reading(struct redis_cmd *cmd)
 {
     struct collecting *x = cmd->state;
 
-    buf_clear(&cmd->gathered);
+    drop_values(cmd);
     cmd->sum = 0;
     cmd->crosses = false;
     cmd->n_parts = cmd->n_args - 1;
@@ -252,7 +261,7 @@ static void begin_call(struct redis_cmd *cmd, bool crosses)
     call_encode(&(struct call_words){cmd->what->call, words, cmd->n_args}, 0,
                 &x->value, &x->call);
     redis_call_made(cmd->client->door);
-    buf_clear(&cmd->gathered);
+    drop_values(cmd);
     cmd->crosses = crosses;
     cmd->client->rerouted |= crosses;
     cmd->n_parts = 1;
