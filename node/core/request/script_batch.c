@@ -13,6 +13,7 @@ enum {
     LOCK_WAITS_MAX = 2,
     OUTDATED_MAX = 3,
     CONTENDED_MS = 1000,
+    LARGE_REPLY_BYTES = 16 << 10,
 };
 
 /* Its members from `from` on wait again, unless they are answered. */
@@ -279,6 +280,17 @@ static bool all_confirmed(const struct shard *s, const struct replica *r,
     return true;
 }
 
+static void count_large_replies(struct shard *s, const struct script_run *h)
+{
+    for (unsigned i = 0; i < h->done; i++) {
+        size_t size = h->takes[i].crosses ? 0 : take_answer(&h->takes[i]).size;
+        if (size <= LARGE_REPLY_BYTES)
+            continue;
+        s->evaluations->produced += size;
+        shard_wake_by(&s->evaluations->next_sweep, s->now);
+    }
+}
+
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
                                struct effects *fx)
 {
@@ -293,6 +305,7 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
 
     round->state = READY;
     wake(s, 0);
+    count_large_replies(s, h);
     if (r && !round_is_spoiled(round) && h->done < round->n) {
         struct evaluation *next = round->members[h->done];
         dismiss(s, round, h->done);
@@ -310,6 +323,16 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
 
 /* ---- what came of it ---- */
 
+/* replies_send() would turn it into UNKNOWN, although nothing was written. */
+static bool would_be_dropped(struct shard *s, const struct evaluation *x,
+                             size_t size)
+{
+    uint64_t conn = x->held->q.from.conn;
+    const struct peer *p = conn & ORIGIN_PEER ? peers_of_origin(s, conn) : NULL;
+
+    return size > LARGE_REPLY_BYTES && p && peers_crowded(p);
+}
+
 static void confirmed(struct shard *s, struct round *round, enum status st,
                       struct effects *fx)
 {
@@ -319,7 +342,10 @@ static void confirmed(struct shard *s, struct round *round, enum status st,
             .has_value = true,
             .argument = round->script_run.takes[i].denied,
             .value = take_answer(&round->script_run.takes[i])};
-        if (st == STATUS_OK && !x->doomed)
+        if (st == STATUS_OK && !x->answered &&
+            would_be_dropped(s, x, r.value.size))
+            evaluation_refuse(s, x, STATUS_BUSY, fx);
+        else if (st == STATUS_OK && !x->doomed)
             answer(s, x, &r, fx);
         else if (st != STATUS_OK && !x->answered)
             evaluation_refuse(s, x, st, fx);

@@ -22,6 +22,7 @@ struct evaluation {
     struct deferred_request *held;
     struct round *round;   /* NULL: it waits */
     uint64_t after, index; /* this batch and this entry are applied before */
+    uint64_t produced;     /* script_queue.produced when it arrived */
     unsigned tries;        /* whose checks failed, or whose list was old */
     unsigned outdated;     /* ... or in which a field expired */
     uint32_t releases;     /* locks.releases, when it met a lock */
@@ -76,6 +77,7 @@ struct script_queue {
     unsigned n;
     size_t bytes;
     uint64_t rounds;
+    uint64_t produced;          /* bytes of all large replies so far */
     struct round *spent;        /* of this turn; effects may borrow */
     instant next, next_sweep;
 };

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
@@ -190,6 +191,7 @@ void script_queue_take(struct shard *s, struct replica *r,
     x->stage = g;
     x->held = deferred_new(q);
     x->index = r->committed;
+    x->produced = e->produced;
     /* Its keyspace's settings may have joined the open batch. */
     x->after = r->proposals.waiting > waiting
                    ? r->proposals.open.seq
@@ -287,6 +289,16 @@ void script_queue_applied(struct shard *s, const struct replica *r)
     wake(s, 0);
 }
 
+/* Have the scripts ahead of it made more large replies than a loop can hold?
+ * Then it waits at its client's node, where it cannot time out. A copy that may
+ * have been executed stays, because its sender needs the outcome. */
+static bool is_in_burst(const struct shard *s, const struct evaluation *x)
+{
+    return !x->round && x->held->operation.argument & EVAL_FIRST &&
+           s->evaluations->produced - x->produced >
+               budget(BUDGET_CLIENT_OUTPUT) / 2;
+}
+
 /* Refuse who may not, or need not, wait any longer. */
 static void sweep(struct shard *s, struct stage *g, bool leads,
                   struct effects *fx)
@@ -301,6 +313,8 @@ static void sweep(struct shard *s, struct stage *g, bool leads,
             continue;
         if ((x->doomed || !leads) && !is_proposed(x))
             refuse_one(s, x, STATUS_NOT_LEADER, fx);
+        else if (is_in_burst(s, x))
+            evaluation_refuse(s, x, STATUS_BUSY, fx);
         else if (instant_reached(s->now, deadline))
             evaluation_refuse(
                 s, x, is_proposed(x) ? STATUS_UNKNOWN : STATUS_TIMEOUT, fx);

@@ -201,7 +201,7 @@ static bool may_admit(const struct redis *d, const struct redis_cmd *cmd)
     instant now = node_now();
 
     if (!a->reserved)
-        return unsent <= ADMITTED_MAX;
+        return unsent <= ADMITTED_MAX + a->foreign;
     for (; slow && instant_since(now, slow->ticket.since).ms >= SLOW_MS;
          slow = TAILQ_NEXT(slow, ticket.link))
         recent -= slow->ticket.need;

@@ -56,6 +56,7 @@ struct admission {
     TAILQ_HEAD(, redis_cmd) admitted; /* the oldest first */
     size_t reserved;                  /* bytes */
     struct admission_sample last;
+    size_t foreign;                   /* other protocols' unsent bytes lately */
     instant gave_up;                  /* an admitted command; 0: none has */
 };
 

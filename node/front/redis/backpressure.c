@@ -292,6 +292,7 @@ static bool has_stopped_reading(const struct redis_client *c)
 void redis_tick(struct loop *l)
 {
     struct redis *d = redis_of(l);
+    size_t own = 0, all = conn_set_pending(l->conns);
     bool starved;
 
     if (l->ticks % ROOM_LOOK_TICKS)
@@ -301,11 +302,17 @@ void redis_tick(struct loop *l)
         struct redis_client *c = d->clients[i];
         if (c->conn && c->garbled)
             end_if_garbled(c);
-        if (!c->conn || conn_closing(c->conn))
+        if (!c->conn)
             continue;
-        if (room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),
-                          conn_pending(c->conn), conn_set_pending(l->conns)) ||
-            (starved && has_stopped_reading(c)))
+        own += conn_pending(c->conn);
+        if (!room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),
+                           conn_pending(c->conn), all) &&
+            !(starved && has_stopped_reading(c)))
+            continue;
+        if (conn_closing(c->conn)) /* after QUIT it would linger for minutes */
+            conn_close(c->conn, STATUS_BUSY, NULL);
+        else
             redis_cut_off(c);
     }
+    d->admission.foreign = all - MIN_OF(all, own);
 }

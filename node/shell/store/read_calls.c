@@ -95,7 +95,8 @@ struct look_job {
     struct slot_set locked;
     struct call_piece piece;
     struct looker looker;
-    size_t produced; /* looks->produced when it was queued */
+    size_t delivered; /* looks->delivered when it was queued */
+    size_t produced;
 };
 
 /* Have the calls ahead of it made more replies than the loop can hold? Then its
@@ -104,7 +105,7 @@ static bool is_in_burst(const struct look_job *j)
 {
     return j->look.operation.op == OP_LOOK &&
            !pieces_goes_on(&j->look.operation) &&
-           j->looks->produced - j->produced > budget(BUDGET_CLIENT_OUTPUT) / 2;
+           j->looks->produced - j->delivered > budget(BUDGET_CLIENT_OUTPUT) / 2;
 }
 
 static enum status look_work(void *job)
@@ -119,7 +120,8 @@ static enum status look_work(void *job)
     locked = memory_limit_lock(); /* it may fill BUDGET_READ_CALL */
     st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
                        store_reader_read, &r);
-    j->looks->produced += j->looker.answer.size;
+    j->produced = j->looker.answer.size;
+    j->looks->produced += j->produced;
     store_reader_release(&r);
     scratch_host_free(j->looker.draft); /* here: it may be large */
     j->looker.draft = NULL;
@@ -189,6 +191,7 @@ static void look_done(void *job)
     struct event e = answer_of(j->token, j->job.status, &j->looker);
 
     e.now = node_now();
+    j->looks->delivered += j->produced;
     if (j->look.piece)
         piece_done(j, &e);
     doors_reading(j->job.l, j->from, false);
@@ -207,7 +210,7 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     j->job = (struct view_job){.l = l, .view = view, .work = look_work,
                                .done = look_done};
     j->looks = k;
-    j->produced = k->produced;
+    j->delivered = k->delivered;
     j->group = e->group;
     j->token = e->read.token;
     j->from = e->read.from;

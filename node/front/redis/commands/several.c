@@ -16,6 +16,7 @@
 #include "node/front/redis/call.h"
 #include "node/front/redis/reread.h"
 #include "proto/op/absence.h"
+#include "proto/op/round.h"
 
 /* ---- writes ---- */
 
@@ -134,7 +135,6 @@ void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
 
 enum {
     TRIES = 2,
-    SKEW_MS = 1000,
     CALL_KEYS_MAX = 4096, /* more are read key by key, also within a group */
     CALL_BYTES_MAX = 1 << 20,
 };
@@ -275,9 +275,9 @@ static bool straddles_deadline(const struct redis_cmd *cmd)
     const struct collecting *x = cmd->state;
 
     for (const struct key_state *k = x->seen; k < x->seen + cmd->n_parts; k++)
-        if (k->version && k->deadline && k->deadline <= x->missed_at &&
-            k->deadline <= shard_clock(cmd->client->door->l->shard) + SKEW_MS)
-            return true;
+        if (k->version && k->deadline && k->deadline <= x->missed_at)
+            return x->missed_at <=
+                   shard_clock(cmd->client->door->l->shard) + GROUP_SKEW_MAX_MS;
     return false;
 }
 
