@@ -1,0 +1,79 @@
+"""test_read_bursts.py - many clients ask for large replies at once."""
+import concurrent.futures
+import contextlib
+import pathlib
+import re
+import socket
+
+import cgroups
+from cluster import Cluster, expect, program
+from harness import test
+from resp import Resp, encode
+
+LIMIT_MIB = 512
+PAGE = b"x" * 100_000
+KEYS = [f"page{i}" for i in range(20)]
+
+
+@contextlib.contextmanager
+def limited_cluster():
+    """Gives a function that connects to the first node."""
+    with Cluster(start=False) as c, contextlib.ExitStack() as stack:
+        def connect():
+            return stack.enter_context(contextlib.closing(
+                Resp(c.nodes[1].redis_port, seconds=240)))
+        for node in c.nodes.values():
+            node.prefix = cgroups.mock_limit(LIMIT_MIB)
+        c.start()
+        connect().pipeline([("SET", key, PAGE) for key in KEYS])
+        yield connect
+        if b"libjemalloc" not in pathlib.Path(
+                program("coatcheckd")).read_bytes():
+            return  # the limit does not hold under a sanitizer
+        for n, node in c.nodes.items():
+            text = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+            peak = int(re.search(r"VmHWM:\s+(\d+)", text)[1]) >> 10
+            expect(peak < LIMIT_MIB, f"node {n} reached {peak} MiB")
+
+
+def burst(connect, clients, commands):
+    """Each client gets what a single one gets."""
+    expected = connect().pipeline(commands)
+    expect(len(str(expected)) > 1_000_000, str(expected)[:200])
+
+    def check(r):
+        with contextlib.closing(r):
+            replies = [r.read() for _ in commands]
+        return None if replies == expected else str(replies)[:200]
+    connections = [connect() for _ in range(clients)]
+    for r in connections:
+        r.socket.sendall(b"".join(map(encode, commands)))
+    with concurrent.futures.ThreadPoolExecutor(clients) as pool:
+        wrong = list(filter(None, pool.map(check, connections)))
+    expect(not wrong, f"{commands[0][0]}: {len(wrong)} like {wrong[:1]}")
+
+
+@test(full=True)
+def every_client_of_a_burst_gets_its_values():
+    """Would break: all fail with TRYAGAIN, or a node exceeds its limit."""
+    with limited_cluster() as connect:
+        connect().pipeline([("RPUSH", "list", *[PAGE] * 60)])
+        burst(connect, 400, [("MGET", *KEYS)])
+        burst(connect, 300, [("MGET", *KEYS[:5])] * 4)
+        burst(connect, 100, [("GET", key) for key in KEYS])
+        burst(connect, 200, [("LRANGE", "list", 0, 19)])
+        burst(connect, 80, [("LRANGE", "list", 0, -1)])  # in pieces
+        burst(connect, 100, [("MULTI",), ("MGET", *KEYS), ("EXEC",)])
+        burst(connect, 400, [
+            ("EVAL", "return redis.call('LRANGE', KEYS[1], 0, 19)", 1, "list")])
+
+
+@test(full=True)
+def clients_that_never_read_do_not_stop_a_burst():
+    """Would break: their replies take all the room, and the others fail."""
+    with limited_cluster() as connect:
+        for _ in range(30):
+            s = connect().socket
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            s.sendall(encode(("MGET", *KEYS * 3)) + encode(("QUIT",)))
+        burst(connect, 100, [("MGET", *KEYS)])
