@@ -14,6 +14,7 @@ from cluster import Cluster, Node
 from resp import Error, Resp, encode
 
 SECONDS_MAX = 600
+MSET_KEYS = 250_000  # more go into several commands of one MULTI
 PIPELINES: dict[str, Callable[[str], list[list[str]]]] = {
     "GET": lambda key: [["GET", key]],
     "SET": lambda key: [["SET", key, "v"]],
@@ -49,10 +50,11 @@ def bystander(node: Node, kind: str, stop: threading.Event,
     return longest
 
 
-def measure(c: Cluster, command: list[str], errors: list[str]) -> list[str]:
+def measure(c: Cluster, commands: list[list[str]],
+            errors: list[str]) -> list[str]:
     """Returns a row of the table."""
     nodes, stop = c.nodes.values(), threading.Event()
-    request = encode(command)
+    name, request = commands[0][0], b"".join(map(encode, commands))
     redis = Resp(c.nodes[1].redis_port, seconds=SECONDS_MAX)
     with ThreadPoolExecutor(len(KINDS) * len(nodes)) as pool:
         waits = [[pool.submit(bystander, node, kind, stop, errors)
@@ -60,16 +62,16 @@ def measure(c: Cluster, command: list[str], errors: list[str]) -> list[str]:
         begin, cpu = time.monotonic(), sum(n.cpu_seconds() for n in nodes)
         try:
             redis.socket.sendall(request)
-            reply = redis.read()
+            reply = [redis.read() for _ in commands][-1]
         finally:
             stop.set()
         figures = [time.monotonic() - begin,
                    sum(n.cpu_seconds() for n in nodes) - cpu]
     redis.close()
     if isinstance(reply, Error):
-        errors.append(f"{command[0]}: {reply}")
+        errors.append(f"{name}: {reply}")
     figures += [max(wait.result() for wait in kind) for kind in waits]
-    return [command[0], *(f"{figure:.2f}" for figure in figures)]
+    return [name, *(f"{figure:.2f}" for figure in figures)]
 
 
 def main() -> int:
@@ -79,12 +81,16 @@ def main() -> int:
     o = p.parse_args()
     common.begin(o)
     keys, value = [f"key:{i}" for i in range(o.keys)], "v" * o.value_size
-    mset = ["MSET", *(word for key in keys for word in (key, value))]
+    mset = [["MSET", *(word for key in keys[i:i + MSET_KEYS]
+                       for word in (key, value))]
+            for i in range(0, o.keys, MSET_KEYS)]
+    if len(mset) > 1:
+        mset = [["MULTI"], *mset, ["EXEC"]]
     errors: list[str] = []
     with Cluster(3, o.groups, options=["--http-api"]) as c:
         c.wait_homes()
-        rows = [measure(c, command, errors)
-                for command in (mset, mset, ["DEL", *keys])]
+        rows = [measure(c, commands, errors)
+                for commands in (mset, mset, [["DEL", *keys]])]
     common.print_table(["command", "seconds", "CPU seconds", *KINDS], rows)
     print(f"{len(errors)} requests failed", *sorted(set(errors)), sep="\n")
     return 1 if errors else 0

@@ -5,7 +5,7 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             rest|latency|nodes|versus|all]
+#                             bystanders|rest|latency|nodes|versus|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -26,6 +26,7 @@
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
 #   transactions  work across groups, as a ratio to the same within a group
+#   bystanders how long other clients wait during a large MSET or DEL
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
@@ -39,7 +40,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    console | data_types | transactions | rest | latency | nodes | \
+    bystanders | console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
@@ -69,7 +70,7 @@ list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
         large snapshot scale moves backup idle console secure transactions rest
-        latency nodes)
+        bystanders latency nodes)
 for one in "${list[@]}"; do
     python3 -B "$here/$one.py" --build "$build" "$@"
 done
