@@ -143,6 +143,10 @@ def an_alarm_names_the_round_whose_coordinator_has_no_majority():
         expect(metric(node, "coatcheck_locked_slots") >= 1 and
                metric(node, "coatcheck_oldest_slot_lock_seconds") > 30,
                "the gauges")
+        with contextlib.closing(connect(node, 0)) as r:
+            replies = r.pipeline([("SET", key, "v") for key in keys])
+        expect(any(reply.startswith("TRYAGAIN") for reply in replies),
+               f"a write to a locked key ends in an error: {replies}")
         done = c.cli("recover", "--lost", ",".join(map(str, lost)))
         expect(lock["round"] in done.text and "half applied" in done.text,
                f"recover: {done.text}{done.err}")
