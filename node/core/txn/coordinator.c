@@ -360,6 +360,7 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
                   struct effects *fx)
 {
     instant soon = instant_add(s->now, MS(SWEEP_MS)), next = INSTANT_NEVER;
+    const bool busy = progress_sends_chunks(s, c);
     struct slot_set refused = {0};
 
     for (struct txn *x = TAILQ_FIRST(&c->queue), *behind; x; x = behind) {
@@ -369,6 +370,8 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
         behind = TAILQ_NEXT(x, in_queue);
         if (x->in_round)
             continue;
+        if (busy) /* the participant that it needs may not be silent */
+            x->postponed = (instant){0};
         if (x->postponed.ms)
             end = instant_min(end, instant_add(x->postponed, MS(POSTPONED_MS)));
         if (!why && (x->doomed || slot_set_has(&refused, sender))) {

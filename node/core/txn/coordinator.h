@@ -19,7 +19,8 @@
  * names their round, and the stored decision says whether to commit or abort.
  *
  * A participant is used only when it has answered the last COMMIT. Until then,
- * transactions that need it are postponed, for a second at most.
+ * transactions that need it are postponed, for a second at most unless
+ * chunks are still being committed.
  *
  * Transactions of one sender run in order. If one is refused, or its outcome is
  * unknown, those that wait behind it are refused. The queues of a shard are

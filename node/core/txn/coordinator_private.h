@@ -273,6 +273,10 @@ void partner_told(struct shard *s, struct partner *p, const struct reply *r);
 
 /* ---- progress.c ---- */
 
+/* Is a participant working through a large transaction? That may be one of an
+ * earlier coordinator. */
+bool progress_sends_chunks(const struct shard *s, const struct coordinator *c);
+
 /* Report, if that is due. Call it whenever `c` has a round or sends COMMITs. */
 void progress_report(struct shard *s, struct coordinator *c);
 

@@ -42,18 +42,24 @@ static bool is_recent(const struct shard *s, instant at)
     return instant_since(s->now, at).ms < TXN_PATIENCE_MAX_MS;
 }
 
-/* The chunks may be those of an earlier coordinator. A pass has its own time
- * limit. */
-static bool is_advancing(const struct shard *s, const struct coordinator *c)
+bool progress_sends_chunks(const struct shard *s, const struct coordinator *c)
 {
-    const struct txn_round *round = c->round;
-
     for (unsigned i = 0; i < c->n_partners; i++) {
         const struct partner *p = &c->partners[i];
         if (p->state >= PARTNER_LOOKING_UP && p->commit.chunks > 1 &&
             is_recent(s, p->progress))
             return true;
     }
+    return false;
+}
+
+/* A pass has its own time limit. */
+static bool is_advancing(const struct shard *s, const struct coordinator *c)
+{
+    const struct txn_round *round = c->round;
+
+    if (progress_sends_chunks(s, c))
+        return true;
     return round && coordinator_leader(s, c) &&
            instant_since(s->now, round->began).ms >= LONG_ROUND_MS &&
            (round->state == TXN_RUNNING || is_recent(s, c->progress));

@@ -65,6 +65,33 @@ static void a_coordinator_without_a_majority_falls_silent(void **state UNUSED)
     trial_isolate(&sim, n, false);
 }
 
+static bool has_first_chunks(struct trial *trial UNUSED, void *replica)
+{
+    const struct lock *k =
+        locks_held(&((struct replica *)replica)->machine.locks, 0);
+
+    return k && k->chunk;
+}
+
+/* Breaks if a participant that commits chunks counts as unavailable. */
+static void transactions_wait_for_a_predecessors_chunks(void **state UNUSED)
+{
+    struct sim_node *victim = leader_of(X);
+    struct told *x;
+
+    begin_long_round();
+    trial_wait(&sim, 10000, has_first_chunks, replica_of(Y), "the commit");
+    start_crash(&sim.c, victim);
+    trial_run(&sim, 1500);
+    assert_true(has_first_chunks(&sim, replica_of(Y)));
+    do
+        x = done(X, multi("incr %s; incr %s", Y, Z));
+    while (x->r.status == STATUS_TIMEOUT);
+    assert_string_equal(x->text, "[1 2]");
+    start_node(&sim.c, victim);
+    trial_run(&sim, 3000);
+}
+
 /* An earlier release closes a connection that carries an unknown item. */
 static void no_report_is_sent_below_its_level(void **state UNUSED)
 {
@@ -83,6 +110,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CROSSING_TEST(all_nodes_hear_of_a_long_round_until_it_ends),
         CROSSING_TEST(a_coordinator_without_a_majority_falls_silent),
+        CROSSING_TEST(transactions_wait_for_a_predecessors_chunks),
         CROSSING_TEST(no_report_is_sent_below_its_level),
     };
 
