@@ -42,7 +42,7 @@
 #include "node/front/backpressure.h"
 #include "node/front/doors.h"
 #include "node/front/redis/admin/gateway.h"
-#include "node/front/redis/admission.h"
+#include "node/front/redis/commands/admission.h"
 #include "node/front/redis/database.h"
 #include "node/front/redis/keys.h"
 #include "node/front/redis/pubsub/channels.h"

@@ -39,7 +39,7 @@ coat_unit_tests(
   WITH redis/talk.c redis/staged.c
   LIBS coat_daemon_test coat_front)
 coat_unit_tests(
-  redis/across redis/admission redis/reread
+  redis/across redis/commands/admission redis/reread
   redis/admin/cluster
   redis/commands/several
   redis/pubsub/deliveries
@@ -59,14 +59,14 @@ target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
 target_link_options(unit_node_front_redis_admin_cluster PRIVATE
   -Wl,--wrap=shard_leader_node,--wrap=shard_peers_up)
-foreach(t across admission reread commands_several tracking_tracking)
+foreach(t across commands_admission reread commands_several tracking_tracking)
   foreach(f authorize_request shard_leader_node shard_clock conn_memory
           turns_within)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
   endforeach()
 endforeach()
 foreach(t backpressure pubsub_deliveries database admin_cluster across reread
-        admission commands_several tracking_tracking)
+        commands_admission commands_several tracking_tracking)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map authorize_own links_mail progress_reported)

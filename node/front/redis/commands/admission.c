@@ -1,5 +1,5 @@
 /* admission.c - see admission.h. */
-#include "node/front/redis/admission.h"
+#include "node/front/redis/commands/admission.h"
 
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/pieces.h"

@@ -14,8 +14,8 @@
  *
  * Queued commands are retries (retry.c), which keeps their order. See
  * docs/decisions/0111. */
-#ifndef NODE_FRONT_REDIS_ADMISSION_H
-#define NODE_FRONT_REDIS_ADMISSION_H
+#ifndef NODE_FRONT_REDIS_COMMANDS_ADMISSION_H
+#define NODE_FRONT_REDIS_COMMANDS_ADMISSION_H
 
 #include <sys/queue.h>
 
