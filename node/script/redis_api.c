@@ -167,6 +167,8 @@ static int write_log(lua_State *L)
                               "level).");
     if (level < 0 || level > LOG_WARNING)
         return raise_error(L, "ERR Invalid debug level.");
+    if (sandbox_of(L)->context->guessed)
+        return 0;
     sandbox_need_thread(L); /* or a later abort would repeat the line */
     for (int i = 2; i <= lua_gettop(L); i++) {
         const char *at = lua_isstring(L, i) ? lua_tostring(L, i) : "";

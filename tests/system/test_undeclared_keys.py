@@ -34,6 +34,52 @@ def scripts_name_keys_after_time_chance_and_data():
 
 
 @test(full=True)
+def chains_may_fill_the_memory_of_a_round():
+    """Breaks if reading ahead stops early or skips large values: then each
+    link takes a pass, and the script reaches its time limit."""
+    with Cluster(nodes=1, groups=3, options=("--memory-mib", "128")) as c:
+        r = Resp(c.nodes[1].redis_port)
+        for name, n, size in (("small", 9000, 3000), ("large", 4500, 6000)):
+            for first in range(0, n, 500):
+                same(r.ask("MSET", *(
+                    word for i in range(first, first + 500) for word in
+                    (f"{name}:{i}", f"{name}:{i + 1}".ljust(size)))), "OK")
+            same(r.ask("EVAL", "local key = ARGV[1] for i = 1, ARGV[2] do "
+                       "key = redis.call('get', key):match('%S+') end "
+                       "return redis.status_reply(key)", 0, f"{name}:0", n),
+                 f"{name}:{n}")
+
+
+@test(full=True)
+def a_wrong_prediction_does_not_fill_the_round():
+    """Breaks if large values count that the script skips."""
+    with Cluster(nodes=1, groups=3, options=("--memory-mib", "128")) as c:
+        r = Resp(c.nodes[1].redis_port)
+        for i in range(14):
+            size = 10 if i < 2 else 4_000_000
+            same(r.ask("SET", f"size:{i}", size), "OK")
+            same(r.ask("SET", f"file:{i}", "x" * size), "OK")
+        same(r.ask("EVAL", "local n = 0 for i = 0, 13 do "
+                   "if redis.call('get', 'size:' .. i) + 0 < 99 then "
+                   "n = n + #redis.call('get', 'file:' .. i) end end "
+                   "return n", 0), 20)
+
+
+@test(full=True)
+def a_script_logs_no_guess():
+    """Breaks if redis.log() shows a value that its key never had."""
+    with Cluster(nodes=1, groups=3) as c:
+        r = Resp(c.nodes[1].redis_port)
+        for i in range(10):
+            same(r.ask("SET", f"item:{i}", i), "OK")
+        same(r.ask("EVAL", "for i = 0, 9 do redis.log(redis.LOG_WARNING, i, "
+                   "redis.call('get', 'item:' .. i) + 0) end return 1", 0), 1)
+        wait_until(lambda: 'text="9 9"' in c.nodes[1].said(), 10, "the log")
+        same(set(re.findall(r'script_says text="(.*)"', c.nodes[1].said())),
+             {f"{i} {i}" for i in range(10)})
+
+
+@test(full=True)
 def a_group_with_a_wrong_clock_is_named():
     """Breaks if a wrong clock spreads, or if a frontend or a restore does not
     say which group has it."""

@@ -13,6 +13,7 @@ enum {
     PASSES_OF_CHAIN = 32,    /* then it reads ahead */
     NEARLY_ALL_SLOTS = SLOT_COUNT - SLOT_COUNT / 64,
     STALLS_MAX = 64,
+    LATE_MS = 2000,          /* then it reads further ahead */
     ROUND_MS = 20000,
     RETRY_MS = 20,           /* a postponed transaction */
     SLOW_PATIENCE_MS = 2000,
@@ -439,8 +440,9 @@ static void end_pass(struct shard *s, struct coordinator *c,
             txn_round_dismiss(round, 1);
         if (round->passes >=
             PASSES_OF_CHAIN + remote_counts(round->remote)->stalls)
-            remote_read_ahead(round->remote, s->map->n_groups - 1,
-                              s->map->level >= SINCE_7);
+            remote_read_ahead(
+                round->remote, s->map->n_groups - 1, s->map->level >= SINCE_7,
+                instant_since(s->now, round->began).ms >= LATE_MS);
         round->state = TXN_GATHERING;
         return;
     }

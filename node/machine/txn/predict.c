@@ -164,6 +164,7 @@ enum status predict_call(struct script_context *c, const struct call_words *w,
     if (!s)
         return st;
     p->predicted++;
+    remote_predicted(t);
     answer->size = at;
     buf_append(answer, s->answer.data, s->answer.size);
     return st;

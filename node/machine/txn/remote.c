@@ -1,10 +1,9 @@
 /* remote.c - see remote.h. */
-#include "node/machine/txn/remote.h"
+#include "node/machine/txn/remote_private.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "proto/base/hash_table.h"
 #include "proto/slot.h"
 
 enum {
@@ -20,61 +19,10 @@ enum {
     AHEAD_PER_PASS = 8 << 10,
     AHEAD_PER_BYTE = 4,       /* that was fetched under locks */
     COSTLY_PASSES = 64,       /* then each byte that is read again counts */
+    LATE_FACTOR = 8,
+    SPECULATION_SHARE = 4,    /* of the free memory, per pass */
+    GUESS_BYTES = 128 << 10,  /* of a record of unknown size and use */
     DOUBLINGS_MAX = 10,
-    NO_GROUP = UINT16_MAX,
-};
-
-enum row_state { UNKNOWN, ABSENT, PRESENT, ELSEWHERE };
-
-struct remote_row {
-    struct hash_table_item item;
-    struct slice name;
-    const uint8_t *data;
-    uint32_t have, size; /* of its record; of the whole */
-    uint32_t want;
-    uint16_t group;
-    uint8_t state;
-    bool wanted;         /* or asked for */
-    bool hinted;         /* if UNKNOWN: `data` is a hint */
-    union {
-        uint64_t locked_ms; /* a data key: its group's clock when it came */
-        struct { /* a row under the tree's owner key */
-            uint32_t pages, pass;
-            uint32_t misses; /* passes that missed some, in quarters */
-            uint32_t width;  /* pages missed in `pass` */
-            uint32_t element_bytes; /* on average */
-            uint32_t ahead_after;   /* passes */
-        } tree;
-        struct {
-            struct remote_row *whole; /* of one group's part; else NULL */
-            uint32_t slots;           /* that were locked when it began */
-            uint32_t left;            /* bytes; UINT32_MAX: all */
-        } list;
-    };
-};
-
-struct remote {
-    uint32_t keyspace;
-    uint64_t seed;
-    struct arena memory;
-    struct arena hints; /* apart, so that they never fill the round */
-    bool full;
-    struct hash_table rows;
-    struct buf all;    /* pointers to the rows in the table */
-    size_t expected;   /* the offset there of the next one that find() tries */
-    struct buf wanted; /* pointers to rows */
-    size_t taken;      /* bytes of those */
-    struct remote_group *groups;
-    unsigned n_groups;
-    struct remote_counts counts;
-    uint64_t reads;     /* of this pass */
-    uint64_t depth;     /* the first of them that failed, */
-    uint32_t failed_in; /* ... in this pass */
-    uint32_t reads_ahead;
-    uint64_t reread;    /* bytes, after COSTLY_PASSES */
-    const struct remote_row *missed[2]; /* first, in the last two passes */
-    uint32_t missed_in;
-    struct buf name;
 };
 
 struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max)
@@ -84,7 +32,7 @@ struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max)
     t->keyspace = keyspace;
     t->seed = seed;
     arena_init(&t->memory, NULL, 0, bytes_max);
-    arena_init(&t->hints, NULL, 0, bytes_max / 2);
+    arena_init(&t->hints, NULL, 0, bytes_max);
     return t;
 }
 
@@ -140,6 +88,7 @@ static void *allocate(struct remote *t, struct arena *from, size_t size)
     void *at = arena_alloc(from, size);
 
     t->full |= !at && from == &t->memory;
+    t->hints_full |= !at && from == &t->hints;
     return at;
 }
 
@@ -174,11 +123,6 @@ static struct remote_row *find_in(struct remote *t, struct slice name,
         buf_append(&t->all, &row, sizeof(struct remote_row *));
     }
     return row;
-}
-
-static struct remote_row *row_at(const struct buf *rows, size_t at)
-{
-    return *(struct remote_row **)(void *)(rows->data + at);
 }
 
 /* A pass mostly reads, and then writes, the rows in the order in which the last
@@ -218,19 +162,32 @@ static void want(struct remote *t, struct remote_row *row, uint32_t bytes)
     row->wanted = true;
 }
 
-static bool is_lost(const struct remote *t, const struct remote_row *row)
-{
-    return row->state == ELSEWHERE ||
-           (row->group != NO_GROUP && t->groups[row->group].lost);
-}
-
 /* ---- reading ---- */
 
 void remote_pass(struct remote *t)
 {
     t->counts.pass++;
-    t->reads = 0;
     t->expected = 0;
+    t->reads = t->speculated = 0;
+    t->predicted = false;
+}
+
+void remote_predicted(struct remote *t)
+{
+    t->predicted = true;
+}
+
+/* Records that only a wrong prediction names must not fill the round. */
+static bool may_fetch(struct remote *t, uint32_t bytes)
+{
+    size_t most = (t->memory.bytes_max - t->memory.bytes) / SPECULATION_SHARE;
+
+    if (!t->predicted || bytes <= USUAL_BYTES)
+        return true;
+    if (t->speculated + bytes > most)
+        return false;
+    t->speculated += bytes;
+    return true;
 }
 
 /* A pass that repeats the reads of the one before fails later than that did. */
@@ -268,6 +225,8 @@ static enum status miss_page(struct remote *t, struct slice name)
 
     if (!tree || page >= tree->tree.pages)
         return STATUS_NOT_FOUND;
+    if (!may_fetch(t, tree->tree.element_bytes))
+        return STATUS_INCOMPLETE;
     if (tree->tree.pass != t->counts.pass) {
         if (tree->tree.pass)
             tree->tree.misses += tree->tree.width < WIDE_PAGES ? 4 : 1;
@@ -316,12 +275,19 @@ enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
     if (layout_is_page_key(name))
         return miss_page(t, name);
     if (row && !is_hint(row) && name.data[0] == LAYOUT_DATA &&
-        t->missed_in != t->counts.pass) {
+        row != t->missed[1] && t->missed_in != t->counts.pass) {
         t->missed_in = t->counts.pass;
         t->missed[0] = t->missed[1];
         t->missed[1] = row;
     }
-    want(t, row, bytes > USUAL_BYTES ? HELD_WHOLE : USUAL_BYTES);
+    if (!row || bytes <= USUAL_BYTES) {
+        want(t, row, USUAL_BYTES);
+    } else if (t->predicted && !row->size) {
+        row->optional |= !row->wanted;
+        want(t, row, GUESS_BYTES);
+    } else if (may_fetch(t, row->size)) {
+        want(t, row, HELD_WHOLE);
+    }
     return STATUS_INCOMPLETE;
 }
 
@@ -350,55 +316,6 @@ bool remote_group_of(struct remote *t, struct slice key, unsigned *number)
 
     *number = row ? row->group : NO_GROUP;
     return *number != NO_GROUP;
-}
-
-/* ---- time ---- */
-
-static bool is_locked_key(const struct remote *t, const struct remote_row *row)
-{
-    return row->state == PRESENT && row->name.data[0] == LAYOUT_DATA &&
-           !is_lost(t, row);
-}
-
-/* May the key or a field expire after `from`, and by `to`? A record has only
- * the earliest deadline of its fields, which may hide later ones. */
-static bool expires_in(const struct remote_row *row, uint64_t from, uint64_t to)
-{
-    struct layout_value v;
-    uint64_t due;
-
-    if (to <= from ||
-        layout_value_parse(slice_of(row->data, row->have), &v) != STATUS_OK ||
-        layout_value_expired(&v, from))
-        return false;
-    due = layout_fields_due(v.flags, v.bytes);
-    return layout_value_expired(&v, to) || (due && due <= to);
-}
-
-bool remote_may_revive(const struct remote *t, uint64_t time_ms)
-{
-    for (size_t at = 0; at < t->all.size; at += sizeof(struct remote_row *)) {
-        const struct remote_row *row = row_at(&t->all, at);
-        if (is_locked_key(t, row) && expires_in(row, time_ms, row->locked_ms))
-            return true;
-    }
-    return false;
-}
-
-bool remote_is_same_at(const struct remote *t, uint64_t time_ms)
-{
-    uint64_t last = 0;
-
-    for (unsigned i = 0; i < t->n_groups; i++)
-        if (!t->groups[i].lost)
-            last = MAX_OF(last, t->groups[i].grant.clock_ms);
-    for (size_t at = 0; at < t->all.size; at += sizeof(struct remote_row *)) {
-        const struct remote_row *row = row_at(&t->all, at);
-        if (is_locked_key(t, row) &&
-            (row->locked_ms > time_ms || expires_in(row, time_ms, last)))
-            return false;
-    }
-    return true;
 }
 
 /* ---- lists ---- */
@@ -470,7 +387,22 @@ enum status remote_walk(struct remote *t, struct slice prefix,
     return st;
 }
 
-void remote_read_ahead(struct remote *t, unsigned groups, bool hints)
+/* Without hints, a batch takes the round's own memory and may fill it. */
+static bool may_read_ahead(const struct remote *t, size_t bytes, bool hints,
+                           bool late)
+{
+    const size_t most = t->memory.bytes_max;
+    const uint64_t used = t->reread + (hints ? t->memory.bytes : 0);
+    const uint64_t budget =
+        (uint64_t)AHEAD_PER_PASS * t->counts.pass + AHEAD_PER_BYTE * used;
+
+    if (t->hints_full || bytes / 2 >= most)
+        return false;
+    return late ? bytes <= LATE_FACTOR * budget
+                : bytes <= budget && (hints || bytes <= most / 4);
+}
+
+void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
 {
     const struct remote_row *a = t->missed[0], *b = t->missed[1];
     struct remote_row *list;
@@ -478,10 +410,7 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints)
     struct slice prefix;
 
     if (!a || t->missed_in != t->counts.pass ||
-        bytes > t->memory.bytes_max / (hints ? 2 : 4) ||
-        bytes > (size_t)AHEAD_PER_PASS * t->counts.pass +
-                    AHEAD_PER_BYTE *
-                        (t->reread + (hints ? t->memory.bytes : 0)))
+        !may_read_ahead(t, bytes, hints, late))
         return;
     while (n < MIN_OF(a->name.size, b->name.size) &&
            a->name.data[n] == b->name.data[n])
@@ -502,6 +431,8 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints)
     if (list)
         list->list.left = (uint32_t)bytes;
     want(t, list, USUAL_BYTES);
+    if (hints && a->have > USUAL_BYTES) /* the next links may be as large */
+        want(t, list, MIN_OF(2 * a->have, (uint32_t)GUESS_BYTES));
 }
 
 static void want_part(struct remote *t, struct remote_row *whole,
@@ -650,6 +581,7 @@ static bool fill_list(struct remote *t, struct remote_row *part,
     bool first = part->name.size == whole->name.size;
     struct reader r = reader_of(bytes);
     uint32_t left = part->list.left;
+    const uint32_t cost = MAX_OF((uint32_t)bytes.size, part->want);
     bool more = reader_u8(&r);
     struct slice key = {0};
     struct lock_record record;
@@ -672,8 +604,10 @@ static bool fill_list(struct remote *t, struct remote_row *part,
     }
     if (first)
         whole->list.slots += t->groups[part->group].grant.slots;
-    if (left != UINT32_MAX)
-        left -= MIN_OF(left, (uint32_t)bytes.size);
+    if (left != UINT32_MAX) /* a large `want` leaves room for few keys */
+        left -= MIN_OF(left, cost);
+    if (t->hints_full && part->name.data[0] == LOCK_HINTS)
+        left = 0;
     if (more && left && key.size)
         want_part(t, whole, part->group, key, left);
     return !r.failed;
@@ -682,7 +616,14 @@ static bool fill_list(struct remote *t, struct remote_row *part,
 bool remote_fill(struct remote *t, struct remote_row *row,
                  const struct lock_record *record)
 {
-    row->wanted = false;
+    bool optional = row->optional && row->state == UNKNOWN && !row->hinted;
+
+    row->wanted = row->optional = false;
+    if (optional && record->state == LOCK_PRESENT &&
+        (record->bytes.size < record->size || !may_fetch(t, record->size))) {
+        row->size = record->size; /* for the next pass that names it */
+        return true;
+    }
     return lock_name_is_list(row->name) ? fill_list(t, row, record->bytes)
                                         : keep(t, row, record);
 }

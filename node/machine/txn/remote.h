@@ -55,6 +55,9 @@ const struct remote_counts *remote_counts(const struct remote *t);
 /* A pass begins. */
 void remote_pass(struct remote *t);
 
+/* The pass goes on with a predicted answer, and may name unused records. */
+void remote_predicted(struct remote *t);
+
 /* As scratch_host_read, of a name of OP_LOCK. INCOMPLETE: it is wanted now;
  * `*size` is 0 unless it is known to be there. UNAVAILABLE: this round cannot
  * get it. */
@@ -84,8 +87,10 @@ void remote_want(struct remote *t, struct slice key);
 
 /* Want keys near those that the last two passes have missed first, from so many
  * `groups`, in proportion to the passes and the bytes that the round has used.
+ * A `late` round reads further, so that it ends within its time limit.
  * Without `hints` (below level 7) their slots have to be locked. */
-void remote_read_ahead(struct remote *t, unsigned groups, bool hints);
+void remote_read_ahead(struct remote *t, unsigned groups, bool hints,
+                       bool late);
 
 /* Could a pass at this time find a key or field alive that had expired when it
  * was locked? */

@@ -23,7 +23,7 @@ static void guess(struct pass *x)
 
     if (x->r->lacks)
         return;
-    x->r->lacks = true;
+    x->r->lacks = c->guessed = true;
     spent = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
     if (c->slow)
         c->limit_ms = MIN_OF(4 * spent + GUESS_SLOW_MS,

@@ -50,7 +50,7 @@ static void begin_chain(bool hints)
     round_begin();
     while (w.passes < 32)
         assert_false(round_pass());
-    remote_read_ahead(w.run.remote, GROUPS, hints);
+    remote_read_ahead(w.run.remote, GROUPS, hints, false);
     fetch_wanted_rows();
 }
 
@@ -83,8 +83,10 @@ static void reading_ahead_grows_only_with_the_work(void **state UNUSED)
     struct remote_wanted x;
 
     begin_chain(true);
-    remote_read_ahead(w.run.remote, GROUPS, true);
+    remote_read_ahead(w.run.remote, GROUPS, true, false);
     assert_false(remote_next(w.run.remote, &x));
+    remote_read_ahead(w.run.remote, GROUPS, true, true);
+    assert_true(remote_next(w.run.remote, &x));
 }
 
 static void lock_at(uint64_t clock_ms, const char *key)
