@@ -1,6 +1,7 @@
 /* test_peers.c - connections between nodes: lost, lost for reads, crowded. */
 #include "tests/unit/node/core/core_test.h"
 
+#include "node/core/budget.h"
 #include "node/core/move/move_message.h"
 #include "node/core/move/mover.h"
 #include "node/core/shard_state.h"
@@ -91,8 +92,12 @@ static void a_crowded_peer_gets_nothing_passed_on(void **state)
     assert_int_equal(trial_answer(&t, other, OP_GET, 0)->status, STATUS_BUSY);
     tell_full(other, leader->id, false);
     assert_int_equal(trial_answer(&t, other, OP_SET, 0)->status, STATUS_OK);
-    /* The way back: values stay here, what is small goes. */
+    /* The way back: small values pass until their allowance is used up.
+     * Replies without a value always pass. */
     tell_full(leader, other->id, true);
+    assert_int_equal(trial_answer(&t, other, OP_GET, 0)->status, STATUS_OK);
+    peers_find(leader->loops[0].shard, other->id, 0)->beyond +=
+        budget(BUDGET_PEER_OUTPUT) / 4;
     assert_int_equal(trial_answer(&t, other, OP_GET, 0)->status, STATUS_BUSY);
     assert_int_equal(trial_answer(&t, other, OP_SET, 0)->status, STATUS_OK);
     assert_int_equal(trial_answer(&t, other, OP_DELETE, 0)->status,
