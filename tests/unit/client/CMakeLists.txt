@@ -80,9 +80,10 @@ coat_unit_tests(
   WITH ${root}/client/engine/pieces.c
   LIBS coat_rpc coat_proto)
 
-target_link_options(unit_client_engine_map_fetch PRIVATE -Wl,--wrap=uv_now)
+target_link_options(unit_client_engine_map_fetch PRIVATE
+  -Wl,--wrap=uv_now,--wrap=uv_hrtime)
 target_link_options(unit_client_engine_link_silence PRIVATE
-  -Wl,--wrap=uv_now,--wrap=conn_delivered)
+  -Wl,--wrap=uv_now,--wrap=uv_hrtime,--wrap=conn_delivered)
 
 # What users copy from the manual compiles.
 add_test(NAME unit_client_examples COMMAND

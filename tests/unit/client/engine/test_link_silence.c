@@ -16,11 +16,17 @@ static uint64_t clock_ms;
 static uint64_t carried; /* to the node */
 
 uint64_t held_now(const uv_loop_t *loop) __asm__("__wrap_uv_now");
+uint64_t held_hrtime(void) __asm__("__wrap_uv_hrtime");
 uint64_t held_delivered(const struct conn *c) __asm__("__wrap_conn_delivered");
 
 uint64_t held_now(const uv_loop_t *loop UNUSED)
 {
     return clock_ms;
+}
+
+uint64_t held_hrtime(void)
+{
+    return clock_ms * 1000000;
 }
 
 uint64_t held_delivered(const struct conn *c)

@@ -14,10 +14,17 @@ static uint64_t clock_held;
 
 uint64_t real_now(const uv_loop_t *loop) __asm__("__real_uv_now");
 uint64_t held_now(const uv_loop_t *loop) __asm__("__wrap_uv_now");
+uint64_t real_hrtime(void) __asm__("__real_uv_hrtime");
+uint64_t held_hrtime(void) __asm__("__wrap_uv_hrtime");
 
 uint64_t held_now(const uv_loop_t *loop)
 {
     return clock_held ? clock_held : real_now(loop);
+}
+
+uint64_t held_hrtime(void)
+{
+    return clock_held ? clock_held * 1000000 : real_hrtime();
 }
 
 static unsigned asked(const struct fixture *t)

@@ -20,6 +20,7 @@ struct rig {
     struct mem_table store;
     uint64_t index;            /* of the last entry */
     uint64_t clock;            /* the state's */
+    unsigned level;            /* with which entries are marked; 0: none */
     struct entry_writer entry; /* the open one */
     struct buf entries[RIG_ENTRIES];
     unsigned n;                /* closed and not applied */
@@ -62,6 +63,7 @@ static inline void rig_close(struct rig *r, uint64_t clock)
     buf_clear(b);
     entry_writer_write(&r->entry, clock,
                        buf_grow(b, entry_writer_size(&r->entry)));
+    entry_mark_level(b->data, r->level);
     entry_writer_clear(&r->entry);
 }
 

@@ -251,8 +251,8 @@ static void apply_each_source(struct rig *r, unsigned level)
     rig_call(r, "ZUNIONSTORE union 1 set");
     add_restore(r);
     rig_exec(r, (struct exec){0}, with_job("ZINCRBY raised 1"));
+    r->level = level;
     rig_close(r, NOW);
-    entry_mark_level(r->entries[0].data, level);
     rig_apply(r);
 }
 

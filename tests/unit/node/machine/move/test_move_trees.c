@@ -27,6 +27,7 @@ static void begin(uint64_t seed)
     rng_init(&t.rng, seed);
     for (unsigned i = 0; i < 2; i++) {
         side_init(&t.side[i], 1 + i, 100);
+        t.side[i].r.level = FEATURE_LEVEL; /* the model has long members */
         keyspaces_limit(&t.side[i].r.m.keyspaces,
                         &(struct keyspace_limits){
                             .changed = 1,
