@@ -5,7 +5,7 @@ import contextlib
 import backlog
 from cluster import Cluster, expect, wait_until
 from harness import test
-from resp import Error, Resp
+from resp import Error, Resp, encode
 from spread import Placement
 from test_alarms import metric
 from test_redis_limits import ALONE, MOVE_DUE
@@ -96,3 +96,20 @@ def long_replies_of_scripts_keep_their_order_and_their_limits():
         with contextlib.suppress(ConnectionResetError):
             expect(len(r.file.read()) < 60 * MB, "the connection is closed")
         expect(c.get("runs") == b"7", "it was executed once")
+
+
+@test(full=True, alone=ALONE)
+def a_client_that_leaves_before_its_long_reply_frees_the_room():
+    """Breaks if others get TRYAGAIN until the unclaimed reply expires."""
+    with Cluster(3, 3, options=("--memory-mib", "512")) as c:  # 64 MiB
+        a, b = Placement(c).apart("a", "b")
+        script = "EVAL", LONG, 2, a, b, 35, MB
+        for node in coordinator_first(c)[:2]:
+            r = Resp(node.redis_port)
+            r.ask("DEL", a)
+            with contextlib.closing(Resp(node.redis_port)) as gone:
+                gone.socket.sendall(encode(["PING"]) + encode(script))
+                gone.socket.recv(1)  # closing with unread bytes sends a reset
+            wait_until(lambda: r.ask("GET", a) == b"1", 20, "it has run")
+            said = r.ask(*script)
+            expect(said[0] == 2, f"{str(said):.99}")

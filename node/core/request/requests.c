@@ -29,6 +29,7 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
+#include "proto/op/download_id.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/round.h"
 #include "proto/slot.h"
@@ -270,7 +271,8 @@ static enum status locate(struct shard *s, struct routed *q)
     }
     if (o->flags & OPERATION_ANY_GROUP || o->op == OP_RESOLVE ||
         o->op == OP_DOWNLOAD) {
-        q->slot = round_slot(q->keyspace);
+        q->slot = o->op == OP_DOWNLOAD ? download_slot(o->argument)
+                                       : round_slot(q->keyspace);
         q->group = slot_hints_group(s, q->slot);
         return STATUS_OK;
     }

@@ -9,6 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
 #include "proto/call/pieces.h"
+#include "proto/op/download_id.h"
 
 enum { AHEAD_BYTES = 2 * PIECE_BYTES }; /* wait for a client, and more is got */
 enum { AGAIN_MS = 50 };
@@ -40,10 +41,9 @@ static void send_own(const struct redis_cmd *cmd, struct operation o,
     authorize_own(c->door->l, &q, now);
 }
 
-static struct operation download_of(const struct redis_pieces *p,
-                                    struct slice offset)
+static struct operation download_of(uint64_t id, struct slice offset)
 {
-    return (struct operation){.op = OP_DOWNLOAD, .argument = p->download,
+    return (struct operation){.op = OP_DOWNLOAD, .argument = id,
                               .key = slice_str(""), .value = offset};
 }
 
@@ -73,7 +73,7 @@ static void release(struct redis_cmd *cmd)
         TAILQ_REMOVE(&cmd->client->door->pieces, p, in_line);
     buf_release(&p->error);
     if (p->download)
-        send_own(cmd, download_of(p, slice_str("")), UINT64_MAX,
+        send_own(cmd, download_of(p->download, slice_str("")), UINT64_MAX,
                  REDIS_TAG_NOBODY);
     else if (pieces_goes_on(&cmd->op))
         let_go(cmd);
@@ -171,7 +171,7 @@ bool redis_pieces_download(struct redis_cmd *cmd,
                            const struct operation_reply *r)
 {
     if (!(cmd->op.argument & EVAL_LONG_REPLY) || r->status != STATUS_OK ||
-        !r->version)
+        !download_is_id(r->version))
         return false;
     state_of(cmd)->download = r->version;
     if (cmd->muted)
@@ -179,6 +179,22 @@ bool redis_pieces_download(struct redis_cmd *cmd,
     buf_append(&state_of(cmd)->error, r->value.data, r->value.size);
     wait_in_line(cmd);
     return true;
+}
+
+void redis_pieces_unclaimed(struct redis *d, const struct effect *e)
+{
+    const struct operation_reply *r = &e->reply.reply.operation;
+    instant now = node_now();
+    const struct request q = {
+        .from = {e->reply.to.conn, UINT64_MAX, REDIS_TAG_NOBODY},
+        .operation = download_of(r->version, slice_str("")),
+        .deadline = instant_add(now, MS(REDIS_GIVE_UP_MS))};
+
+    if (e->reply.op != OP_EVAL || r->status != STATUS_OK ||
+        !download_is_id(r->version))
+        return;
+    redis_hurry(d);
+    authorize_own(d->l, &q, now);
 }
 
 /* `p` may be gone on return. */
@@ -189,7 +205,7 @@ static void ask_download(struct redis_pieces *p)
     if (!p->again.ms)
         p->cmd->begun = node_now();
     put_u32(offset, p->offset);
-    send_own(p->cmd, download_of(p, slice_of(offset, sizeof offset)),
+    send_own(p->cmd, download_of(p->download, slice_of(offset, sizeof offset)),
              redis_cmd_id(p->cmd), REDIS_TAG_DOWNLOAD);
 }
 

@@ -26,6 +26,8 @@ void redis_pieces_dropped(struct redis_cmd *cmd, size_t size);
 /* The final result of an EVAL. False: it is all of the command's reply. */
 bool redis_pieces_download(struct redis_cmd *cmd,
                            const struct operation_reply *r);
+/* A reply whose client has gone. Releases the long answer that it may name. */
+void redis_pieces_unclaimed(struct redis *d, const struct effect *e);
 /* The reply to a request with REDIS_TAG_DOWNLOAD. */
 void redis_pieces_downloaded(struct redis *d, uint64_t id,
                              const struct operation_reply *r);

@@ -76,8 +76,10 @@ void redis_reply(struct loop *l, const struct effect *e)
         reply_by_tag(redis_of(l), e);
         return;
     }
-    if (!cmd)
+    if (!cmd) {
+        redis_pieces_unclaimed(redis_of(l), e);
         return;
+    }
     if (write)
         redis_takes_written(cmd, r);
     if (!redis_admission_takes(cmd, write, r) ||

@@ -5,6 +5,7 @@
 
 #include "proto/base/planted.h"
 #include "proto/call/pieces.h"
+#include "proto/op/download_id.h"
 
 enum {
     OUTCOME_BYTES = 128,  /* what an entry has around a reply, at most */
@@ -157,7 +158,7 @@ static bool set_aside(const struct pass *x, struct take *t, struct buf *answer,
     answer_text(answer, ANSWER_ERROR,
                 slice_str("UNKNOWN the script was executed, but its reply of "
                           "more than 16 MiB is no longer available"));
-    reply->version = x->r->seed | 1;
+    reply->version = download_id(x->r->keyspace, x->r->seed);
     return true;
 }
 

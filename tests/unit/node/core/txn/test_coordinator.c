@@ -5,6 +5,7 @@
 #include "node/core/txn/coordinator_private.h"
 #include "proto/backup/backup.h"
 #include "proto/given_up.h"
+#include "proto/op/download_id.h"
 #include "proto/op/keyed_session.h"
 #include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
@@ -312,7 +313,8 @@ static struct told *download(uint64_t id, uint32_t offset, bool release)
     put_u32(value, offset);
     x = ask(trial_other(&sim, leader_of(X)), 1,
             (struct operation){
-                .op = OP_DOWNLOAD, .argument = id, .key = slice_str(""),
+                .op = OP_DOWNLOAD, .argument = download_id(0, id),
+                .key = slice_str(""),
                 .value = slice_of(value, release ? 0 : sizeof value)},
             0);
     text_of(x);
@@ -327,7 +329,7 @@ static void a_long_answer_stays_while_it_is_read(void **state UNUSED)
     for (uint64_t id = 1; id <= 2; id++) {
         struct buf answer = {0};
         answer_integer(&answer, 7);
-        download_keep(coordinating(), id, &answer);
+        download_keep(coordinating(), download_id(0, id), &answer);
     }
     trial_run(&sim, 20000);
     assert_string_equal(download(1, UINT32_MAX, false)->text, "!INVALID");
