@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/move/restore.h"
@@ -50,6 +51,23 @@ static bool awaits_crowd(const struct shard *s)
            s->forwards.bytes >= s->forwards.bytes_max / 2;
 }
 
+/* A coordinator's large replies may fill the link. Its small requests still
+ * pass, within an allowance, because one refusal aborts a whole round. */
+static bool link_takes(struct peer *p, const struct routed *q)
+{
+    enum { HEADER_BYTES = 128, SMALL_BYTES = 16 << 10 };
+    size_t size;
+
+    if (!peers_crowded(p))
+        return true;
+    size = HEADER_BYTES + operation_bytes(q->operation);
+    if (!(q->from.conn & ORIGIN_SELF) || q->from.tag != COORDINATOR_TAG ||
+        size > SMALL_BYTES || p->beyond > budget(BUDGET_PEER_OUTPUT))
+        return false;
+    p->beyond += size;
+    return true;
+}
+
 static void pass_on(struct shard *s, const struct routed *q,
                     struct effects *fx)
 {
@@ -76,7 +94,7 @@ static void pass_on(struct shard *s, const struct routed *q,
         replies_refuse(s, q->from, op, q->group, STATUS_WRONG_VERSION, fx);
         return; /* it would not understand us */
     }
-    if (peers_crowded(p) ||
+    if (!link_takes(p, q) ||
         (op == OP_SCAN && s->scans_passed_on >= SCANS_MAX) ||
         (op == OP_AWAIT && awaits_crowd(s))) {
         replies_refuse(s, q->from, op, q->group, STATUS_BUSY, fx);

@@ -4,7 +4,9 @@
 #include "node/core/budget.h"
 #include "node/core/move/move_message.h"
 #include "node/core/move/mover.h"
+#include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
 #include "tests/sim/trial.h"
 #include "tests/unit/proto/map_sample.h"
 
@@ -106,6 +108,28 @@ static void a_crowded_peer_gets_nothing_passed_on(void **state)
                      STATUS_NOT_FOUND);
     tell_full(leader, other->id, false);
     trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Would break: a coordinator's own replies abort its next rounds. */
+static void a_coordinator_passes_a_crowded_link(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader = settled_leader(&o);
+    struct sim_node *other = trial_other(&t, leader);
+    struct shard *s = other->loops[0].shard;
+    struct peer *p = peers_find(s, leader->id, 0);
+    const struct routed q = {
+        .from = {.conn = ORIGIN_SELF, .tag = COORDINATOR_TAG}, .group = 1,
+        .operation = &(struct operation){.op = OP_LOCK},
+        .session = &(struct session){0}, .deadline = INSTANT_NEVER};
+    size_t before;
+
+    tell_full(other, leader->id, true);
+    before = p->out[CHANNEL_BULK].size;
+    requests_go(s, &q, NULL);
+    assert_true(p->out[CHANNEL_BULK].size > before);
+    assert_true(p->beyond > 0);
     trial_release(&t);
 }
 
@@ -239,6 +263,7 @@ int main(void)
         cmocka_unit_test(a_lost_connection_answers_what_was_passed_on),
         cmocka_unit_test(reads_survive_a_lost_control_connection),
         cmocka_unit_test(a_crowded_peer_gets_nothing_passed_on),
+        cmocka_unit_test(a_coordinator_passes_a_crowded_link),
         cmocka_unit_test(a_crowded_peer_is_not_asked_by_half),
         cmocka_unit_test(appends_keep_their_order_and_the_connection),
         cmocka_unit_test(who_was_removed_is_forgotten_when_it_has_gone),
