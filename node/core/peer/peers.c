@@ -189,6 +189,7 @@ void peers_flush(struct shard *s, struct effects *fx)
             continue;
         p->dirty = false;
         p->beyond = p->full ? p->beyond + p->raft.size : 0;
+        p->lock_bytes = p->full ? p->lock_bytes : 0;
         bulk = p->up[CHANNEL_BULK] &&
                (p->raft.size > BULK_BYTES ||
                 !instant_reached(s->now, p->bulk_until));
@@ -270,7 +271,7 @@ void peers_on_full(struct shard *s, const struct event *e)
         if (p->node != e->peer.node || (sibling && p->shard != e->peer.shard))
             continue;
         p->full = e->peer.full;
-        p->beyond = 0;
+        p->beyond = p->lock_bytes = 0;
     }
 }
 

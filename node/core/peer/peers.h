@@ -41,6 +41,7 @@ struct peer {
     bool full;                 /* much waits to be sent by the bulk channel */
     size_t beyond;             /* ... and so many bytes of entries since
                                   that was told last */
+    size_t lock_bytes;         /* ... and of replies to LOCK */
     bool nearly_full;          /* its disk, as it told last */
     bool short_of_space;       /* ... it takes no copies */
     bool knows_parts;          /* of large commands, as it said last */

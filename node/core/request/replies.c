@@ -19,10 +19,12 @@
 #include "proto/base/log.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
+#include "proto/op/round.h"
 
 enum {
     VALUE_SMALL = 64,       /* a value that is no burden to a peer */
     VALUE_MODEST = 4 << 10, /* a limited number of them is none either */
+    LOCK_ALLOWANCE = 8 * LOCK_REPLY_BYTES,
 };
 
 /* The limits of calls/read_call.c and apply_host.h. */
@@ -63,11 +65,17 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
         log_warn("address_refused", "status=%s", status_name(r->status));
 }
 
-/* Large replies that fill the link must not keep small ones out. */
-static bool link_takes(struct peer *p, size_t size, bool write)
+/* Large replies that fill the link must not keep small ones out. Replies to
+ * LOCK have their own allowance, because dropping one aborts a whole round. */
+static bool link_takes(struct peer *p, enum op op, size_t size)
 {
-    if (size <= (write ? VALUE_SMALL : 0) || !peers_crowded(p))
+    if (!size || !peers_crowded(p) ||
+        (size <= VALUE_SMALL && operation_is_write(op)))
         return true;
+    if (op == OP_LOCK && p->lock_bytes < LOCK_ALLOWANCE) {
+        p->lock_bytes += size;
+        return true;
+    }
     if (size > VALUE_MODEST || p->beyond > budget(BUDGET_PEER_OUTPUT) / 4)
         return false;
     p->beyond += size;
@@ -102,7 +110,7 @@ void replies_send(struct shard *s, struct origin to, enum op op,
             return;
         if (!write && s->map->level >= SINCE_7)
             instead.argument = r->value.size;
-        if (!link_takes(p, r->value.size, write))
+        if (!link_takes(p, op, r->value.size))
             r = &instead;
         forward_reply_encode(peers_out(p, CHANNEL_BULK), to.id, p->refused, r);
         return;

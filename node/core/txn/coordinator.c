@@ -104,6 +104,7 @@ static struct coordinator *coordinator_of(struct shard *s,
     *c = (struct coordinator){.next = s->coordinators->first,
                               .keyspace = keyspace, .group = r->group,
                               .replica = r->id, .term = r->term,
+                              .members_max = TXN_ROUND_MAX,
                               .given = r->given, .next_sweep = INSTANT_NEVER};
     find_tag(round_slot(keyspace), c->tag);
     TAILQ_INIT(&c->queue);

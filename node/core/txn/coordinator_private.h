@@ -99,6 +99,7 @@ struct txn_round {
     bool locks_all;
     bool ran;               /* its pass has ended */
     unsigned passes;
+    size_t fetched;         /* bytes of records */
     struct remote *remote;
     struct script_run run;  /* the last pass */
     uint64_t time_ms;       /* of that; 0: the next one may not keep it */
@@ -126,6 +127,7 @@ struct coordinator {
     TAILQ_HEAD(, txn) queue;
     instant next_sweep;
     struct txn_round *round;  /* NULL: none */
+    unsigned members_max;     /* of its next round */
     instant idle_since;
     duration last_round;      /* how long it took */
     instant progress;         /* when a request of its own last succeeded */

@@ -7,6 +7,7 @@
 enum {
     NAMED_KEYS_MAX = 1024,   /* of a round, unless they are one member's */
     QUICK_BYTES = 1 << 20,   /* of its members' requests */
+    MEMBERS_GROWTH = 4,      /* from one round to the next */
     ASK_ITEMS = 4096,
     ASK_BYTES = 256 << 10,
     PASSES_TOGETHER = 8,     /* then the first member goes on alone */
@@ -168,7 +169,7 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
         named.remote = c->round->remote;
         if (bytes <= QUICK_BYTES) /* else a pass finds them, on its thread */
             want_named(&named, &x->request.operation);
-        if (x->slow || c->round->n == TXN_ROUND_MAX ||
+        if (x->slow || c->round->n == c->members_max ||
             named.keys >= NAMED_KEYS_MAX)
             break;
     }
@@ -295,6 +296,7 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
     if (r->status == STATUS_OK) {
         g->grant = lock_grant_of(&r->operation);
         pass_time_granted(s, p, g->grant.clock_ms);
+        round->fetched += r->value.size;
         p->has_granted = true;
         p->has_all |= p->asked_all;
         if (take_records(round->remote, p, r->value))
@@ -382,6 +384,24 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
     effects_add(fx, EFFECT_EVALUATE, c->group)->evaluate.script_run = run;
 }
 
+/* Records are fetched again for the members that did not fit into a round. If
+ * that is costly, later rounds take fewer members until one has room left. */
+static void size_next_round(struct coordinator *c)
+{
+    const struct script_run *run = &c->round->run;
+    size_t bytes = 0;
+
+    for (unsigned i = 0; i < run->done; i++)
+        bytes += run->takes[i].exec.size;
+    for (unsigned i = 0; i < run->n_writes; i++)
+        bytes += run->writes[i].size;
+    if (run->done < run->n && c->round->fetched > run->bytes_max)
+        c->members_max = MAX_OF(run->done, 1u);
+    else if (bytes <= run->bytes_max / 2)
+        c->members_max =
+            MIN_OF(c->members_max * MEMBERS_GROWTH, (unsigned)TXN_ROUND_MAX);
+}
+
 /* Members that are not decided wait again. Gives how many are left; those are
  * the first, and so are their takes. */
 static unsigned keep_decided(struct shard *s, struct txn_round *round)
@@ -465,6 +485,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
         return;
     }
     next->slow |= run->next == STATUS_INCOMPLETE;
+    size_next_round(c);
     if (keep_decided(s, round))
         round->state = run->large ? TXN_STAGING : TXN_READY;
     else
@@ -485,6 +506,7 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
     if (remote_is_full(c->round->remote) && !c->round->slow) {
         /* Other members may have filled it: the first gets its own round. */
         c->round->members[0]->slow = true;
+        c->members_max = 1;
         txn_round_end(s, c);
     } else if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset)) {
         run_pass(s, c, r, offset, fx);

@@ -2,6 +2,7 @@
  * commit.c and upload.c. */
 #include "tests/unit/node/core/txn/crossing.h"
 
+#include "node/core/budget.h"
 #include "node/core/txn/coordinator_private.h"
 #include "proto/backup/backup.h"
 #include "proto/given_up.h"
@@ -342,11 +343,61 @@ static void a_long_answer_stays_while_it_is_read(void **state UNUSED)
     assert_true(download_has_room(coordinating(), all));
 }
 
+static void set_large(const char *key, size_t size)
+{
+    text_of(ask(leader_of(X), 1, multi("setrange %s %zu x", key, size), 0));
+}
+
+/* Would break: other clients' large replies abort every round. */
+static void records_pass_a_full_link_within_a_limit(void **state UNUSED)
+{
+    struct sim_node *n = leader_of(X);
+    struct peer *p = peers_find(leader_of(Y)->loops[0].shard, n->id, 0);
+
+    set_large(Y, LARGE);
+    p->full = true;
+    assert_int_equal(done(X, multi("get %s", Y))->r.status, STATUS_OK);
+    assert_true(p->lock_bytes > LARGE);
+    p->lock_bytes = budget(BUDGET_PEER_OUTPUT);
+    assert_string_equal(done(X, multi("get %s", Y))->text, "!UNAVAILABLE");
+    p->full = false;
+}
+
+/* Would break: each round fetches for all that wait, and answers one. */
+static void rounds_fetch_only_for_members_that_fit(void **state UNUSED)
+{
+    enum { N = 16 };
+    struct sim_node *n = leader_of(X);
+    struct peer *p = peers_find(leader_of(Y)->loops[0].shard, n->id, 0);
+    const size_t size = coordinating()->o.entry_bytes_max;
+    uint64_t rounds;
+    char key[16];
+
+    for (unsigned i = 0; i < N; i++) {
+        snprintf(key, sizeof key, "{%s}%u", Y, i);
+        set_large(key, size);
+    }
+    p->full = true; /* so it counts the records */
+    for (unsigned i = 0; i < N; i++)
+        ask(n, i, multi("get {%s}%u", Y, i), 0);
+    for (unsigned i = 0; i < N; i++)
+        assert_int_equal(text_of(&told[N + i])[0], '[');
+    assert_in_range(p->lock_bytes, size * N, size * N * 3);
+    p->full = false;
+    rounds = coordinating()->counts.rounds;
+    for (unsigned i = 0; i < 100; i++)
+        ask(n, 1, multi("incr %s", Z), 0);
+    assert_string_equal(text_of(&told[n_asked - 1]), "[100]");
+    assert_in_range(coordinating()->counts.rounds - rounds, 1, 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CROSSING_TEST(a_full_disk_stages_only_removals),
         CROSSING_TEST(waiting_transactions_share_rounds_in_order),
+        CROSSING_TEST(records_pass_a_full_link_within_a_limit),
+        CROSSING_TEST(rounds_fetch_only_for_members_that_fit),
         CROSSING_TEST(copies_of_a_request_are_executed_once),
         CROSSING_TEST(the_next_coordinator_finishes_a_round),
         CROSSING_TEST(and_one_that_was_staged),
