@@ -13,6 +13,13 @@
 
 #include "proto/base/log.h"
 
+enum { LARGE_REPLY_BYTES = 16 << 10 };
+
+struct sender {
+    struct identity identity; /* first: it is freed through this */
+    instant large_reply;      /* when its group last gave one */
+};
+
 /* A name that nobody has: without one nothing could be told apart. */
 static void name_new(uint8_t *client)
 {
@@ -33,8 +40,9 @@ static struct identity *sender_of(struct redis_senders *s, uint32_t group)
         s->n = group + 1;
     }
     if (!s->v[group]) {
+        struct sender *sender = xcalloc(1, sizeof *sender);
         name_new(client);
-        s->v[group] = xmalloc(sizeof(struct identity));
+        s->v[group] = &sender->identity;
         identity_init(s->v[group], client);
     }
     return s->v[group];
@@ -64,6 +72,17 @@ void redis_write_session(struct redis_senders *s, struct redis_write *w,
 void redis_write_told(struct redis_write *w, instant now, uint64_t clock_ms)
 {
     identity_told(w->by, now, clock_ms);
+}
+
+void redis_write_replied(const struct redis_write *w, size_t size)
+{
+    if (size > LARGE_REPLY_BYTES)
+        CONTAINER_OF(w->by, struct sender, identity)->large_reply = node_now();
+}
+
+instant redis_write_last_large_reply(const struct redis_write *w)
+{
+    return CONTAINER_OF(w->by, struct sender, identity)->large_reply;
 }
 
 void redis_write_end(struct redis_write *w)

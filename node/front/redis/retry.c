@@ -171,8 +171,10 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
         identity_answered(w->by, &w->id, answer->status);
     else if (w && is_open(r.status))
         redis_gave_up(cmd, part, w);
-    if (w)
+    if (w) {
+        redis_write_replied(w, answer->value.size);
         redis_write_end(w);
+    }
     cmd->touched |= status_retry(r.status) != RETRY_SAFE &&
                     r.status != STATUS_QUOTA;
     cmd->changed |= w && (r.status == STATUS_OK ||
@@ -421,6 +423,15 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
     return true;
 }
 
+static void restart_time(struct redis_cmd *cmd, instant at)
+{
+    if (at.ms <= cmd->begun.ms || cmd->extended_ms >= EXTENDED_MAX_MS)
+        return;
+    cmd->extended_ms += (uint32_t)instant_since(at, cmd->begun).ms;
+    cmd->begun = at;
+    cmd->hurried = false;
+}
+
 /* Restart its time at the last progress of a long transaction. That does not
  * explain a group that stays without a leader. */
 static void extend_time(struct redis_cmd *cmd, enum status why)
@@ -429,15 +440,10 @@ static void extend_time(struct redis_cmd *cmd, enum status why)
     char name[REDIS_KEYSPACE_SIZE];
     instant at;
 
-    if (!l->shard || cmd->extended_ms >= EXTENDED_MAX_MS ||
-        (why == STATUS_UNAVAILABLE && cmd->refused == why))
+    if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->refused == why))
         return;
     at = progress_reported(l->shard, redis_keyspace_in(l, cmd->database, name));
-    if (at.ms <= cmd->begun.ms)
-        return;
-    cmd->extended_ms += (uint32_t)instant_since(at, cmd->begun).ms;
-    cmd->begun = at;
-    cmd->hurried = false;
+    restart_time(cmd, at);
 }
 
 static bool may_retry(struct redis_cmd *cmd, uint32_t part)
@@ -497,6 +503,24 @@ static bool escalates(struct redis_cmd *cmd, uint32_t part,
     return true;
 }
 
+/* Its group has refused a write, perhaps because the session is full of cached
+ * replies. Those of later writes stay while this one keeps its sequence number,
+ * so it takes a new one. It waits as long as large replies keep coming. */
+static bool waits_for_session(struct redis_cmd *cmd, uint32_t part,
+                              struct redis_write *w,
+                              const struct operation_reply *r)
+{
+    if (r->status != STATUS_BUSY || !r->clock || w->lost || w->voided ||
+        redis_is_keyed(cmd))
+        return false;
+    restart_time(cmd, redis_write_last_large_reply(w));
+    if (!may_retry(cmd, part))
+        return false;
+    redis_write_end(w);
+    redis_retry_later(cmd, part, STATUS_BUSY);
+    return true;
+}
+
 void redis_result(struct redis_cmd *cmd, uint32_t part,
                   const struct operation_reply *r)
 {
@@ -522,6 +546,8 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     }
     if (w && r->clock && !w->lost)
         redis_write_told(w, node_now(), r->clock);
+    if (w && waits_for_session(cmd, part, w, r))
+        return;
     if (w && is_open(why))
         w->lost = true;
     cmd->lost |= is_open(why) || why == STATUS_TIMEOUT;

@@ -47,6 +47,9 @@ void redis_write_session(struct redis_senders *s, struct redis_write *w,
                          struct session *out);
 /* The group's clock, from a reply. */
 void redis_write_told(struct redis_write *w, instant now, uint64_t clock_ms);
+/* Note the size of its reply. When its session last got a large one, or 0. */
+void redis_write_replied(const struct redis_write *w, size_t size);
+instant redis_write_last_large_reply(const struct redis_write *w);
 /* Its outcome is known, or nobody waits for it. */
 void redis_write_end(struct redis_write *w);
 /* Where a part's is kept. */

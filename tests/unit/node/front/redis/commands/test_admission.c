@@ -123,6 +123,49 @@ static void only_the_oldest_exceeds_its_estimate(void **state UNUSED)
     assert_true(second->conn->out.size > LARGE);
 }
 
+/* Would break: the replies of later writes fill the session for good. */
+static void a_refused_write_acknowledges_later_replies(void **state UNUSED)
+{
+    assert_begins("set a 1");
+    assert_true(staged_says(staged_client(), "getex a ex 9\r\n"));
+    decide(0, STATUS_BUSY);
+    find_large(1);
+    assert_admits("SET:a");
+    assert_true(asked[2].session.acknowledged > asked[1].session.sequence);
+}
+
+/* Would break: it is executed twice. */
+static void a_lost_write_keeps_its_sequence_number(void **state UNUSED)
+{
+    assert_begins("set a 1");
+    refuse(0, STATUS_UNKNOWN);
+    assert_admits("SET:a");
+    decide(1, STATUS_BUSY);
+    assert_admits("SET:a");
+    assert_int_equal(asked[2].session.sequence, asked[0].session.sequence);
+}
+
+/* Ten seconds later, another write gets a large reply, and ours is refused. */
+static void refuse_behind(const char *line)
+{
+    staged.now.ms += 10000;
+    assert_true(staged_says(staged_client(), line));
+    find_large(n_asked - 1);
+    decide(n_asked - 2, STATUS_BUSY);
+}
+
+static void a_write_waits_for_large_replies_of_its_group(void **state UNUSED)
+{
+    assert_begins("getdel a");
+    for (unsigned i = 0; i < 3; i++) {
+        refuse_behind("getex a ex 9\r\n");
+        assert_admits("DELETE:a");
+    }
+    refuse_behind("getex b ex 9\r\n");
+    assert_admits("");
+    assert_memory_equal(client->conn->out.data, "-TRYAGAIN", 9);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +175,9 @@ int main(void)
         ANSWERING(a_client_that_does_not_read_is_skipped),
         ANSWERING(a_client_that_leaves_frees_its_room),
         ANSWERING(only_the_oldest_exceeds_its_estimate),
+        ANSWERING(a_refused_write_acknowledges_later_replies),
+        ANSWERING(a_lost_write_keeps_its_sequence_number),
+        ANSWERING(a_write_waits_for_large_replies_of_its_group),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
