@@ -15,7 +15,7 @@ enum {
     NEARLY_ALL_SLOTS = SLOT_COUNT - SLOT_COUNT / 64,
     STALLS_MAX = 64,
     LATE_MS = 2000,          /* then it reads further ahead */
-    ROUND_MS = 20000,
+    ROUND_MS = 20000,        /* twice that without scripts */
     RETRY_MS = 20,           /* a postponed transaction */
     SLOW_PATIENCE_MS = 2000,
     ROUNDS_A_MS_BITS = 16,
@@ -341,14 +341,16 @@ static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
 static const char *fault_of(const struct shard *s,
                             const struct txn_round *round)
 {
+    bool script = round->members[0]->request.operation.op == OP_EVAL;
+    uint64_t limit_ms = script ? ROUND_MS : 2 * ROUND_MS;
+
     if (round->run.killed)
         return script_context_killed;
     if (remote_is_full(round->remote))
         return too_large;
     if (remote_counts(round->remote)->stalls >= STALLS_MAX)
         return unstable;
-    return round->passes &&
-                   instant_since(s->now, round->began).ms >= ROUND_MS
+    return round->passes && instant_since(s->now, round->began).ms >= limit_ms
                ? too_slow
                : NULL;
 }

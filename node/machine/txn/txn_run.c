@@ -11,6 +11,7 @@ enum {
     OUTCOME_BYTES = 128,  /* what an entry has around a reply, at most */
     ROUND_WORK = 16384,   /* pages that the calls of one entry may touch */
     GUESS_SLOW_MS = 750,  /* a slow take goes on so long after a guess */
+    COMMANDS_MS = 20000,  /* the run time of a slow take without scripts */
 };
 
 /* ---- records ---- */
@@ -26,7 +27,7 @@ static void guess(struct pass *x)
         return;
     x->r->lacks = c->guessed = true;
     spent = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
-    if (c->slow)
+    if (c->slow && x->r->takes[x->take].operation->op == OP_EVAL)
         c->limit_ms = MIN_OF(4 * spent + GUESS_SLOW_MS,
                              (uint64_t)SCRIPT_CONTEXT_SLOW_MS);
 }
@@ -265,6 +266,9 @@ static void begin(struct pass *x, struct take *t, const struct eval *e)
     c->messages = &t->messages;
     if (!x->r->lacks || !c->slow)
         c->begun_ms = c->tools->spent_ms(c->tools->arg);
+    /* Plain commands cannot loop, and the largest take seconds. */
+    if (c->slow && t->operation->op != OP_EVAL)
+        c->limit_ms = COMMANDS_MS;
     x->calls = x->drains = 0;
 }
 

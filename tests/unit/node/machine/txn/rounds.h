@@ -22,6 +22,7 @@ static struct {
     unsigned lost;           /* groups that do not answer, a bit each */
     struct script_run run;   /* the last pass; a test may set its limits */
     unsigned passes, n;
+    uint64_t now_ms, step_ms; /* each reading of the clock adds a step */
     struct operation asked[TAKES];
     struct buf values[TAKES];
     struct take takes[TAKES];
@@ -151,9 +152,9 @@ static inline void fetch_wanted_rows(void)
 
 /* ---- a stand-in for Lua ---- */
 
-static inline uint64_t no_time(void *arg UNUSED)
+static inline uint64_t spent_ms(void *arg UNUSED)
 {
-    return 0;
+    return w.now_ms += w.step_ms;
 }
 
 static inline bool not_killed(void *arg UNUSED)
@@ -229,7 +230,7 @@ static inline void round_begin(void)
 static inline bool round_pass(void)
 {
     const struct script_context_tools tools = {
-        .spent_ms = no_time, .killed = not_killed,
+        .spent_ms = spent_ms, .killed = not_killed,
         .run = w.script ? w.script : run_script};
 
     fetch_wanted_rows();

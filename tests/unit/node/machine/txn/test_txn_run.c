@@ -144,7 +144,7 @@ static void return_20_mib(void *arg UNUSED, struct script_context *c UNUSED,
 static bool sets_answer_aside(unsigned level, unsigned flags, size_t most)
 {
     const struct script_context_tools tools = {
-        .spent_ms = no_time, .killed = not_killed, .run = return_20_mib};
+        .spent_ms = spent_ms, .killed = not_killed, .run = return_20_mib};
     bool aside;
 
     w.n = 0;
@@ -172,6 +172,17 @@ static void long_answers_need_level_7_and_a_flag(void **state UNUSED)
     assert_false(sets_answer_aside(7, 0, 21 << 20));
 }
 
+/* Broken: a busy machine refuses a legal MSET or RESTORE as too large. */
+static void plain_commands_may_run_longer_than_scripts(void **state UNUSED)
+{
+    w.run.slow = true;
+    w.step_ms = 2000;
+    assert_string_equal(across("incr a; incr b; incr c"), "[1 1 1]");
+    assert_int_equal(w.passes, 2);
+    w.step_ms = 10000;
+    assert_string_equal(across("incr a; incr b; incr c"), "!TOO_LARGE");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +193,7 @@ int main(void)
         ROUNDS_TEST(a_key_written_in_the_round_counts_as_changed),
         ROUNDS_TEST(limits_refuse_only_what_adds),
         ROUNDS_TEST(a_large_one_has_a_round_of_its_own),
+        ROUNDS_TEST(plain_commands_may_run_longer_than_scripts),
         ROUNDS_TEST(long_answers_need_level_7_and_a_flag),
     };
 
