@@ -1,6 +1,7 @@
 """test_backlogs.py - job queues with backlogs of large jobs, and the long
 replies of the scripts that move them."""
 import contextlib
+import os
 
 import backlog
 from cluster import Cluster, expect, wait_until
@@ -28,6 +29,13 @@ def coordinator_first(c):
         node, "coatcheck_coordinated_transactions_total"))
 
 
+def is_cut_short(r, size):
+    try:
+        return len(r.file.read(size)) < size
+    except ConnectionResetError:
+        return True
+
+
 def register(name):
     def works():
         """Breaks if a job of 5 KB or 1 MB is lost, damaged or stuck when it is
@@ -52,7 +60,7 @@ def a_script_moves_and_returns_more_than_16_mib_of_jobs():
         r = Resp(coordinator_first(c)[1].redis_port)
         for keys, count, size in ((Placement(c).apart(*"drn"), 5000, 5000),
                                   (("{q}d", "{q}r", "{q}n"), 40, MB)):
-            jobs = [(b"%d" % i).ljust(size) for i in range(count)]
+            jobs = [os.urandom(size) for _ in range(count)]
             r.pipeline([("ZADD", keys[0], *row) for row in enumerate(jobs)])
             said = r.ask("EVAL", RETURN_DUE, 3, *keys, count)
             expect(said == jobs, f"{str(said):.200}")
@@ -86,15 +94,20 @@ def long_replies_of_scripts_keep_their_order_and_their_limits():
         with contextlib.closing(Resp(second.redis_port)) as stalled:
             stalled.send(*script(60))
             expect(stalled.file.readline() == b"*61\r\n", "it has begun")
-            expect(str(r.ask(*script(18))).startswith("TRYAGAIN"), "no room")
-        wait_until(lambda: not isinstance(r.ask(*script(18)), Error), 4, "room")
+            said = r.ask(*script(18))
+            refused = isinstance(said, Error) and said.startswith("TRYAGAIN")
+            if not refused:  # slow rounds let it outwait the stalled reply
+                expect(said == reply(6, 18), f"{str(said):.99}")
+                expect(is_cut_short(stalled, 60 * MB), "both replies had room")
+        if refused:
+            wait_until(lambda: not isinstance(r.ask(*script(18)), Error), 4,
+                       "room")
         expect(r.ask("GET", "runs") == b"6", "refused scripts wrote nothing")
 
         r.send(*script(60))
         expect(r.file.readline() == b"*61\r\n", "it has begun")
         first.kill()
-        with contextlib.suppress(ConnectionResetError):
-            expect(len(r.file.read()) < 60 * MB, "the connection is closed")
+        expect(is_cut_short(r, 60 * MB), "the connection is closed")
         expect(c.get("runs") == b"7", "it was executed once")
 
 

@@ -1,5 +1,5 @@
 # sidekiq_backlog.rb enqueue|work|report - Sidekiq's side of ../backlog.py.
-require 'digest'
+require 'digest/sha1' # loading it on first use is not thread-safe
 require 'json'
 require 'sidekiq'
 require 'sidekiq/api'
