@@ -74,18 +74,24 @@ static void a_closed_client_takes_none(void **state)
 static void a_forgotten_request_answers_nobody(void **state)
 {
     struct fixture *t = begin(1);
-    struct answer a = {0}, b;
+    const struct operate_request m = {
+        .keyspace = slice_str(""),
+        .operation = {.op = OP_GET, .key = slice_str("key")}};
+    struct buf payload = {0};
+    struct answer a = {0};
     uint64_t id;
 
     (void)state;
-    assert_int_equal(flow_submit(t->c, REQUEST_SCAN, 0, 0,
-                                 CONSISTENCY_LINEARIZABLE, slice_str("x"), 1, 0,
-                                 answer_take, &a, &id),
+    operate_request_encode(&m, &payload);
+    assert_int_equal(flow_submit(t->c, REQUEST_OPERATE, 0, 0,
+                                 CONSISTENCY_LINEARIZABLE, buf_slice(&payload),
+                                 0, 0, answer_take, &a, &id),
                      STATUS_OK);
+    buf_release(&payload);
     flow_forget(t->c, id);
     flow_forget(t->c, 0);
-    b = get(t, "key");
-    assert_int_equal(b.status, COAT_NOT_FOUND);
+    while (coat_outstanding(t->c))
+        assert_int_equal(get(t, "key").status, COAT_NOT_FOUND);
     flow_forget(t->c, id);
     stop(t);
     assert_false(a.done);
