@@ -303,7 +303,7 @@ void cluster_heal(struct cluster *c)
         struct sim_node *n = &c->nodes[i];
         n->nearly_full = n->deaf = false;
         n->disk.full = n->disk.sync_fails = false;
-        n->disk.unlisted = 0;
+        n->disk.unlisted = n->disk.lag_ms = 0;
         disk_mend(&n->disk);
         if (n->stopping)
             start_leave(c, n);

@@ -242,7 +242,8 @@ void disk_pump(struct cluster *c, struct sim_node *n)
     if (!d->has_flying || d->writing)
         return;
     d->writing = true;
-    cluster_later(c, &n->loops[0], cluster_draw(c, STREAM_DISK, c->disk_max),
+    cluster_later(c, &n->loops[0],
+                  d->lag_ms + cluster_draw(c, STREAM_DISK, c->disk_max),
                   written, NULL);
 }
 

@@ -46,6 +46,7 @@ struct disk {
     struct wal_effect *jobs; /* files to make or remove, one after the other */
     unsigned n_jobs, cap_jobs;
 
+    unsigned lag_ms; /* added to every sync */
     bool full;       /* no new file can be made */
     unsigned unlisted; /* so often more the files cannot be listed */
     bool sync_fails; /* the next sync will */
