@@ -259,25 +259,32 @@ static enum lack for_range(const struct holder *h, uint64_t keyspace,
     return may ? LACK_NOTHING : LACK_RANGE;
 }
 
+static enum lack for_backup(const struct holder *h)
+{
+    enum { BACKS_UP = RIGHT_OPERATE | RIGHT_READ };
+
+    return (h->rights & BACKS_UP) == BACKS_UP ? LACK_NOTHING : LACK_BACKUP;
+}
+
 /* What it takes to restart a node, and moves no data, is an operator's. */
-static enum right for_map(struct slice value)
+static enum lack for_map(const struct holder *h, struct slice value)
 {
     struct map_change c;
 
     if (map_change_decode(value, &c) != STATUS_OK)
-        return RIGHT_ADMIN;
+        return rights_lack(h, RIGHT_ADMIN);
+    if (c.kind == MAP_BACKUP_DONE)
+        return for_backup(h);
     return (c.kind == MAP_NODE_STATE && c.value != NODE_LEAVING) ||
                    c.kind == MAP_REPLICA_FIRST || c.kind == MAP_PAUSE ||
                    c.kind == MAP_NOTIFY
-               ? RIGHT_OPERATE
-               : RIGHT_ADMIN;
+               ? rights_lack(h, RIGHT_OPERATE)
+               : rights_lack(h, RIGHT_ADMIN);
 }
 
 enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
                           const struct operation *o)
 {
-    enum { BACKS_UP = RIGHT_OPERATE | RIGHT_READ };
-
     if (h->rights & RIGHT_ADMIN)
         return LACK_NOTHING;
     switch (o->op) {
@@ -310,10 +317,10 @@ enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
     case OP_PLAN:
         return rights_lack(h, RIGHT_OPERATE);
     case OP_MAP:
-        return rights_lack(h, for_map(o->value));
+        return for_map(h, o->value);
     case OP_BACKUP:
     case OP_ACCESS_READ: /* a backup has the users, too */
-        return (h->rights & BACKS_UP) == BACKS_UP ? LACK_NOTHING : LACK_BACKUP;
+        return for_backup(h);
     default:
         return for_keys(h, keyspace, o);
     }

@@ -252,6 +252,7 @@ static void settings_fill(const struct cluster_map *from,
     to->has_paused = to->paused = from->paused;
     to->has_read_leases = to->read_leases = from->read_leases;
     to->has_restoring = to->restoring = from->restoring;
+    to->has_last_backup = (to->last_backup = from->last_backup_ms) != 0;
     to->has_backup = (to->backup = from->backup) != 0;
     to->has_recovered = (to->recovered = from->recovered) != 0;
     to->has_access_epoch = (to->access_epoch = from->access_epoch) != 0;
@@ -464,6 +465,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->read_leases = from->read_leases;
     to->restoring = from->restoring;
     to->backup = from->backup;
+    to->last_backup_ms = from->last_backup;
     to->recovered = from->recovered;
     to->access_epoch = from->access_epoch;
     to->replace_after_ms =

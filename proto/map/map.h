@@ -44,6 +44,7 @@ enum { /* limits.h */
     LEVEL_OF_CLUSTER_PORT = 6,
     LEVEL_OF_READ_LEASES = 6,
     LEVEL_OF_TAKEOVER = 6, /* of another node's address: map_node_move() */
+    LEVEL_OF_BACKUP_TIME = 7,
 };
 
 struct map_node {
@@ -166,6 +167,8 @@ struct cluster_map {
     bool restoring;         /* its groups own no slots until they have those of
                                a backup: no client is served */
     uint64_t backup;        /* how the id of that one begins; 0: none yet */
+    uint64_t last_backup_ms; /* Unix time at which the last completed backup
+                               started; 0: none. From LEVEL_OF_BACKUP_TIME */
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */
     uint64_t access_epoch;  /* the epoch at which users and roles last changed

@@ -341,6 +341,10 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         o->same = map->read_leases == c->value;
         map->read_leases = c->value;
         return STATUS_OK;
+    case MAP_BACKUP_DONE:
+        o->same = map->last_backup_ms == c->value;
+        map->last_backup_ms = c->value;
+        return STATUS_OK;
     case MAP_NOTIFY:
         if (c->value > UINT32_MAX)
             return refuse(o, STATUS_INVALID, "unknown notification flags");
@@ -404,6 +408,8 @@ static bool moves_slots(enum map_change_kind kind)
 
 unsigned map_change_level(enum map_change_kind kind)
 {
+    if (kind == MAP_BACKUP_DONE)
+        return LEVEL_OF_BACKUP_TIME;
     if (kind == MAP_READ_LEASES)
         return LEVEL_OF_READ_LEASES;
     if (kind == MAP_NODE_KEEP)

@@ -84,7 +84,10 @@ enum map_change_kind {
      * INVALID: it was declared lost, or is being replaced. Level 6 */
     MAP_NODE_KEEP,
     MAP_READ_LEASES,   /* `value`: 1 or 0, else INVALID. Level 6 */
-    MAP_CHANGE_LAST = MAP_READ_LEASES,
+    /* A backup that started at `value` (Unix ms) is complete. An earlier time
+     * replaces a later one, which may be from a wrong clock. Level 7 */
+    MAP_BACKUP_DONE,
+    MAP_CHANGE_LAST = MAP_BACKUP_DONE,
 };
 /* Groups that have lost their majority: map_recover.h. */
 enum {

@@ -368,6 +368,23 @@ static void cancelling_a_removal_needs_level_6(void **state)
     end();
 }
 
+/* Broken: a release that cannot apply the change finds it in its log, or a
+ * time in the future can never be corrected. */
+static void the_backup_time_needs_level_7(void **state UNUSED)
+{
+    struct map_change c = {.kind = MAP_BACKUP_DONE, .value = 2000};
+
+    start(3, 6);
+    assert_refused(c, STATUS_DENIED, "coatcheck upgrade");
+    end();
+    start(3, 0);
+    for (; c.value; c.value -= 1000) {
+        assert_int_equal(change(c), STATUS_OK);
+        assert_int_equal(newest()->last_backup_ms, c.value);
+    }
+    end();
+}
+
 /* Broken: leases are on beside a release that keeps no promises. */
 static void read_leases_need_level_6(void **state UNUSED)
 {
@@ -400,6 +417,7 @@ int main(void)
         cmocka_unit_test(an_heir_without_majority_is_refused_when_rehearsed),
         cmocka_unit_test(cancelling_a_removal_needs_level_6),
         cmocka_unit_test(read_leases_need_level_6),
+        cmocka_unit_test(the_backup_time_needs_level_7),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
