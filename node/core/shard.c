@@ -36,7 +36,6 @@ enum {
      * 256 B at least for each they are far fewer than WAL_REWRITE_MAX. */
     HELD_BYTES_MAX = 1 << 30,
     APPLY_TURN_BYTES = 1 << 20, /* about 2 ms of applying */
-    GOSSIP_EVERY_MS = 500,
     SWEEP_EVERY_MS = 50,
     CHORES_AT_ONCE = 128,
     STOP_AT_MOST_MS = 3000,
@@ -351,10 +350,18 @@ static void apply_on(struct shard *s, struct effects *fx)
         apply_more(s, s->replicas[i], fx);
 }
 
+/* The failure detector has begun or ceased to suspect some peer. */
+static void on_suspicion(struct shard *s)
+{
+    s->next_deadline = s->next_sweep = s->now;
+}
+
 static void turn(struct shard *s, struct effects *fx)
 {
     replica_bury(s);
     rejoin_review(s);
+    if (detector_turn(s))
+        on_suspicion(s);
     quiesce_turn(s);
     if (instant_reached(s->now, s->next_deadline))
         fire_timers(s, fx);
@@ -410,6 +417,7 @@ instant shard_wake_at(const struct shard *s)
     t = instant_min(t, s->next_stall);
     t = instant_min(t, s->next_apply);
     t = instant_min(t, quiesce_wake_at(s));
+    t = instant_min(t, s->detector.due);
     t = instant_min(t, rejoin_wake_at(s));
     t = instant_min(t, s->next_release);
     t = instant_min(t, s->next_gossip);
@@ -545,6 +553,8 @@ static void on_link(struct shard *s, const struct event *e, struct effects *fx)
         requests_publish_self(s, fx);
         return;
     }
+    if (e->type != EVENT_PEER_TRIED && e->peer.channel == CHANNEL_CONTROL)
+        detector_on_link(s, e->peer.node);
     if (e->type == EVENT_PEER_UP)
         on_peer_up(s, e);
     else if (e->type == EVENT_PEER_DOWN)

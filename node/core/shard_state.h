@@ -104,6 +104,7 @@ struct shard {
     struct slot_hints owners;      /* of slots */
     struct backlog backlog;
     struct rejoin rejoin;
+    struct detector detector;
     bool address_confirmed; /* and not in the map yet */
 };
 

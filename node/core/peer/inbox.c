@@ -194,6 +194,7 @@ void inbox_on_frame(struct shard *s, const struct event *e,
         break_with(p, fx);
         return;
     }
+    detector_heard(s, p);
     if (!in.failed)
         return;
     log_warn("items_cut", "node=%u size=%zu", p->node, e->frame.items.size);

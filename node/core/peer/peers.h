@@ -8,6 +8,7 @@
 
 #include "node/core/event.h"
 #include "node/core/order/proposed_writes.h"
+#include "node/core/peer/detector.h"
 #include "node/core/peer/peer_item.h"
 #include "node/core/replica/clock.h"
 #include "node/core/request/rounds.h"
@@ -15,6 +16,8 @@
 
 struct message;
 struct shard;
+
+enum { GOSSIP_EVERY_MS = 500 };
 
 /* Who asked, in origin.conn. Replies to clients that came through another shard
  * go to that shard, by the connection on which the request came or not at all
@@ -67,6 +70,7 @@ struct peer {
         uint64_t series;       /* of its pulses, ... */
         instant since, last;   /* ... the first and the last of them */
     } pulses;
+    struct liveness liveness;  /* detector.h */
     struct support {           /* lease.h */
         uint64_t number;       /* 0: none */
         instant pulse;         /* the last one covered, by its sender's clock */

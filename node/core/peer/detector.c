@@ -1,0 +1,227 @@
+/* detector.c - see detector.h. */
+#include "node/core/peer/detector.h"
+
+#include "node/core/shard_state.h"
+
+/* ---- questions ---- */
+
+bool detector_suspects(const struct peer *p)
+{
+    return !p || !p->up[CHANNEL_CONTROL] || p->liveness.silent;
+}
+
+bool detector_suspects_node(const struct shard *s, uint32_t node)
+{
+    const struct peer *p = peers_with(s, node, 0);
+
+    return node != s->o.node &&
+           (!p || !p->up[CHANNEL_CONTROL] || p->liveness.node_silent);
+}
+
+static instant silent_since(const struct peer *p)
+{
+    return instant_add(p->liveness.heard, p->liveness.grace);
+}
+
+duration detector_silence(const struct shard *s, const struct peer *p)
+{
+    return instant_since(s->detector.checked, silent_since(p));
+}
+
+bool detector_is_erratic(const struct shard *s, const struct peer *p)
+{
+    return !instant_reached(s->now, p->liveness.erratic_until);
+}
+
+static duration base_threshold(const struct shard *s)
+{
+    return MS(MAX_OF(s->o.election.ms * 3 / 5, 3 * s->o.heartbeat.ms));
+}
+
+static duration threshold(const struct shard *s, const struct peer *p)
+{
+    return MS(base_threshold(s).ms * (detector_is_erratic(s, p) ? 2 : 1));
+}
+
+/* When the pulse that follows one at `last` is late. */
+static instant late_at(const struct shard *s, instant last)
+{
+    return instant_add(last, MS(s->o.heartbeat.ms * 3 / 2));
+}
+
+static bool sends_pulses(const struct shard *s, const struct peer *p)
+{
+    return p->pulses.since.ms &&
+           !instant_reached(s->now, late_at(s, p->pulses.last));
+}
+
+/* ---- events ---- */
+
+void detector_watch(struct shard *s, struct peer *p)
+{
+    struct liveness *l = &p->liveness;
+
+    if (!p->pulses.understood) /* it has not gossiped yet */
+        return;
+    if (instant_reached(s->now, l->watched_until))
+        shard_wake_by(&s->detector.due, s->now);
+    l->watched_until = instant_add(s->now, MS(DETECTOR_WATCH_MS));
+    l->grace.ms = MIN_OF(l->grace.ms, instant_since(s->now, l->heard).ms);
+}
+
+/* For how long no shard of `node` has been heard. */
+static duration node_silence(const struct shard *s, uint32_t node)
+{
+    instant heard = {0};
+
+    for (unsigned i = 0; i < s->n_peers; i++)
+        if (s->peers[i].node == node)
+            heard.ms = MAX_OF(heard.ms, s->peers[i].liveness.heard.ms);
+    return instant_since(s->detector.checked, heard);
+}
+
+static duration near_miss(const struct shard *s)
+{
+    return MS(base_threshold(s).ms * 5 / 6);
+}
+
+/* After two election timeouts its groups would have elected anyway: suspecting
+ * it was no mistake. */
+static void node_resumes(struct shard *s, uint32_t node)
+{
+    uint64_t ms = node_silence(s, node).ms;
+    bool erratic = ms >= near_miss(s).ms && ms < 2 * s->o.election.ms;
+    uint64_t until = s->now.ms + (ms < base_threshold(s).ms
+                                      ? DETECTOR_NEAR_MISS_MS
+                                      : DETECTOR_ERRATIC_MS);
+
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct liveness *l = &s->peers[i].liveness;
+        if (s->peers[i].node != node)
+            continue;
+        l->node_silent = false;
+        if (erratic)
+            l->erratic_until.ms = MAX_OF(l->erratic_until.ms, until);
+    }
+}
+
+void detector_heard(struct shard *s, struct peer *p)
+{
+    struct liveness *l = &p->liveness;
+    bool probed = instant_since(l->watched_until, s->now).ms > GOSSIP_EVERY_MS;
+
+    s->detector.changed |= l->silent || l->node_silent;
+    if (l->node_silent || detector_silence(s, p).ms >= near_miss(s).ms)
+        node_resumes(s, p->node);
+    l->silent = false;
+    l->heard = s->now;
+    l->grace = MS(probed || sends_pulses(s, p) ? 0 : GOSSIP_EVERY_MS);
+}
+
+void detector_on_link(struct shard *s, uint32_t node)
+{
+    for (unsigned i = 0; i < s->n_peers; i++)
+        if (s->peers[i].node == node)
+            s->peers[i].liveness = (struct liveness){
+                .heard = s->now, .grace = MS(GOSSIP_EVERY_MS)};
+    s->detector.changed = true;
+}
+
+/* ---- the turn ---- */
+
+/* True if `at` has come; otherwise asks for a turn at that time. */
+static bool has_come(struct shard *s, instant at)
+{
+    if (instant_reached(s->now, at))
+        return true;
+    shard_wake_by(&s->detector.due, at);
+    return false;
+}
+
+/* A late turn means that frames may be waiting unread. */
+static void discount_stall(struct shard *s)
+{
+    duration gap = instant_since(s->now, s->detector.checked);
+
+    if (instant_since(s->now, s->detector.due).ms <= s->o.heartbeat.ms / 2)
+        return;
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct liveness *l = &s->peers[i].liveness;
+        l->heard = instant_min(instant_add(l->heard, gap), s->now);
+    }
+}
+
+static void mark_node_silent(struct shard *s, uint32_t node)
+{
+    for (unsigned i = 0; i < s->n_peers; i++)
+        if (s->peers[i].node == node)
+            s->peers[i].liveness.node_silent = true;
+    s->detector.changed = true;
+}
+
+/* Frames pass through loop 0 of both nodes. Probing those two tells a stalled
+ * loop from a silent node. */
+static void check_silence(struct shard *s, struct peer *p)
+{
+    struct liveness *l = &p->liveness;
+    duration limit = threshold(s, p);
+    struct peer *ours;
+    instant heard;
+
+    if (l->silent && l->node_silent)
+        return;
+    if (!has_come(s, late_at(s, silent_since(p))))
+        return;
+    ours = peers_find(s, s->o.node, 0);
+    detector_watch(s, p);
+    detector_watch(s, peers_find(s, p->node, 0));
+    if (ours)
+        detector_watch(s, ours);
+    if (!has_come(s, instant_add(silent_since(p), near_miss(s))) ||
+        !has_come(s, instant_add(silent_since(p), limit)) ||
+        (ours && instant_reached(s->now, late_at(s, ours->liveness.heard))))
+        return;
+    s->detector.changed |= !l->silent;
+    l->silent = true;
+    heard.ms = s->now.ms - node_silence(s, p->node).ms;
+    if (!l->node_silent && has_come(s, instant_add(heard, limit)))
+        mark_node_silent(s, p->node);
+}
+
+static void probe(struct shard *s, struct peer *p)
+{
+    uint8_t empty_round[12] = {0};
+    struct liveness *l = &p->liveness;
+    uint64_t every = s->o.heartbeat.ms;
+
+    if (instant_reached(s->now, l->watched_until) || l->silent ||
+        sends_pulses(s, p) || !has_come(s, l->next_probe))
+        return;
+    put_u64(empty_round, UINT64_MAX); /* no real round has this number */
+    peers_tell(p, ITEM_READ_ROUND, slice_of(empty_round, sizeof empty_round));
+    l->next_probe.ms = (s->now.ms / every + 1) * every; /* with the timers */
+    shard_wake_by(&s->detector.due, l->next_probe);
+}
+
+bool detector_turn(struct shard *s)
+{
+    struct detector *d = &s->detector;
+    bool changed;
+
+    if (d->checked.ms == s->now.ms && !d->changed &&
+        !instant_reached(s->now, d->due))
+        return false;
+    discount_stall(s);
+    d->checked = s->now;
+    d->due = INSTANT_NEVER;
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct peer *p = &s->peers[i];
+        if (p->up[CHANNEL_CONTROL] && p->node != s->o.node)
+            check_silence(s, p);
+    }
+    for (unsigned i = 0; i < s->n_peers; i++)
+        probe(s, &s->peers[i]);
+    changed = d->changed;
+    d->changed = false;
+    return changed;
+}
