@@ -335,6 +335,9 @@ struct event {
         } flush_wanted;
         struct {
             duration write_age;  /* the oldest wal write not durable yet */
+            uint32_t sync_us;    /* the last small sync; 0: none yet */
+            duration sync_age;   /* the small sync that is in flight */
+            duration loop_cpu;   /* used by the main loop since the last one */
             bool nearly_full;    /* refuse what adds data */
             bool short_of_space; /* soon it will: copy nothing more here */
             bool log_full;       /* refuse deletes, too: the log's last space

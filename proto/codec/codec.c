@@ -203,6 +203,10 @@ static Coat__Wire__NodeHealth *health_fill(struct arena *a,
     coat__wire__node_health__init(to);
     to->unready = from->unready.size ? text(a, from->unready) : NULL;
     to->not_serving = from->has_serving ? text(a, from->not_serving) : NULL;
+    if (from->not_leading.size) {
+        to->not_leading = text(a, from->not_leading);
+        to->not_leading_detail = text(a, from->not_leading_detail);
+    }
     to->n_alarms = from->n_alarms;
     to->alarms = take(a, from->n_alarms, sizeof(void *));
     for (unsigned i = 0; i < from->n_alarms; i++) {
@@ -370,7 +374,9 @@ static bool health_read(const Coat__Wire__NodeHealth *from, struct arena *arena,
     *to = (struct node_health){of_text(from->unready), alarms,
                                (unsigned)from->n_alarms,
                                from->not_serving != NULL,
-                               of_text(from->not_serving)};
+                               of_text(from->not_serving),
+                               of_text(from->not_leading),
+                               of_text(from->not_leading_detail)};
     return true;
 }
 

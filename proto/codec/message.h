@@ -185,6 +185,8 @@ struct node_health {
     unsigned n_alarms;
     bool has_serving;         /* false: an earlier release */
     struct slice not_serving; /* why it cannot serve clients; empty: it can */
+    /* Why it is not meant to lead, as a name and in words; empty: it is. */
+    struct slice not_leading, not_leading_detail;
 };
 
 enum { STATUS_LOCKS_MAX = 256 };
