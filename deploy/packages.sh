@@ -18,7 +18,7 @@ SERVER_PACKAGES=(
 TEST_PACKAGES=(
     libcmocka-dev clang clang-format libclang-rt-dev python3 git strace
     debootstrap procps curl psmisc iproute2 libfaketime valgrind openssl
-    redis-server redis-tools libhiredis-dev python3-redis nodejs tcl
+    redis-server redis-tools libhiredis-dev python3-redis nodejs tcl haproxy
     python3-celery python3-django-redis ruby-sidekiq python3-rq
     php-cli php-redis php-illuminate-queue php-illuminate-redis
     php-illuminate-events python3-yaml python3-jsonschema
