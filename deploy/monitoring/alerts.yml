@@ -205,6 +205,48 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the node does not answer Prometheus"
           description: "start the node; scraping from another machine needs a login or metrics-open, and a host name must be one that the node accepts (http-names)"
+      # With service discovery, a target that vanishes has no `up` at all. Unlike absent(), this
+      # finds one cluster among several. It ends after a day, as the cluster may be retired.
+      - alert: CoatcheckClusterGone
+        expr: >
+          group by (job, cluster, namespace, service) (last_over_time(up{job="coatcheck"}[1d]))
+          unless group by (job, cluster, namespace, service) (up{job="coatcheck"})
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "all nodes of a cluster have vanished from Prometheus' targets"
+          description: "check whether the pods can be scheduled, and check the service discovery"
+      - alert: CoatcheckNodeRestarts
+        expr: resets(coatcheck_uptime_seconds[2h]) >= 4
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the node has restarted {{ $value }} times within 2 hours"
+          description: "read the end of its previous log, and look for out-of-memory kills and failed liveness probes"
+      - alert: CoatcheckMemoryHigh
+        expr: avg_over_time(process_resident_memory_bytes[5m]) / coatcheck_memory_limit_bytes > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the node uses {{ $value | humanizePercentage }} of its memory limit"
+          description: "see `coatcheck status --memory`; raise the limit or lower memory-mib"
+      # The target label `backups` is daily, weekly, none or unset: see docs/how-to/monitor.md.
+      # abs() keeps a time from a clock that is far ahead from silencing the rule.
+      - alert: CoatcheckBackupOld
+        expr: >
+          abs(time() - max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds > 0 unless up{backups=~"none|weekly"})) > 36 * 3600
+          or abs(time() - max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds > 0 and up{backups="weekly"})) > 8 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the last completed backup is {{ $value | humanizeDuration }} old"
+          description: "read the log of the backup job; if this cluster needs no backups, give its targets the label backups=none"
+      - alert: CoatcheckBackupMissing
+        expr: max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds and up{backups=~"daily|weekly"}) == 0
+        for: 36h
+        labels: {severity: warning}
+        annotations:
+          summary: "backups are expected, but none has ever completed"
+          description: "take the first backup now, and read the log of the backup job"
       - alert: CoatcheckSyncLatencyHigh
         expr: histogram_quantile(0.99, rate(coatcheck_log_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

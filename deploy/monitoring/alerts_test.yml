@@ -169,3 +169,40 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="CoatcheckLoginsFail", instance="bad"}', value: 1}
+
+  - name: all pods vanish, beside a cluster that loses one and a short gap
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coatcheck", namespace="bad", instance="a"}', values: '1+0x5 stale'}
+      - {series: 'up{job="coatcheck", namespace="bad", instance="b"}', values: '1+0x5 stale'}
+      - {series: 'up{job="coatcheck", namespace="good", instance="a"}', values: '1+0x5 stale'}
+      - {series: 'up{job="coatcheck", namespace="good", instance="b"}', values: '1+0x12 stale _ _ 1'}
+    promql_expr_test:
+      - expr: 'count by (alertname, namespace) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckClusterGone", namespace="bad"}', value: 1}
+
+  - name: a restart every five minutes, beside three rolling restarts
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_uptime_seconds{instance="bad"}', values: '5+60x4 5+60x4 5+60x4 5+60x4 5+60x4'}
+      - {series: 'coatcheck_uptime_seconds{instance="good"}', values: '5+60x4 5+60x4 5+60x4 5+60x9'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 22m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckNodeRestarts", instance="bad"}', value: 1}
+
+  - name: memory near the limit with a dip, beside a short peak
+    interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{instance="bad"}', values: '95+0x7 85 95+0x5'}
+      - {series: 'coatcheck_memory_limit_bytes{instance="bad"}', values: '100+0x15'}
+      - {series: 'process_resident_memory_bytes{instance="good"}', values: '88+0x7 99+0x5'}
+      - {series: 'coatcheck_memory_limit_bytes{instance="good"}', values: '100+0x15'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckMemoryHigh", instance="bad"}', value: 1}

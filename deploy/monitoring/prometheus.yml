@@ -17,3 +17,4 @@ scrape_configs:
     # basic_auth: {username: prometheus, password_file: prometheus.token}
     static_configs:
       - targets: ["127.0.0.1:7413", "127.0.0.1:7423", "127.0.0.1:7433"]
+        # labels: {cluster: main, backups: daily} # docs/how-to/monitor.md

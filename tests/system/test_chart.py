@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import subprocess
 
 from cluster import Hammer, expect
 from harness import skip, test
@@ -60,6 +61,36 @@ def define_resource(k, kind, group):
                          "x-kubernetes-preserve-unknown-fields": True}}}]}})
 
 
+def check_alerts(k):
+    """A missing pod fires, and so do all. Backups are expected if enabled."""
+    def render(template, values):
+        return k.run("helm", "template", "coatcheck", CHART, IMAGE, "--set",
+                     f"serviceMonitor.enabled=true,{values}", "--show-only",
+                     f"templates/{template}.yaml")
+    for values, label in (("backup.enabled=false", "none"),
+                          ("backup.enabled=true", "daily"),
+                          ("serviceMonitor.backups=weekly", "weekly")):
+        expect(f"replacement: {label}" in render("service-monitor", values),
+               f"{values} must give backups={label}")
+    with open(f"{k.folder}/rules.yml", "w") as f:
+        f.write(render("prometheus-rule", "replicas=3").split("\nspec:")[1])
+    with open(f"{k.folder}/test.yml", "w") as f:
+        json.dump({"rule_files": ["rules.yml"], "tests": [{
+            "interval": "1m",
+            "input_series": [{
+                "series": f'up{{namespace="default", instance="{n}", '
+                          'service="coatcheck-nodes"}',
+                "values": "1+0x15"} for n in range(pods)],
+            "promql_expr_test": [{
+                "expr": 'count(ALERTS{alertstate="firing"}) or vector(0)',
+                "eval_time": "11m",
+                "exp_samples": [{"labels": "{}", "value": int(pods < 3)}]}]}
+            for pods in (0, 2, 3)]}, f)
+    done = subprocess.run(["promtool", "test", "rules", f"{k.folder}/test.yml"],
+                          capture_output=True, text=True, check=False)
+    expect(done.returncode == 0, done.stdout + done.stderr)
+
+
 @test(full=True)
 def the_chart_is_accepted_and_bad_values_are_named():
     """Breaks if a template has a wrong field or needs privileges."""
@@ -69,6 +100,7 @@ def the_chart_is_accepted_and_bad_values_are_named():
     with Kubernetes() as k:
         define_resource(k, "Certificate", "cert-manager.io")
         define_resource(k, "ServiceMonitor", "monitoring.coreos.com")
+        define_resource(k, "PrometheusRule", "monitoring.coreos.com")
         k.run("kubectl", "wait", "crd", "--all", "--for=condition=Established")
         for values in ACCEPTED:
             k.run("helm", "lint", "--strict", CHART, IMAGE, "--set", values)
@@ -84,6 +116,7 @@ def the_chart_is_accepted_and_bad_values_are_named():
                          f"{ACCEPTED[-1]},{value}=everywhere")
             expect(said.count("everywhere") == said.count(" containers:"),
                    f"some pods lack {value}")
+        check_alerts(k)
 
 
 class Release:

@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 
 from cluster import BUSY, Cluster, authority_of, expect, wait_until
 from harness import skip, test
@@ -133,12 +134,41 @@ def metrics_tell_what_happened_and_are_those_of_the_manual():
 def alert_rules_fire_when_they_should():
     """Breaks if Prometheus refuses a file of deploy/monitoring, or if a rule
     stays silent, fires for a healthy node, or has no test."""
-    tests = text_of(MONITORING, "alerts_test.yml")
+    files = "alerts_test.yml", "alerts_backup_test.yml"
+    tests = "".join(text_of(MONITORING, file) for file in files)
     for name in re.findall(r"alert: (\w+)", text_of(MONITORING, "alerts.yml")):
         expect(f'alertname="{name}"' in tests, f"{name} has no test")
     promtool("check", "config", "prometheus.yml")
     promtool("check", "rules", "alerts.yml")
-    promtool("test", "rules", "alerts_test.yml")
+    promtool("test", "rules", *files)
+
+
+@test
+def every_node_reports_the_last_completed_backup():
+    """Breaks if a backup that fails halfway silences the alert, or if a
+    restart loses the time."""
+    with Cluster(groups=1) as c:
+        def times():
+            return {metric(n, "coatcheck_last_backup_timestamp_seconds")
+                    for n in c.nodes.values()}
+        c.set("k", os.urandom(100_000))
+        prefix = c.prefix
+        c.prefix = [*prefix, "env", "--ignore-signal=XFSZ", "prlimit",
+                    "--fsize=50000"]
+        done = c.cli("backup", f"{c.folder}/cut")
+        expect(done.code and "too large" in done.err, f"cut off: {done.err}")
+        c.prefix = prefix
+        c.wait_healthy()
+        expect(times() == {0}, "a failed backup counts")
+
+        start = int(time.time())
+        done = c.cli("backup", f"{c.folder}/series", "--keep", "1")
+        expect(done.code == 0, f"backup: {done.err}")
+        wait_until(lambda: min(times()) >= start, 30, "all nodes have the time")
+        before = times()
+        expect(max(before) <= time.time(), f"{before} is in the future")
+        c.kill_all_and_start()
+        wait_until(lambda: times() == before, 30, "the time has survived")
 
 
 @test

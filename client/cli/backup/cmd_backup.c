@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "client/cli/admin/change_map.h"
 #include "client/cli/admin/current_map.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/backup/backup_chain.h"
@@ -384,7 +385,28 @@ static int write_to(struct making *k, const struct backup_args *a,
     return code;
 }
 
-static int make(struct cli *cli, const struct backup_args *a)
+/* For the alert on the age of backups. The backup is valid without it, so a
+ * failure is only a warning. */
+static void record_time(const struct making *k, uint64_t created_ms)
+{
+    struct cli all = to_all(k);
+    struct change_map m = {
+        .what = "backup: recording its time",
+        .change = {.kind = MAP_BACKUP_DONE, .value = created_ms}};
+
+    if (!k->confirmed) /* do not wait for the meta group a second time */
+        all.timeout = MIN_OF(all.timeout, (unsigned)CURRENT_MAP_QUICK_MS);
+    all.output = OUTPUT_TABLE;
+    if (k->map->level >= LEVEL_OF_BACKUP_TIME && change_map(&all, &m))
+        fputs("coatcheck: backup: warning: the backup is complete, but the "
+              "metrics may not show it\n", all.err);
+}
+
+static int verify(struct cli *cli, const char *path, bool quiet);
+
+/* In a `series` (may be NULL), a backup counts only once it is verified. */
+static int make(struct cli *cli, const struct backup_args *a,
+                struct backup_series *series)
 {
     struct backup_manifest m = {0};
     struct backup_chain bases = {0};
@@ -403,6 +425,13 @@ static int make(struct cli *cli, const struct backup_args *a)
         code = write_to(&k, a, &m);
     else
         backup_manifest_release(&m);
+    if (!code && series) {
+        code = verify(cli, a->path, true);
+        if (code)
+            backup_series_discard(cli, series);
+    }
+    if (!code)
+        record_time(&k, m.created_ms);
     backup_chain_close(&bases);
     buf_release(&k.nodes);
     map_free(k.map);
@@ -500,14 +529,9 @@ static int make_and_prune(struct cli *cli, struct backup_args a)
 
     a.path = s.next;
     if (!code)
-        code = make(cli, &a);
-    if (!code) {
-        code = verify(cli, a.path, true);
-        if (code)
-            backup_series_discard(cli, &s);
-        else
-            code = backup_series_prune(cli, &s, a.keep);
-    }
+        code = make(cli, &a, &s);
+    if (!code)
+        code = backup_series_prune(cli, &s, a.keep);
     backup_series_close(&s);
     return code;
 }
@@ -523,5 +547,5 @@ int cmd_backup(struct cli *cli, int argc, char **argv)
                          "contains all keyspaces; use dump to export one");
     if (a.keep)
         return make_and_prune(cli, a);
-    return a.verify ? verify(cli, a.path, false) : make(cli, &a);
+    return a.verify ? verify(cli, a.path, false) : make(cli, &a, NULL);
 }

@@ -82,6 +82,9 @@ serviceMonitor:
   # Needs the Prometheus Operator.
   enabled: false
   interval: 15s
+  # How often the alert rules expect a backup: daily, weekly or none. The
+  # default is daily with backup.enabled, and none without it.
+  backups: ""
   labels: {}
   # A secret with the `username` and `password` of a user with the role
   # `operator`. Without it, the metrics need no login.

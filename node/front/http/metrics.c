@@ -80,6 +80,12 @@ SOURCE(uptime)
 NUMBER(map_epoch, v->map_epoch)
 NUMBER(access_epoch, v->access_epoch)
 
+SOURCE(last_backup)
+{
+    if (s->v->map_level >= LEVEL_OF_BACKUP_TIME)
+        expose(x, NULL, s->v->last_backup_ms / 1000);
+}
+
 SOURCE(alarms)
 {
     for (unsigned i = 0; i < ALARMS; i++)
@@ -388,6 +394,8 @@ static const struct metric metrics[] = {
      "Epoch of the node's cluster map."},
     {"coatcheck_access_epoch", "gauge", access_epoch,
      "Epoch of the users and roles that the node uses."},
+    {"coatcheck_last_backup_timestamp_seconds", "gauge", last_backup,
+     "Start time of the cluster's last completed backup; 0 if there is none."},
     {"coatcheck_alarm", "gauge", alarms, "1 while the alarm is active."},
 
     {"coatcheck_connections", "gauge", connections, "Open connections."},

@@ -59,6 +59,7 @@ static void add_node(const struct loop *main, struct vitals *v)
     certificates_state(n, &v->security);
     if (n->dir.map) {
         v->map_epoch = n->dir.map->epoch;
+        v->last_backup_ms = n->dir.map->last_backup_ms;
         v->map_level = MAX_OF(n->dir.map->level, 1u);
     }
     add_disk(n, v);

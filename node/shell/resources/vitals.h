@@ -41,7 +41,7 @@ struct group_vitals {
 struct vitals {
     enum vitals_depth depth;
     enum node_condition condition;
-    uint64_t uptime_ms, wall_ms, map_epoch;
+    uint64_t uptime_ms, wall_ms, map_epoch, last_backup_ms;
     unsigned map_level; /* 0: it has no map */
     struct shard_vitals shards;
     struct peer_vitals peers[NODE_COUNT_MAX];

@@ -18,6 +18,9 @@ spec:
       # A pod keeps its name, but not its address.
       relabelings:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+        - action: replace
+          targetLabel: backups
+          replacement: {{ .Values.serviceMonitor.backups | default (.Values.backup.enabled | ternary "daily" "none") }}
       {{- with include "coatcheck.tlsSecret" . }}
       scheme: https
       tlsConfig:

@@ -205,6 +205,7 @@ static void an_operator_gets_no_data(void **state UNUSED)
 
     assert_int_equal(otto(MAP_NODE_STATE, NODE_DRAINING), LACK_NOTHING);
     assert_int_equal(otto(MAP_NODE_STATE, NODE_LEAVING), LACK_ADMIN);
+    assert_int_equal(otto(MAP_BACKUP_DONE, 1), LACK_BACKUP);
     assert_int_equal(otto(MAP_REPLICA_ADD, 0), LACK_ADMIN);
     assert_int_equal(lack("otto", OP_PLAN, "-", none, 0), LACK_NOTHING);
     assert_int_equal(lack("otto", OP_KEYSPACE, "k", none, 0), LACK_KEYSPACES);
