@@ -13,6 +13,7 @@ add_library(coat_sim STATIC
   row_evaluation.c row_expiry.c row_large.c row_leftover.c row_lock.c
   row_pair.c row_queue.c row_scan.c row_tenant.c row_token.c row_watch.c rows.c
   row_stream.c
+  outage.c service.c waits.c
   sleeper.c steward.c stored_calls.c trial.c truth.c users.c workload.c
   writers.c
   # Pure parts of the client library.

@@ -266,6 +266,8 @@ static struct sim_node *choose(struct asker *x)
     struct cluster *c = x->of->c;
     struct sim_node *n = NULL;
 
+    if (waits_are_bounded(&x->of->waits))
+        return waits_node(&x->of->waits, x->place);
     if (x->attempts < 3 && asker_below(x, 4))
         n = cluster_node(c, x->of->heard[x->heard].leader);
     if (!n)
@@ -478,6 +480,11 @@ static void finish(struct asker *x, const struct reply *r)
                 (int)MIN_OF(x->o.key.size, (size_t)40),
                 (const char *)x->o.key.data, x->began, status_name(r->status),
                 r->version, r->clock);
+    waits_note(&x->of->waits, x->of->c,
+               x->o.flags & OPERATION_ANY_GROUP ? WAIT_TRANSACTION
+               : operation_is_write(x->o.op)    ? WAIT_WRITE
+                                                : WAIT_READ,
+               x->place, x->began);
     x->busy = x->out = false;
     rows_count(x, r->status);
     x->kind->told(x, r);
@@ -519,7 +526,12 @@ static void refused(struct asker *x, const struct reply *r)
     }
     if (r->hint_node && r->hint_group < CLUSTER_GROUPS_MAX)
         x->of->heard[r->hint_group].leader = r->hint_node;
-    again(x, 5 + asker_below(x, MIN_OF(x->attempts, 8u) * 40ul));
+    cluster_say(x->of->c, "asker %u is refused: %s", x->place,
+                status_name(r->status));
+    if (waits_are_bounded(&x->of->waits))
+        again(x, WAITS_RETRY_MS);
+    else
+        again(x, 5 + asker_below(x, MIN_OF(x->attempts, 8u) * 40ul));
 }
 
 static bool outcome(const struct asker *x, enum status st)
@@ -558,7 +570,8 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
             x->out = true;
             return;
         }
-        if (!asker_below(x, 25)) { /* the answer gets lost */
+        if (!waits_are_bounded(&x->of->waits) &&
+            !asker_below(x, 25)) { /* the answer gets lost */
             x->open = true;
             x->of->count.lost++;
             again(x, 1 + asker_below(x, 200));

@@ -45,6 +45,8 @@ static void report(void)
     memcpy(result.rows, trial.rows.count.row, sizeof result.rows);
     result.retries = trial.rows.count.retries;
     result.repeated = trial.rows.count.repeated;
+    for (unsigned i = 0; i < PHASES; i++)
+        result.longest_ms[i] = trial.rows.waits.phase[i].longest_ms;
     while (left) {
         ssize_t n = write(result_fd, at, left);
         if (n <= 0)

@@ -20,6 +20,7 @@ struct attempt {
     uint64_t promises;
     uint64_t rows[ROW_KINDS];   /* outcomes of each row of the data API */
     uint64_t retries, repeated; /* of its writes; answered once more */
+    uint64_t longest_ms[PHASES]; /* waits in a service trial */
 };
 
 struct attempt_options {

@@ -16,7 +16,7 @@ static void mix(struct cluster *c, uint64_t x)
 static void wake(struct cluster *c, struct sim_loop *l, void *arg,
                  bool dropped);
 
-static void arm(struct cluster *c, struct sim_loop *l)
+void loop_arm(struct cluster *c, struct sim_loop *l)
 {
     struct sim_node *n = l->node;
     instant at = shard_wake_at(l->shard);
@@ -47,7 +47,7 @@ static void turn(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     l->turn_pending = false;
     if (l->index == 0)
         effects_pump(c, n);
-    arm(c, l);
+    loop_arm(c, l);
 }
 
 static void want_turn(struct cluster *c, struct sim_loop *l)

@@ -8,6 +8,7 @@
 #include "node/core/jobs/verify.h"
 #include "node/core/peer/quiesce.h"
 #include "tests/sim/addresses.h"
+#include "tests/sim/service.h"
 #include "tests/sim/steward.h"
 #include "tests/sim/users.h"
 
@@ -603,12 +604,8 @@ static void lull(struct trial *t, unsigned ms)
     calm(t);
 }
 
-void course_run(struct trial *t, const struct course *x)
+static void storms(struct trial *t, const struct course *x)
 {
-    t->faults.skip = x->skip;
-    t->faults.n_skip = x->n_skip;
-    t->faults.only = x->losses;
-    trial_init(t, &x->o);
     if (x->o.leases)
         leases_switch(&t->leases, &t->c);
     t->clients.n = x->clients;
@@ -633,6 +630,20 @@ void course_run(struct trial *t, const struct course *x)
         fine_weather(t);
     if (x->lull_ms)
         lull(t, x->lull_ms);
+}
+
+void course_run(struct trial *t, const struct course *x)
+{
+    t->faults.skip = x->skip;
+    t->faults.n_skip = x->n_skip;
+    t->faults.only = x->losses;
+    trial_init(t, &x->o);
+    if (x->service) {
+        service_run(t, x);
+        calm(t);
+    } else {
+        storms(t, x);
+    }
     read_everything(t);
     trial_judge(t);
 }

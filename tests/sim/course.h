@@ -15,6 +15,8 @@
 
 #include "tests/sim/trial.h"
 
+struct service_row;
+
 struct course {
     struct cluster_options o;
     unsigned clients, callers, writers, depth;
@@ -31,6 +33,8 @@ struct course {
     uint64_t losses;         /* these only; 0: as the seed says (faults.h) */
     const uint8_t *skip;     /* faults left out; borrowed */
     unsigned n_skip;
+    const struct service_row *service; /* its fault replaces the storms */
+    bool quiesced;                     /* when that fault begins */
 };
 
 /* The trial of this seed. */

@@ -239,6 +239,8 @@ void disk_pump(struct cluster *c, struct sim_node *n)
 
     while (wal_next(n->journal.wal, cluster_us(c, n), &e))
         take(c, n, &e);
+    if (!d->has_flying && !n->loops[0].turn_pending)
+        loop_arm(c, &n->loops[0]); /* the log may be holding a write back */
     if (!d->has_flying || d->writing)
         return;
     d->writing = true;

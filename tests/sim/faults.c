@@ -15,6 +15,7 @@ const char *const fault_names[FAULT_KINDS] = {
     FAULT_SLOT_LIST(X)
     FAULT_GROUP_LIST(X)
     FAULT_ADDRESS_LIST(X)
+    FAULT_GRAY_LIST(X)
 #undef X
 };
 
@@ -27,6 +28,7 @@ static const unsigned weights[FAULT_KINDS] = {
     FAULT_SLOT_LIST(X)
     FAULT_GROUP_LIST(X)
     FAULT_ADDRESS_LIST(X)
+    FAULT_GRAY_LIST(X)
 #undef X
 };
 
@@ -157,6 +159,7 @@ static void (*const functions[FAULT_KINDS])(struct happening *h) = {
     FAULT_SLOT_LIST(X)
     FAULT_GROUP_LIST(X)
     FAULT_ADDRESS_LIST(X)
+    FAULT_GRAY_LIST(X)
 #undef X
 };
 
@@ -240,6 +243,8 @@ void faults_init(struct faults *f, struct cluster *c)
     rng_init(&f->slots, c->o.seed * 0xd1342543de82ef95u + 133);
     rng_init(&f->groups, c->o.seed * 0xd1342543de82ef95u + 155);
     rng_init(&f->addresses, c->o.seed * 0xd1342543de82ef95u + 177);
+    rng_init(&f->gray, c->o.seed * 0xd1342543de82ef95u + 199);
+    f->with_gray = rng_below(&f->gray, 3) == 0;
 }
 
 void faults_release(struct faults *f)
@@ -302,8 +307,10 @@ void faults_plan(struct faults *f, uint64_t ms, uint64_t every)
     if (f->c->o.moves)
         plan_from(f, &f->move, FAULT_MOVE, FAULT_SLOTS, ms, MOVE_EVERY_MS);
     if (f->c->o.addresses)
-        plan_from(f, &f->addresses, FAULT_ADDRESSES, FAULT_KINDS, ms,
+        plan_from(f, &f->addresses, FAULT_ADDRESSES, FAULT_GRAY, ms,
                   ADDRESS_MS);
+    if (f->with_gray) /* one or two, early, as they take time to show */
+        plan_from(f, &f->gray, FAULT_GRAY, FAULT_KINDS, ms / 4, ms / 8);
     plan_slots(f, ms);
 }
 

@@ -88,6 +88,13 @@
     X(rotate, 3)       /* some restart at each other's addresses */            \
     X(mistype, 2)      /* one advertises an address where it is not */
 
+/* The same: one node or link is half alive for up to 20 s (outage.h). */
+#define FAULT_GRAY_LIST(X)                                                     \
+    X(one_link, 3)     /* it is closed, silent, or works one way */            \
+    X(one_disk, 2)     /* it is slow, or hangs */                              \
+    X(one_network, 1)  /* all links of a node are slow */                      \
+    X(pauses, 1)       /* a process stops again and again */
+
 enum fault_kind {
 #define X(name, weight) FAULT_##name,
     FAULT_LIST(X)
@@ -109,6 +116,9 @@ enum fault_kind {
     FAULT_ADDRESSES,
     FAULT_LAST_GROUPS = FAULT_ADDRESSES - 1,
     FAULT_ADDRESS_LIST(X)
+    FAULT_GRAY,
+    FAULT_LAST_ADDRESSES = FAULT_GRAY - 1,
+    FAULT_GRAY_LIST(X)
 #undef X
     FAULT_KINDS,
 };
@@ -133,8 +143,8 @@ struct faults {
     struct rng move;    /* of the one of nodes and replicas */
     struct rng slots;   /* of the one of slots */
     struct rng groups;  /* of the one of groups */
-    struct rng addresses;
-    bool with_strange, with_loss;
+    struct rng addresses, gray;
+    bool with_strange, with_loss, with_gray;
     unsigned weights[FAULT_KINDS]; /* of this seed */
     struct fault *v[FAULTS_MAX];
     unsigned n;

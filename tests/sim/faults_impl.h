@@ -8,6 +8,7 @@
  *   faults_slots.c    so do slots, and groups
  *   faults_loss.c     what is lost of a log, older copies of directories
  *   addresses.c       nodes change their addresses
+ *   outage.c          one node or link is half alive
  *   beside.c          copies that run beside their originals
  *   faults_forge.c    messages that no Raft would send */
 #ifndef TESTS_SIM_FAULTS_IMPL_H
@@ -30,6 +31,7 @@ FAULT_MOVE_LIST(X)
 FAULT_SLOT_LIST(X)
 FAULT_GROUP_LIST(X)
 FAULT_ADDRESS_LIST(X)
+FAULT_GRAY_LIST(X)
 #undef X
 
 /* 0 .. max */

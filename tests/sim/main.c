@@ -10,6 +10,7 @@
 
 #include "tests/sim/attempt.h"
 #include "tests/sim/planted.h"
+#include "tests/sim/service.h"
 #include "tests/sim/shrink.h"
 
 static const char usage[] =
@@ -36,6 +37,8 @@ static const char usage[] =
     "  --across         the same, and transactions cross groups\n"
     "  --evict          the same, and keyspaces evict\n"
     "  --addresses      as --moves, and nodes change their addresses\n"
+    "  --service ROW    no storms, but one fault and a bound on every wait:\n"
+    "                   a row of service.c, or `all` for each in turn\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
     "  --reads-stall    while writes of stores stall, so do reads\n"
@@ -59,7 +62,7 @@ enum {
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_READS_STALL,
-    OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES,
+    OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
     OPT_HELP,
 };
 
@@ -93,6 +96,7 @@ static const struct option options[] = {
     {"across", no_argument, NULL, OPT_ACROSS},
     {"evict", no_argument, NULL, OPT_EVICT},
     {"addresses", no_argument, NULL, OPT_ADDRESSES},
+    {"service", required_argument, NULL, OPT_SERVICE},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
     {"reads-stall", no_argument, NULL, OPT_READS_STALL},
@@ -107,7 +111,7 @@ struct run {
     unsigned jobs;
     bool shrink, keep_going, hashes, large;
     enum wanders wanders;
-    const char *tally, *pause_file;
+    const char *tally, *pause_file, *service;
     struct attempt_options attempt;
     struct smaller smaller;
 
@@ -202,6 +206,7 @@ static void take(struct run *r, int option)
     case OPT_ACROSS: r->wanders = WANDER_ACROSS; break;
     case OPT_EVICT: r->wanders = WANDER_EVICT; break;
     case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
+    case OPT_SERVICE: r->service = optarg; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
     case OPT_READS_STALL: s->reads_stall = true; break;
@@ -230,6 +235,10 @@ static void take(struct run *r, int option)
     }
     if (s->nodes > CLUSTER_NODES_MAX || s->groups > CLUSTER_FIRST_GROUPS_MAX)
         bad_usage("at most 7 nodes and 8 groups");
+    if (r->service && !service_find(r->service, 0))
+        bad_usage("--service wants a row of service.c, or all");
+    if (r->service && (r->shrink || r->large || r->wanders || s->nodes))
+        bad_usage("--service chooses its own cluster and cannot be shrunk");
     if (r->jobs < 1 || r->jobs > ATTEMPTS_MAX)
         bad_usage("--jobs wants 1 to 64");
 }
@@ -290,8 +299,10 @@ static void add(struct run *r, const struct attempt *a)
 
 static struct course course_for(const struct run *r, uint64_t seed)
 {
-    struct course x = r->large ? course_large(seed)
-                               : course_wandering(seed, r->wanders);
+    struct course x =
+        r->service ? service_course(service_find(r->service, seed), seed)
+        : r->large ? course_large(seed)
+                   : course_wandering(seed, r->wanders);
 
     smaller_apply(&r->smaller, &x);
     return x;
@@ -310,7 +321,9 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
     char again[2048];
 
     smaller_command(&r->smaller, seed, again, sizeof again);
-    printf("FAILED: %s\nagain:  tests/sim/run%s%s\n", a->text, large, again);
+    printf("FAILED: %s\nagain:  tests/sim/run%s%s%s\n", a->text,
+           r->service ? " --service " : "", r->service ? r->service : large,
+           again);
     append_tally(r, a->text);
     if (r->shrink) {
         shrink(&x, &r->smaller, &r->attempt);
@@ -349,6 +362,10 @@ static bool end_one(struct run *r)
     add(r, &a);
     if (r->hashes)
         printf("seed %" PRIu64 " hash %016" PRIx64 "\n", at->seed, a.hash);
+    if (r->service) {
+        struct course x = course_for(r, at->seed);
+        service_print(&x, a.longest_ms);
+    }
     if (a.failed)
         on_failure(r, at->seed, &a);
     else if (r->done % 100 == 0)

@@ -32,6 +32,7 @@ struct queue_row {
     uint64_t popped_by;    /* the version of that pop */
     uint64_t filled_at;    /* those above `popped` were not pushed before this,
                               world time */
+    uint64_t overdue_since; /* a sleeper has had an element; 0: it has none */
     struct sleeper sleepers[POPPERS];
     uint64_t doubtful;     /* elements that may have been popped for nobody */
     struct {
@@ -281,6 +282,23 @@ static void blocking_init(struct rows *r, void *row)
         sleeper_init(&s->sleepers[i], r, i);
 }
 
+/* A service trial has one sleeper, so every element is for it. */
+static void note_sleep(struct asker *x, const struct sleeper *z)
+{
+    struct queue_row *s = x->row;
+    bool overdue = z->state != SLEEPER_AWAKE && s->fates.size > s->popped &&
+                   s->fates.data[s->popped] == PUSHED;
+
+    if (!s->overdue_since)
+        s->overdue_since = x->of->c->now;
+    if (overdue || z->state == SLEEPER_WOKEN)
+        waits_note(&x->of->waits, x->of->c, WAIT_POP, z->place,
+                   s->overdue_since);
+    if (!overdue || z->state == SLEEPER_WOKEN)
+        s->overdue_since = 0;
+    x->rest = WAITS_RETRY_MS;
+}
+
 static void blocking_next(struct asker *x)
 {
     struct queue_row *s = x->row;
@@ -297,6 +315,8 @@ static void blocking_next(struct asker *x)
         return;
     }
     x->rest = 1 + asker_below(x, POLL_MS);
+    if (waits_are_bounded(&x->of->waits))
+        note_sleep(x, z);
     if (z->state == SLEEPER_AWAKE)
         ask(x, n);
     else if (z->state == SLEEPER_WOKEN)

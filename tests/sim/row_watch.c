@@ -130,6 +130,7 @@ static void told(struct watcher *w, const struct watch_event *e)
          truth_digest(e->value) != t->v[w->at].value))
         wrong(w, "told something else than comes next", e->version);
     check_previous(w, e);
+    waits_note(&w->of->waits, w->of->c, WAIT_WATCH, w->number, t->v[w->at].at);
     w->at++;
     row_of(w)->events++;
     w->of->count.row[ROW_watches]++;
@@ -216,6 +217,28 @@ static void leave(struct watcher *w)
         loop_step(w->of->c, loop_of(n, w->group), &e);
 }
 
+/* Only leaders serve watches. In a service trial, a watcher goes to the one
+ * that its healthy node names. */
+static void follow_leader(struct watcher *w)
+{
+    struct cluster *c = w->of->c;
+    struct sim_node *home = waits_node(&w->of->waits, w->number);
+    const struct shard *s = loop_of(home, w->group)->shard;
+    struct sim_node *n = cluster_node(c, shard_leader_node(s, w->group));
+
+    if (!w->id) { /* it takes all events, at once */
+        w->kind = WATCH_PREFIX;
+        w->begin[0] = 0;
+        w->slow = 0;
+    }
+    if (!n)
+        return;
+    if (w->asked && w->at_node != n->place)
+        leave(w);
+    if (!w->asked && n->up && n->paused_until <= c->now)
+        ask(w, n);
+}
+
 static void tick(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
                  bool dropped)
 {
@@ -224,6 +247,11 @@ static void tick(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
 
     if (dropped)
         return;
+    if (waits_are_bounded(&w->of->waits)) {
+        follow_leader(w);
+        cluster_later(c, NULL, WAITS_RETRY_MS, tick, w);
+        return;
+    }
     if (w->asked && (c->now > w->heard_at + SILENCE_MS + w->slow ||
                      (w->of->running && !rng_below(&w->rng, 150))))
         leave(w);

@@ -32,6 +32,7 @@
 #include "tests/sim/asker.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/homes.h"
+#include "tests/sim/waits.h"
 
 #define ROW_LIST(X)                                                            \
     X(counters)                                                                \
@@ -122,6 +123,7 @@ struct rows {
     bool running;
     unsigned pause_max;
     unsigned deadline_ms; /* of each attempt; 0: a short one, at random */
+    struct waits waits;
     struct heard heard[HEARD_COUNT];
     uint64_t clock[CLUSTER_GROUPS_MAX]; /* the latest that was applied */
     void *row[ROW_KINDS];

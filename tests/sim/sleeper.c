@@ -47,6 +47,8 @@ static struct sim_node *choose(struct sleeper *z)
     struct sim_node *n = &c->nodes[rng_below(&z->rng, c->o.nodes)];
     bool leader = rng_below(&z->rng, 2);
 
+    if (waits_are_bounded(&z->of->waits))
+        return waits_node(&z->of->waits, z->place);
     for (unsigned i = 0; leader && i < c->o.nodes; i++)
         if (is_reached(c, &c->nodes[i]) && reign_of(z, &c->nodes[i]).term)
             n = &c->nodes[i];
@@ -94,7 +96,9 @@ void sleeper_ask(struct sleeper *z)
     z->state = SLEEPER_ASKED;
     z->reign = reign_of(z, z->door);
     send(z, &z->await, ++z->request,
-         rng_below(&z->rng, 8) ? NEVER_MS : 1 + rng_below(&z->rng, SHORT_MS));
+         waits_are_bounded(&z->of->waits) || rng_below(&z->rng, 8)
+             ? NEVER_MS
+             : 1 + rng_below(&z->rng, SHORT_MS));
 }
 
 void sleeper_over(struct sleeper *z)

@@ -12,7 +12,8 @@
  * losses in all seeds (faults.h); NAME SEED moves if nodes and replicas have to
  * come and go in all of them, NAME SEED slots if slots do, too, NAME SEED
  * regroup if groups do as well, NAME SEED types if it takes collections, NAME
- * SEED across if it takes transactions across groups; or NAME PROGRAM TEST if
+ * SEED across if it takes transactions across groups, NAME SEED ROW if it
+ * breaks a bound of that row of service.c; or NAME PROGRAM TEST if
  * only a unit test can show it (unit_row.h); # begins a comment. --only NAME
  * takes one bug, --max N tries fewer seeds, --jobs N runs so many at once,
  * --quiet is silent about what the first seed found. Ends with 1 if a bug was
@@ -25,6 +26,7 @@
 
 #include "tests/sim/attempt.h"
 #include "tests/sim/planted.h"
+#include "tests/sim/service.h"
 #include "tests/sim/unit_row.h"
 
 /* The rarest bugs show in one of some hundred seeds. */
@@ -40,6 +42,7 @@ struct row {
     uint64_t first, found;                          /* seeds */
     uint64_t losses;                                /* course.losses */
     enum wanders wanders;
+    const struct service_row *service;
     unsigned started, ended, max, running;
     enum row_state state;
     char text[700]; /* how it was found */
@@ -128,7 +131,8 @@ static bool read_row(const char *line, struct row *r)
                  : !strcmp(loss, "across")  ? WANDER_ACROSS
                  : !strcmp(loss, "address") ? WANDER_ADDRESSES
                                             : WANDER_SOME;
-    return n == 2 || r->losses || r->wanders;
+    r->service = service_find(loss, r->first);
+    return n == 2 || r->losses || r->wanders || r->service;
 }
 
 static unsigned read_rows(const struct asked *a, struct row *rows)
@@ -166,7 +170,8 @@ static void start(struct flight *f, struct row *r)
                                                    .seconds = 60};
     bool checking = r->state == CHECKING;
     uint64_t seed = checking ? r->found : r->first + r->started++;
-    struct course x = course_wandering(seed, r->wanders);
+    struct course x = r->service ? service_course(r->service, seed)
+                                 : course_wandering(seed, r->wanders);
 
     x.losses = r->losses;
     if (!planted_set(checking ? "" : r->name)) {

@@ -1,0 +1,64 @@
+/* waits.h - how long the clients of a service trial (service.h) wait.
+ *
+ * Such a client stays at one healthy node. It never gives up on an attempt, so
+ * only its node can free a request that was forwarded to a failed leader. It
+ * repeats a refused request after WAITS_RETRY_MS. A wait runs from the first
+ * attempt to the result. It counts for the phase with the highest bound among
+ * those that it overlaps. */
+#ifndef TESTS_SIM_WAITS_H
+#define TESTS_SIM_WAITS_H
+
+#include "tests/sim/cluster.h"
+
+enum {
+    WAITS_RETRY_MS = 10,
+    WAITS_ATTEMPT_MS = 25000, /* beyond every bound */
+};
+
+enum wait_kind {
+    WAIT_READ,
+    WAIT_WRITE,
+    WAIT_TRANSACTION, /* across groups */
+    WAIT_POP,         /* from an acknowledged push until the sleeper wakes */
+    WAIT_WATCH,       /* from a change until its event */
+    WAIT_KINDS,
+};
+
+enum wait_phase {
+    PHASE_BEFORE,
+    PHASE_FAILING,
+    PHASE_ADAPTED,
+    PHASE_HEALED,
+    PHASES,
+};
+
+struct waits {
+    struct sim_node *healthy[CLUSTER_NODES_MAX];
+    unsigned n_healthy; /* 0: this is no service trial */
+    uint64_t resumed;   /* clients were idle until then */
+    enum wait_phase current;
+    struct {
+        uint64_t began, bound_ms, longest_ms;
+    } phase[PHASES];
+    unsigned count[WAIT_KINDS]; /* in the current phase */
+};
+
+static inline bool waits_are_bounded(const struct waits *w)
+{
+    return w->n_healthy > 0;
+}
+
+/* The node of the client with this number. */
+struct sim_node *waits_node(const struct waits *w, unsigned client);
+/* Begin the next phase. */
+void waits_enter(struct waits *w, struct cluster *c, enum wait_phase phase,
+                 uint64_t bound_ms);
+/* A client has waited from `began` until now. Fails the trial if that is too
+ * long. Does nothing outside service trials. */
+void waits_note(struct waits *w, struct cluster *c, enum wait_kind kind,
+                unsigned client, uint64_t began);
+/* Fail unless the current phase has had a wait of this kind. */
+void waits_require(const struct waits *w, struct cluster *c,
+                   enum wait_kind kind);
+
+#endif
