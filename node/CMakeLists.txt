@@ -40,7 +40,8 @@ add_library(coat_shell STATIC
   shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
   shell/store/reopen.c shell/store/scans.c shell/store/stores.c
   shell/store/verify.c shell/store/view_job.c shell/store/worker_reads.c
-  shell/wal/disk.c shell/wal/group_commit.c shell/wal/log_trim.c
+  shell/wal/disk.c shell/wal/disk_probe.c
+  shell/wal/group_commit.c shell/wal/log_trim.c
   shell/wal/logread.c shell/wal/walfiles.c shell/wal/walopen.c)
 target_link_libraries(coat_shell PUBLIC coat_script coat_secret coat_core
   coat_store coat_rpc coat_proto resolv) # resolv: base64, for the frontends

@@ -70,7 +70,8 @@ void node_save_map(struct node *n, const struct cluster_map *map)
         return;
     }
     /* The file is for cold starts; the truth is in the meta group. */
-    n->map_unsaved = datadir_save_map(&n->dir, map) != STATUS_OK;
+    n->map_unsaved = disk_is_stalled(n->disk) ||
+                     datadir_save_map(&n->dir, map) != STATUS_OK;
     if (n->map_unsaved) {
         log_error("map_not_saved", "epoch=%" PRIu64, map->epoch);
         map_free(n->dir.map);
@@ -157,6 +158,18 @@ static bool disk_low(struct node *n)
     return n->disk_free < least + n->disk_needs;
 }
 
+/* The CPU time that this thread has used since the last call. */
+static duration cpu_since_last(void)
+{
+    static _Thread_local uint64_t total_ms;
+    uint64_t before_ms = total_ms;
+    struct timespec t;
+
+    if (!clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t))
+        total_ms = (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+    return MS(total_ms - before_ms);
+}
+
 static void on_tick(uv_timer_t *t)
 {
     struct node *n = t->data;
@@ -183,6 +196,9 @@ static void on_tick(uv_timer_t *t)
     if (disk_syncs(n->disk))
         e.disk.write_age =
             MS(wal_oldest_age(n->journal.wal, node_now_us()) / 1000);
+    e.disk.sync_us = disk_sync_us(n->disk);
+    e.disk.sync_age = MS(disk_sync_age_ms(n->disk));
+    e.disk.loop_cpu = cpu_since_last();
     e.disk.nearly_full = n->disk_low || !wal_accepts_entries(n->journal.wal);
     e.disk.short_of_space = n->disk_short;
     e.disk.free_bytes = n->disk_free + damaged_data_bytes(n);

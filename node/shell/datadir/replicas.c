@@ -512,7 +512,7 @@ void replicas_tick(struct node *n)
     struct replicas *r = n->replicas;
 
     if (!r || n->loops[0].ticks % AGAIN_TICKS ||
-        !(r->again || n->map_unsaved))
+        !(r->again || n->map_unsaved) || disk_is_stalled(n->disk))
         return;
     if (n->map_unsaved)
         n->map_unsaved = datadir_save_map(&n->dir, n->dir.map) != STATUS_OK;

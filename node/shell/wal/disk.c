@@ -26,6 +26,7 @@
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/snapshot/installs.h"
+#include "node/shell/wal/disk_probe.h"
 #include "node/shell/wal/group_commit.h"
 #include "node/shell/wal/walfiles.h"
 #include "node/store/rocks/patient.h"
@@ -38,6 +39,9 @@ enum { PATH_SIZE = 4300, LETTERS_MAX = 16 };
 enum { INLINE_US_MAX = 1000, SLOW_US = 100000, SLOW_TOLD_MS = 60000 };
 
 enum { OPEN_AGAIN_US = 10000 };
+
+/* The time of a larger write shows the load rather than the disk's health. */
+enum { SMALL_WRITE_BYTES = 64 * 1024 };
 
 enum {
     FILL_PIECE_BYTES = 256 * 1024,
@@ -63,6 +67,8 @@ struct disk {
     int fd;
     struct write_job job;
     bool writing; /* on the thread */
+    instant writing_since;
+    struct disk_probe *probe;
     atomic_uint_fast64_t position; /* in bytes of all segments; 0: unknown */
     double sync_us; /* how long syncs take, smoothed */
     uint64_t syncs;
@@ -206,6 +212,8 @@ static void written(struct node *n, const struct write_job *j)
 
     d->syncs++;
     tell_slow(d, j);
+    if (j->size <= SMALL_WRITE_BYTES)
+        disk_probe_record(d->probe, j->took_us);
     latency_buckets_add(&n->loops[0].meter.sync, (uint32_t)j->took_us);
     e.now = node_now();
     meter_synced(&n->recent_syncs, e.now, j->took_us);
@@ -255,6 +263,7 @@ struct disk *disk_new(struct node *n)
     if (uv_thread_create(&d->thread, disk_thread, d))
         node_die("disk_thread", "cannot start");
     d->thread_runs = true;
+    d->probe = disk_probe_new(n->dir.path);
     return d;
 }
 
@@ -269,10 +278,24 @@ uint64_t disk_spares(const struct disk *d, uint64_t most)
                              (uint64_t)d->sync_us);
 }
 
+uint32_t disk_sync_us(const struct disk *d)
+{
+    return disk_probe_last_us(d->probe);
+}
+
+uint64_t disk_sync_age_ms(const struct disk *d)
+{
+    uint64_t ms = disk_probe_age_us(d->probe) / 1000;
+
+    if (!d->writing || d->job.size > SMALL_WRITE_BYTES)
+        return ms;
+    return MAX_OF(ms, instant_since(node_now(), d->writing_since).ms);
+}
+
 static bool inline_now(const struct disk *d, uint32_t size)
 {
     return d->n->n_loops == 1 && d->sync_us < INLINE_US_MAX &&
-           size <= 256 * 1024;
+           size <= 256 * 1024 && !disk_probe_age_us(d->probe);
 }
 
 bool disk_gathers(struct node *n)
@@ -324,6 +347,7 @@ static bool start_write(struct node *n, const struct wal_effect *e)
         return true;
     }
     d->writing = true;
+    d->writing_since = node_now();
     if (mailbox_post(d->to_thread, &d->job.letter) != STATUS_OK)
         node_die("disk_mailbox", "full");
     return false;
@@ -684,6 +708,7 @@ void disk_stop(struct node *n)
     if (d->thread_runs)
         uv_thread_join(&d->thread);
     d->thread_runs = false;
+    disk_probe_free(d->probe);
     mailbox_free(d->to_thread); /* the thread has taken all of it */
     d->to_thread = NULL;
     if (d->fd >= 0)

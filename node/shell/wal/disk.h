@@ -43,6 +43,14 @@ enum disk_pace disk_pace(const struct node *n, uint64_t segment,
                          uint32_t left);
 void disk_stop(struct node *n);
 uint64_t disk_syncs(const struct disk *d);
+/* The duration of the last small sync, and the age of the one in flight. */
+uint32_t disk_sync_us(const struct disk *d);
+uint64_t disk_sync_age_ms(const struct disk *d);
+/* Would a loop that wrote a file now probably block for seconds? */
+static inline bool disk_is_stalled(const struct disk *d)
+{
+    return disk_sync_age_ms(d) > 2000;
+}
 /* Of `most` bytes a second that something else wants of the disk, those that
  * leave the log its speed; see rate_limit_beside(). */
 uint64_t disk_spares(const struct disk *d, uint64_t most);

@@ -1,0 +1,24 @@
+/* disk_probe.h - times the disk's small syncs, also while the log is idle.
+ *
+ * After a second in which the log has finished no small sync, a thread rewrites
+ * and syncs one block of an unlinked file. Errors are left to the log. */
+#ifndef NODE_SHELL_WAL_DISK_PROBE_H
+#define NODE_SHELL_WAL_DISK_PROBE_H
+
+#include <stdint.h>
+
+struct disk_probe;
+
+/* Probe the disk of the folder `dir`, which is borrowed until the free. */
+struct disk_probe *disk_probe_new(const char *dir);
+/* Waits for a sync that is in flight. */
+void disk_probe_free(struct disk_probe *p);
+
+/* The log has finished a small sync in `us`. */
+void disk_probe_record(struct disk_probe *p, uint64_t us);
+/* The duration of the last small sync; at least 1. */
+uint32_t disk_probe_last_us(const struct disk_probe *p);
+/* The age of the probe's own sync; 0: none is in flight. */
+uint64_t disk_probe_age_us(const struct disk_probe *p);
+
+#endif
