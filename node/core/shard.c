@@ -325,7 +325,6 @@ static void slow_ticks(struct shard *s, struct effects *fx)
         s->next_sweep = instant_add(s->now, MS(SWEEP_EVERY_MS));
         if (instant_reached(s->now, s->earliest))
             requests_sweep(s, fx);
-        requests_follow(s, fx);
         backlog_expire(&s->backlog, s->now);
         chores(s, fx);
         if (s->stopping && !s->stopped)
@@ -354,6 +353,7 @@ static void apply_on(struct shard *s, struct effects *fx)
 static void on_suspicion(struct shard *s)
 {
     s->next_deadline = s->next_sweep = s->now;
+    blocked_peers_changed(s);
 }
 
 static void turn(struct shard *s, struct effects *fx)
@@ -381,6 +381,7 @@ static void turn(struct shard *s, struct effects *fx)
     verify_turn(s, fx);
     mover_turn(s, fx);
     users_turn(s, fx);
+    requests_follow(s, fx);
     requests_turn(s, fx);
     wait_script_turn(s, fx);
     wait_slot_turn(s, fx);
@@ -432,6 +433,8 @@ instant shard_wake_at(const struct shard *s)
     t = instant_min(t, coordinator_wake_at(s));
     t = instant_min(t, s->next_resolve);
     t = instant_min(t, s->next_update);
+    if (s->forwards.count)
+        t = instant_min(t, s->next_follow);
     /* Sweeping is coarse; it must not wake an idle node for nothing. */
     if (s->earliest.ms != UINT64_MAX || s->stopping)
         t = instant_min(t, s->next_sweep);

@@ -133,6 +133,9 @@ struct slice shard_access(const struct shard *s);
 void shard_access_restore(struct shard *s, struct slice document);
 /* The node that leads `group` as far as is known; 0: unknown. */
 uint32_t shard_leader_node(const struct shard *s, uint32_t group);
+/* Grows when a group has a new leader, and when requests that waited for the
+ * former one have been released. Failed requests are then worth retrying. */
+uint32_t shard_leader_changes(const struct shard *s);
 /* Does a replica of this shard lead it? One that was deposed is still named
  * above until another is known: each group has a node that answers for it. */
 bool shard_leads(const struct shard *s, uint32_t group);

@@ -40,10 +40,34 @@ void shard_hint(struct shard *s, uint32_t group, uint32_t node, uint64_t term)
 {
     int place = shard_place_of(s, group);
 
-    if (place != NO_PLACE && term >= s->hints[place].term) {
-        s->hints[place].node = node;
-        s->hints[place].term = term;
-    }
+    if (place != NO_PLACE && term >= s->hints[place].term)
+        shard_hint_set(s, place, node, term);
+}
+
+void shard_hint_set(struct shard *s, int place, uint32_t node, uint64_t term)
+{
+    struct leader_hint *h = &s->hints[place];
+
+    if (h->node == node && h->term == term)
+        return;
+    /* Nodes may redirect to each other, so only a new term prompts retries. */
+    s->leader_changes += h->term != term;
+    s->next_follow = h->changed = s->now;
+    h->node = node;
+    h->term = term;
+}
+
+duration shard_leader_age(const struct shard *s, uint32_t group)
+{
+    int place = shard_place_of(s, group);
+
+    return place == NO_PLACE ? MS(UINT64_MAX)
+                             : instant_since(s->now, s->hints[place].changed);
+}
+
+uint32_t shard_leader_changes(const struct shard *s)
+{
+    return s->leader_changes;
 }
 
 void shard_hints_follow(struct shard *s, const struct cluster_map *before)

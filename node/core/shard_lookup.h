@@ -23,6 +23,10 @@ enum { NO_PLACE = -1 };
 int shard_place_of(const struct shard *s, uint32_t group);
 /* `node` leads the group, as was heard of `term`; an earlier one is no news. */
 void shard_hint(struct shard *s, uint32_t group, uint32_t node, uint64_t term);
+/* As shard_hint(), whatever the term. `node` is 0 if the leader is unknown. */
+void shard_hint_set(struct shard *s, int place, uint32_t node, uint64_t term);
+/* The time since the group's leader last changed, as far as is known. */
+duration shard_leader_age(const struct shard *s, uint32_t group);
 /* The map has other groups than `before`: each keeps its hint. */
 void shard_hints_follow(struct shard *s, const struct cluster_map *before);
 

@@ -22,6 +22,7 @@ enum { NEAR_GROUPS = 2048 };
 struct leader_hint {
     uint32_t node; /* who led it last */
     uint64_t term;
+    instant changed; /* when either of those last changed */
     uint64_t knows; /* it has all changes of keyspaces up to this epoch */
 };
 
@@ -64,7 +65,9 @@ struct shard {
     unsigned scans;            /* of OP_SCAN among the reads that are out */
     unsigned scans_passed_on;
     unsigned awaits_passed_on;
-    instant next_follow;       /* of those: is their leader another? */
+    instant next_follow;       /* requests_follow() */
+    uint32_t leader_changes;   /* shard_leader_changes(), ... */
+    uint32_t changes_followed; /* ... as the last turn saw it */
     struct forwards forwards;
     struct chains chains;      /* of writes among them */
     uint64_t free_bytes;       /* for further replicas; UINT64_MAX: unknown */

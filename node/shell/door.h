@@ -58,6 +58,8 @@ struct door {
     bool (*mail)(struct loop *l, uint32_t node, struct slice bytes);
     /* EFFECT_PUBLISH, on the group's loop. May be NULL. */
     void (*publish)(struct loop *l, const struct effect *e);
+    /* Retry failed requests now: shard_leader_changes(). May be NULL. */
+    void (*leaders_changed)(struct loop *l);
     /* Once a turn: carry out held reads there is room for now. */
     void (*turn)(struct loop *l);
     /* After the turn's output left: is there room for more at once? */

@@ -112,8 +112,19 @@ void doors_reading(struct loop *l, struct origin from, bool begins)
         d->reading(l, from, begins);
 }
 
+static void report_leader_changes(struct loop *l)
+{
+    if (!l->shard || l->leader_changes == shard_leader_changes(l->shard))
+        return;
+    l->leader_changes = shard_leader_changes(l->shard);
+    for (unsigned i = 0; i < l->node->o.n_doors; i++)
+        if (l->node->o.doors[i]->leaders_changed)
+            l->node->o.doors[i]->leaders_changed(l);
+}
+
 void doors_turn(struct loop *l)
 {
+    report_leader_changes(l);
     for (unsigned i = 0; i < l->node->o.n_doors; i++)
         l->node->o.doors[i]->turn(l);
     if (l->closing)

@@ -69,6 +69,7 @@ struct loop {
     struct turns turns;
     uv_timer_t tick;              /* every 100 ms */
     unsigned ticks;
+    uint32_t leader_changes;      /* as last reported to the doors */
     unsigned statuses;            /* being asked for by its clients */
     bool closing, answered;       /* the doors begin nothing; owe nothing */
     struct keyspace_meter keyspace_meter;

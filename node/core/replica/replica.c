@@ -282,8 +282,9 @@ static void on_role(struct shard *s, struct replica *r,
         s->events->deposed(s, r, fx);
     }
     if (r->leader && place != NO_PLACE) {
-        s->hints[place].node = replica_leader_node(s, r);
-        s->hints[place].term = r->term;
+        shard_hint_set(s, place, replica_leader_node(s, r), r->term);
+        s->leader_changes++; /* even if gossip came first: we route by `r` */
+        s->next_follow = s->now;
     }
     shard_mark(s, r);
 }

@@ -20,7 +20,6 @@
 enum {
     SWEEP_MS = 100,   /* between two looks at all deadlines */
     AGAIN_MS = 10,    /* there was no room for a read */
-    SILENT_MS = 2000, /* four gossips are missing */
     TOLD_TURN_BYTES = 4 << 20, /* of key events; the rest wait a turn */
 };
 
@@ -436,13 +435,17 @@ void blocked_changed(struct shard *s, const struct replica *r,
  * of a dead node's clients would hold up the others for a second. */
 static bool is_heard(struct shard *s, const struct wait *w)
 {
-    const struct peer *p;
+    struct peer *p;
 
     if (!(w->from.conn & ORIGIN_PEER))
         return true;
     p = peers_of_origin(s, w->from.conn);
-    return p && p->up[CHANNEL_BULK] && w->from.conn == peers_origin(p) &&
-           instant_since(s->now, p->heard).ms < SILENT_MS;
+    if (detector_suspects(p) || !p->up[CHANNEL_BULK] ||
+        w->from.conn != peers_origin(p))
+        return false;
+    if (p->node != s->o.node)
+        detector_watch(s, p); /* for blocked_peers_changed() */
+    return true;
 }
 
 /* Unlike other waits, those of consumer groups end if the stream is gone. */
@@ -591,6 +594,15 @@ void blocked_deposed(struct shard *s, const struct replica *r,
         if (!PLANTED(WAITER_FORGOTTEN))
             refuse(s, w, STATUS_NOT_LEADER, fx);
         drop(s->blocked, w);
+    }
+}
+
+void blocked_peers_changed(struct shard *s)
+{
+    for (struct wait *w = LIST_FIRST(&s->blocked->all), *next; w; w = next) {
+        next = LIST_NEXT(w, in_all);
+        if (w->woken && !is_heard(s, w))
+            drop(s->blocked, w);
     }
 }
 

@@ -65,6 +65,8 @@ void blocked_deposed(struct shard *s, const struct replica *r,
  * waits for their keys is told. */
 void blocked_applied(struct shard *s, struct effects *fx);
 void blocked_review(struct shard *s, struct effects *fx);
+/* A peer may be suspected now: what its clients have claimed goes to others. */
+void blocked_peers_changed(struct shard *s);
 
 /* The turn ends: look at what has changed, end what is late. */
 void blocked_turn(struct shard *s, struct effects *fx);

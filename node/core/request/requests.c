@@ -26,6 +26,7 @@
 #include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
+#include "node/core/txn/participant.h"
 #include "node/core/watch/watches.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
@@ -35,7 +36,10 @@
 #include "proto/op/round.h"
 #include "proto/slot.h"
 
-enum { FOLLOW_EVERY_MS = 200 };
+enum {
+    FOLLOW_EVERY_MS = 200,
+    FOLLOW_SOON_MS = 10, /* while a former leader owes replies */
+};
 
 /* ---- to its group ---- */
 
@@ -468,8 +472,9 @@ bool requests_forward_reply(struct shard *s, struct peer *p,
     if (r.status == STATUS_NO_KEYSPACE && w.group)
         r.status = replies_no_keyspace(s, w.from.conn, w.keyspace);
     if (r.status == STATUS_NOT_LEADER && place != NO_PLACE &&
-        r.hint_group == w.group)
-        s->hints[place].node = r.hint_node;
+        r.hint_group == w.group && /* unless its successor is known already */
+        (!s->hints[place].node || s->hints[place].node == w.node))
+        shard_hint_set(s, place, r.hint_node, s->hints[place].term);
     if (w.group && w.op != OP_LOCK && w.op != OP_COMMIT) /* of no slot */
         slot_hints_heard(s, &w,
                          r.status == STATUS_MOVED && r.hint_group == w.group
@@ -523,33 +528,70 @@ void requests_sweep(struct shard *s, struct effects *fx)
     s->earliest = next;
 }
 
-static bool follows(const struct shard *s, const struct forwarded *w)
-{
-    uint32_t leader;
+/* ---- leader changes ---- */
 
-    if (!w->used ||
-        (w->op != OP_AWAIT &&
-         (!operation_is(w->op, KIND_UNORDERED) || w->from.conn != ORIGIN_SELF)))
-        return false;
-    leader = shard_leader_node(s, w->group);
+/* Waits, parts and a coordinator's requests can be repeated at any time. */
+static bool is_repeatable(const struct forwarded *w)
+{
+    return w->op == OP_AWAIT ||
+           (operation_is(w->op, KIND_UNORDERED) && w->from.conn == ORIGIN_SELF);
+}
+
+static bool went_to_former_leader(const struct shard *s,
+                                  const struct forwarded *w)
+{
+    uint32_t leader = shard_leader_node(s, w->group);
+
     return leader != w->node && (leader || w->op == OP_AWAIT);
+}
+
+/* After an orderly transfer, the former leader reports each outcome. This must
+ * not depend on the request: a connection's writes are released together. */
+static bool may_still_reply(const struct shard *s, uint32_t node,
+                            uint32_t group)
+{
+    const struct peer *p = peers_with(s, node, group);
+    uint64_t silent_ms = 2 * s->o.heartbeat.ms;
+
+    if (detector_suspects(p) ||
+        shard_leader_age(s, group).ms >= 2 * s->o.election.ms)
+        return false;
+    if (node == s->o.node)
+        return true;
+    /* A node whose disk hangs stops only its pulses. */
+    if (shard_find(s, group) && p->pulses.since.ms &&
+        instant_since(s->now, p->pulses.last).ms >= silent_ms)
+        return false;
+    return detector_silence(s, p).ms < silent_ms;
 }
 
 void requests_follow(struct shard *s, struct effects *fx)
 {
     struct answering a = {s, NULL, fx};
 
-    if ((!s->awaits_passed_on && !large_write_count(s) &&
-         !coordinator_is_busy(s)) ||
-        !instant_reached(s->now, s->next_follow))
+    if (!instant_reached(s->now, s->next_follow))
         return;
     s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));
-    for (uint32_t at = 0; at < s->forwards.n; at++) {
+    for (uint32_t at = 0; s->forwards.count && at < s->forwards.n; at++) {
         struct forwarded w = s->forwards.v[at];
-        if (follows(s, &w) &&
-            forwards_take(&s->forwards, (uint64_t)w.generation << 32 | at, &w))
-            answer_forwarded(&a, &w, STATUS_NOT_LEADER);
+        if (!w.used || !went_to_former_leader(s, &w))
+            continue;
+        if (!is_repeatable(&w) && may_still_reply(s, w.node, w.group)) {
+            s->next_follow = instant_add(s->now, MS(FOLLOW_SOON_MS));
+            continue;
+        }
+        forwards_take(&s->forwards, (uint64_t)w.generation << 32 | at, &w);
+        answer_forwarded(&a, &w,
+                         is_repeatable(&w)          ? STATUS_NOT_LEADER
+                         : operation_is_write(w.op) ? STATUS_UNKNOWN
+                                                    : STATUS_UNAVAILABLE);
+        s->leader_changes += !is_repeatable(&w);
     }
+    if (s->changes_followed == s->leader_changes)
+        return;
+    s->changes_followed = s->leader_changes;
+    coordinator_leaders_changed(s);
+    participant_leaders_changed(s);
 }
 
 /* ---- the shard's own ---- */

@@ -63,8 +63,8 @@ void requests_meta(struct shard *s, const struct operation *o,
 
 /* Answer all who are past their deadline. */
 void requests_sweep(struct shard *s, struct effects *fx);
-/* Answer the waits (blocked.h), and the shard's own parts (large_write.h), that
- * were passed on to a node that leads no more: it may be silent for ever. */
+/* Once a turn: answer what was forwarded to a former leader that is silent, as
+ * if its connection had closed, and let transactions resume at the new one. */
 void requests_follow(struct shard *s, struct effects *fx);
 /* Answer what was passed on to this node: its bulk connection ended. */
 void requests_node_down(struct shard *s, uint32_t node, struct effects *fx);

@@ -472,6 +472,14 @@ void coordinator_look(struct shard *s)
         coordinator_wake(s, 0);
 }
 
+void coordinator_leaders_changed(struct shard *s)
+{
+    for (struct coordinator *c = s->coordinators->first; c; c = c->next)
+        for (unsigned i = 0; i < c->n_partners; i++)
+            c->partners[i].again = s->now;
+    coordinator_look(s);
+}
+
 bool coordinator_is_busy(const struct shard *s)
 {
     return s->coordinators->first;

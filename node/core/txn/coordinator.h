@@ -62,6 +62,8 @@ void coordinator_purged(struct shard *s, uint32_t group);
 
 /* A role has changed, or slots have moved. */
 void coordinator_look(struct shard *s);
+/* Some group has a new leader: resend failed COMMITs now. */
+void coordinator_leaders_changed(struct shard *s);
 
 /* Is there any? */
 bool coordinator_is_busy(const struct shard *s);

@@ -16,7 +16,7 @@
 #include "proto/op/absence.h"
 #include "proto/slot.h"
 
-enum { RESOLVE_EVERY_MS = 250 };
+enum { RESOLVE_EVERY_MS = 250, RESOLVE_SOON_MS = 10 };
 
 struct pending_lock {
     uint32_t keyspace;
@@ -374,6 +374,16 @@ bool participant_keeps(struct replica *r, struct read *x)
 
 /* ---- locks that stay ---- */
 
+/* `usual_ms`, unless the lock may be that of a coordinator just replaced. */
+static duration resolve_delay(const struct shard *s, const struct lock *k,
+                              uint64_t usual_ms)
+{
+    uint32_t group = slot_hints_group(s, round_slot(k->keyspace));
+
+    return MS(shard_leader_age(s, group).ms < RESOLVE_AFTER_MS ? RESOLVE_SOON_MS
+                                                               : usual_ms);
+}
+
 static void watch_locks(struct shard *s, struct replica *r)
 {
     for (unsigned i = 0; i < r->machine.locks.n; i++) {
@@ -381,8 +391,9 @@ static void watch_locks(struct shard *s, struct replica *r)
         if (k->round.number && !k->seen.ms)
             k->seen = instant_add(s->now, MS(!s->now.ms));
         if (k->round.number && r->role == GROUP_LEADER)
-            shard_wake_by(&s->next_resolve,
-                          instant_add(s->now, MS(RESOLVE_EVERY_MS)));
+            shard_wake_by(
+                &s->next_resolve,
+                instant_add(s->now, resolve_delay(s, k, RESOLVE_EVERY_MS)));
     }
 }
 
@@ -406,6 +417,12 @@ void participant_applied(struct shard *s, struct replica *r, struct effects *fx)
 void participant_role(struct shard *s, struct replica *r)
 {
     watch_locks(s, r);
+}
+
+void participant_leaders_changed(struct shard *s)
+{
+    if (s->next_resolve.ms != INSTANT_NEVER.ms)
+        s->next_resolve = s->now;
 }
 
 static void ask_to_resolve(struct shard *s, uint32_t group,
@@ -439,7 +456,8 @@ void participant_turn(struct shard *s, struct effects *fx)
         for (unsigned n = 0; n < r->machine.locks.n; n++) {
             const struct lock *k = &r->machine.locks.v[n];
             if (k->round.number &&
-                instant_since(s->now, k->seen).ms >= RESOLVE_AFTER_MS)
+                instant_since(s->now, k->seen).ms >=
+                    resolve_delay(s, k, RESOLVE_AFTER_MS).ms)
                 ask_to_resolve(s, r->group, k, fx);
         }
     }

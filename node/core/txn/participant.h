@@ -11,7 +11,8 @@
  * applied, before the next PREPARE can be proposed, so neither starves.
  *
  * Locks that stay for RESOLVE_AFTER_MS may have lost their coordinator. The
- * leader then asks the present one to finish their round, until it has. */
+ * leader then asks the present one to finish their round, until it has. It
+ * asks almost at once if the coordinator's group has just changed leaders. */
 #ifndef NODE_CORE_TXN_PARTICIPANT_H
 #define NODE_CORE_TXN_PARTICIPANT_H
 
@@ -55,6 +56,8 @@ bool participant_keeps(struct replica *r, struct read *x);
 void participant_applied(struct shard *s, struct replica *r,
                          struct effects *fx);
 void participant_role(struct shard *s, struct replica *r);
+/* Some group has a new leader, perhaps that of a coordinator. */
+void participant_leaders_changed(struct shard *s);
 
 void participant_turn(struct shard *s, struct effects *fx);
 

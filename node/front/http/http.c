@@ -410,6 +410,7 @@ const struct door http_door = {
     .reply = submissions_reply,
     .turn = turn,
     .wants_turn = wants_turn,
+    .leaders_changed = submissions_tick,
     .tick = tick,
     .stop = stop,
     .owes = owes,

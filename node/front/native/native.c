@@ -572,6 +572,7 @@ const struct door native_door = {
     .mail = relay_on_mail,
     .turn = turn,
     .wants_turn = native_wants_turn,
+    .leaders_changed = relay_tick,
     .tick = tick,
     .stop = stop,
     .owes = owes,

@@ -668,6 +668,7 @@ const struct door redis_door = {
     .publish = redis_eval_publish,
     .turn = turn,
     .wants_turn = wants_turn,
+    .leaders_changed = redis_leaders_changed,
     .tick = tick,
     .stop = stop,
     .owes = owes,

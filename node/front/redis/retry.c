@@ -20,6 +20,7 @@
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pieces.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/op/round.h"
@@ -29,7 +30,7 @@ enum {
     RETRY_MS = 5000,
     RETRY_EVERY_MS = 50,
     IN_VAIN_MS = 1000,        /* a later command is a new try, with its time */
-    ATTEMPT_MS = 5000,        /* a silent leader is waited for so long */
+    ATTEMPT_MS = 5000,        /* for a silent leader without a successor */
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
     EXTENDED_MAX_MS = 600000, /* the long transaction may be its own */
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
@@ -410,6 +411,17 @@ void redis_retry_soon(struct redis *d)
 {
     if (!TAILQ_EMPTY(&d->retrying))
         uv_timer_start(&d->retry, redis_on_retry, 0, 0);
+}
+
+void redis_leaders_changed(struct loop *l)
+{
+    struct redis *d = redis_of(l);
+
+    redis_retry_soon(d);
+    redis_block_retry(d);
+    redis_tracking_retry(d);
+    redis_notify_tick(d);
+    redis_broadcast_tick(d);
 }
 
 /* ---- what comes back ---- */

@@ -69,4 +69,7 @@ bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o);
 void redis_void_answered(struct redis *d, uint64_t at,
                          const struct operation_reply *r);
 
+/* Callback of struct door. */
+void redis_leaders_changed(struct loop *l);
+
 #endif

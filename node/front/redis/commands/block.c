@@ -558,6 +558,22 @@ void redis_block_turn(struct redis *d)
     }
 }
 
+void redis_block_retry(struct redis *d)
+{
+    instant now = node_now();
+
+    for (uint32_t i = 0; d->blocked && i < d->n_clients; i++) {
+        struct redis_block *b = d->clients[i]->block;
+        if (!b || b->phase != PHASE_WAITING)
+            continue;
+        for (struct block_key *k = b->keys; k < b->keys + b->plan.n; k++)
+            if (k->state == WAIT_UNASKED) {
+                k->again = now;
+                put_in_line(b);
+            }
+    }
+}
+
 /* Nothing is read of a client whose next command waits, not its end either. */
 void redis_block_tick(struct redis *d)
 {

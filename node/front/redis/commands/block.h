@@ -40,6 +40,8 @@ bool redis_block_end(struct redis_client *c, bool error);
 
 /* The reply to an OP_AWAIT. */
 void redis_block_answered(struct redis *d, const struct effect *e);
+/* Renew refused waits in the next turn. */
+void redis_block_retry(struct redis *d);
 void redis_block_turn(struct redis *d);
 void redis_block_tick(struct redis *d);
 

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/peer/detector.h"
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/info.h"
 #include "node/front/redis/commands/script.h"
@@ -264,6 +265,22 @@ static void begin_tour(struct loop *l, struct broadcast_job *x)
     run_tour(l, &x->post);
 }
 
+/* Is the node's answer worth waiting for? Only messages and INFO hurry. */
+static bool awaits(struct redis *d, const struct broadcast_job *x,
+                   uint32_t node, instant now)
+{
+    struct slow_peers *l = &d->everywhere->lateness;
+
+    if (slow_peers_owes(l, node, x->question.id, x->asked, now))
+        log_warn("messages_not_answered", "node=%u", node);
+    if (slow_peers_is_late(l, node))
+        return false;
+    return (x->question.kind != BROADCAST_MESSAGE_PUBLISH &&
+            x->question.kind != BROADCAST_MESSAGE_KEY_COUNTS) ||
+           !d->l->shard || !detector_suspects_node(d->l->shard, node) ||
+           !slow_peers_excuse(l, node, cost_of(x->bytes.size), x->asked);
+}
+
 static void send_to_others(struct redis *d, struct broadcast_job *x)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
@@ -274,7 +291,8 @@ static void send_to_others(struct redis *d, struct broadcast_job *x)
         uint32_t node = map->nodes[i].id;
         bool late = slow_peers_is_late(&d->everywhere->lateness, node);
         if (links_mail(n, node, DOOR_REDIS, buf_slice(&x->bytes),
-                       late ? LINK_LATE_BYTES : LINK_BYTES) && !late)
+                       late ? LINK_LATE_BYTES : LINK_BYTES) &&
+            awaits(d, x, node, x->asked))
             x->owing[x->n_owing++] = node;
     }
     redis_hurry(d);
@@ -424,11 +442,7 @@ void redis_broadcast_tick(struct redis *d)
         next = TAILQ_NEXT(x, in_open);
         for (unsigned i = x->n_owing; i-- > 0;) {
             uint32_t node = x->owing[i];
-            bool there = links_can_mail(n, node);
-            if (there &&
-                slow_peers_owes(l, node, x->question.id, x->asked, now))
-                log_warn("messages_not_answered", "node=%u", node);
-            if (!there || slow_peers_is_late(l, node))
+            if (!links_can_mail(n, node) || !awaits(d, x, node, now))
                 x->owing[i] = x->owing[--x->n_owing];
         }
         finish_if_whole(d, x);

@@ -52,13 +52,29 @@ static bool is_recent(instant t, instant now)
 bool slow_peers_owes(struct slow_peers *l, uint32_t node, uint64_t id,
                      instant asked, instant now)
 {
-    struct slow_peers_node *x = is_recent(asked, now) ? NULL
-                                                    : find_or_add(l, node);
+    unsigned i = place_of(l, node);
+    struct slow_peers_node *x;
 
+    if (i < l->n && l->v[i].excused_bytes)
+        asked = instant_min(asked, l->v[i].excused_at);
+    x = is_recent(asked, now) ? NULL : find_or_add(l, node);
     if (!x || x->late || (is_recent(x->at, now) && (int64_t)(id - x->id) > 0))
         return false;
     x->late = true;
     l->n_late++;
+    return true;
+}
+
+bool slow_peers_excuse(struct slow_peers *l, uint32_t node, size_t bytes,
+                       instant asked)
+{
+    struct slow_peers_node *x = find_or_add(l, node);
+
+    if (!x || x->excused_bytes + bytes > SLOW_PEERS_EXCUSED_BYTES)
+        return false;
+    if (!x->excused_bytes)
+        x->excused_at = asked;
+    x->excused_bytes += bytes;
     return true;
 }
 

@@ -5,23 +5,29 @@
  * queued, on a slow link or at a busy node. A reply to a later query does not
  * count, so every wait ends. A late node stays late until it answers any query.
  *
+ * A node that the failure detector suspects is excused before it is late, but
+ * only for a few messages, so that a short pause loses none.
+ *
  * Pure. Bounded by NODE_COUNT_MAX. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
 #define NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"
 #include "proto/limits.h"
 
-enum { SLOW_PEERS_ANSWER_MS = 1000 };
+enum { SLOW_PEERS_ANSWER_MS = 1000, SLOW_PEERS_EXCUSED_BYTES = 1 << 20 };
 
 struct slow_peers_node {
     uint32_t node;
     bool late;
     uint64_t id; /* of the last query that it answered, ... */
     instant at;  /* ... and when */
+    size_t excused_bytes; /* of queries since then, ... */
+    instant excused_at;   /* ... the first of which was asked then */
 };
 
 /* Zero-initialised: nobody is late. */
@@ -38,6 +44,9 @@ bool slow_peers_answered(struct slow_peers *l, uint32_t node, uint64_t id,
  * wrap. True: that has made it late now. */
 bool slow_peers_owes(struct slow_peers *l, uint32_t node, uint64_t id,
                      instant asked, instant now);
+/* It is suspected. True: do not wait for its answer to this query. */
+bool slow_peers_excuse(struct slow_peers *l, uint32_t node, size_t bytes,
+                       instant asked);
 /* Its connection has ended: it begins anew. The last of `v` takes its place. */
 void slow_peers_forget(struct slow_peers *l, uint32_t node);
 

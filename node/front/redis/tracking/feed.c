@@ -75,6 +75,15 @@ void feed_failed(struct feed_group *g, enum feed_request kind, instant now)
     g->ask_at[kind] = instant_add(now, MS(FEED_RETRY_MS));
 }
 
+void feed_retry(struct feed *f)
+{
+    for (unsigned i = 0; i < f->n; i++) {
+        struct feed_group *g = &f->groups[i];
+        g->ask_at[g->position == AWAIT_FROM_NOW ? FEED_PROBE : FEED_CHANGES] =
+            (instant){0};
+    }
+}
+
 static void check_target(struct feed_group *g)
 {
     if (!g->catching_up || g->position < g->target)

@@ -74,6 +74,8 @@ void feed_probed(struct feed *f, struct feed_group *g, uint64_t version);
 /* Copies the rows. */
 void feed_changed(struct feed *f, struct feed_group *g, uint64_t version,
                   const struct key_events *changes);
+/* End the pauses after failures that hold back changes. */
+void feed_retry(struct feed *f);
 
 /* The group's next change, borrowed until the next call. False: none yet. */
 bool feed_next(struct feed_group *g, struct key_event_row *out);

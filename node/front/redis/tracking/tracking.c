@@ -115,6 +115,12 @@ void redis_tracking_answered(struct redis *d, const struct effect *e)
     redis_hurry(d);
 }
 
+void redis_tracking_retry(struct redis *d)
+{
+    if (d->tracking)
+        feed_retry(&d->tracking->feed);
+}
+
 /* ---- invalidations ---- */
 
 /* Returns the steps that it took. */

@@ -42,6 +42,8 @@ void redis_tracking_rights_changed(struct redis_client *c);
 /* ---- tracking.c ---- */
 
 void redis_tracking_answered(struct redis *d, const struct effect *e);
+/* Repeat the feed's failed requests in the next turn. */
+void redis_tracking_retry(struct redis *d);
 void redis_tracking_turn(struct redis *d);
 /* Append the tracking_* lines of INFO's section Stats, or else Clients. */
 void redis_tracking_info(struct redis *d, bool stats, struct buf *out);

@@ -472,6 +472,23 @@ static void consumers_of_a_group_take_turns(void **state UNUSED)
     end();
 }
 
+/* Broken: each waiter of a silent node holds the element for a second. */
+static void claims_end_when_their_node_is_suspected(void **state UNUSED)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    for (unsigned i = 0; i < 3; i++)
+        waits_for(other, i, 10, 1);
+    waits_for(leader, 3, 20, 1);
+    trial_run(&t, CALM_MS);
+    other->paused_until = t.c.now + 2000;
+    send_call(leader, WAITS, "rpush", "a");
+    trial_run(&t, 400);
+    assert_true(waits[3].answers == 1 && waits[3].status == STATUS_OK);
+    trial_run(&t, 2000);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -486,6 +503,7 @@ int main(void)
         cmocka_unit_test(nobody_sleeps_beside_an_element_after_a_storm),
         cmocka_unit_test(now_is_behind_all_that_was_acknowledged),
         cmocka_unit_test(a_place_beyond_the_history_is_a_gap),
+        cmocka_unit_test(claims_end_when_their_node_is_suspected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -117,7 +117,18 @@ static void a_forwarded_request_is_not_forwarded_again(void **state)
     trial_release(&t);
 }
 
-/* The old leader may execute the first one when it wakes up, or refuse it. */
+static void transfer(struct sim_node *from, struct sim_node *to)
+{
+    struct replica *r = trial_replica(from, 1);
+
+    assert_int_equal(group_transfer(r->raft, cluster_clock(&t.c, from),
+                                    trial_replica(to, 1)->id,
+                                    &loop_of(from, 1)->shard->raft_fx),
+                     STATUS_OK);
+    cluster_carry(&t.c, from, r);
+}
+
+/* The old leader is alive, and will report the outcome of the first one. */
 static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
 {
     struct cluster_options o = trial_three();
@@ -130,9 +141,10 @@ static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
     old = trial_elect(&t, 1);
     via = trial_other(&t, old);
     t.clients.deadline_ms = 60000;
-    old->paused_until = t.c.now + 4000;
+    network_lag(&t.c, via->id - 1, old->id - 1, 250);
     first = trial_ask(&t, via, OP_SET, 0);
-    trial_run(&t, 3500);
+    transfer(old, &t.c.nodes[5 - old->id - via->id]);
+    trial_run(&t, 200);
     assert_ptr_not_equal(trial_leader(&t, 1), old);
     assert_int_equal(trial_past(&t, first)->state, PAST_PENDING);
     second = trial_ask(&t, via, OP_SET, 0);
@@ -142,6 +154,7 @@ static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
     assert_int_equal(trial_past(&t, get)->status, STATUS_NOT_LEADER);
     trial_run(&t, 5000);
     assert_int_equal(trial_past(&t, first)->state, PAST_ANSWERED);
+    assert_int_equal(trial_past(&t, first)->status, STATUS_NOT_LEADER);
     third = trial_ask(&t, via, OP_SET, 0);
     trial_run(&t, 2000);
     assert_int_equal(trial_past(&t, third)->status, STATUS_OK);
@@ -168,6 +181,86 @@ static void who_leads_no_more_is_named_until_another_does(void **state)
     trial_release(&t);
 }
 
+static bool is_replaced(struct trial *trial, void *old)
+{
+    struct sim_node *leader = trial_leader(trial, 1);
+
+    return leader && leader != old;
+}
+
+/* With more than three nodes, the client's node has no replica. */
+static void resumes(unsigned nodes, unsigned loops, bool disk_hangs)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *old, *via;
+    size_t set, get;
+    uint32_t changes;
+
+    o.nodes = nodes;
+    o.replicas = 3;
+    o.loops = loops;
+    trial_start(&t, &o);
+    trial_run(&t, 5000);
+    old = trial_elect(&t, 1);
+    via = trial_other(&t, old);
+    for (unsigned i = 0; i < nodes; i++)
+        if (!trial_replica(&t.c.nodes[i], 1))
+            via = &t.c.nodes[i];
+    t.clients.deadline_ms = 60000;
+    changes = shard_leader_changes(via->loops[0].shard);
+    *(disk_hangs ? &old->slow_disk_until : &old->paused_until) = t.c.now + 4000;
+    if (disk_hangs) { /* its followers would commit this one without it */
+        trial_ask(&t, old, OP_SET, 1);
+        while (!old->loops[0].shard->disk_hangs)
+            trial_run(&t, 1);
+    }
+    set = trial_ask(&t, via, OP_SET, 0);
+    get = trial_ask(&t, via, OP_GET, 0);
+    trial_wait(&t, 3000, is_replaced, old, "another leader");
+    trial_run(&t, disk_hangs ? 220 : 20);
+    assert_int_equal(trial_past(&t, set)->state, PAST_ANSWERED);
+    assert_int_equal(trial_past(&t, get)->state, PAST_ANSWERED);
+    if (!disk_hangs) {
+        assert_int_equal(trial_past(&t, set)->status, STATUS_UNKNOWN);
+        assert_int_equal(trial_past(&t, get)->status, STATUS_UNAVAILABLE);
+    }
+    assert_true(shard_leader_changes(via->loops[0].shard) > changes);
+    assert_int_equal(trial_answer(&t, via, OP_SET, 0)->status, STATUS_OK);
+    trial_run(&t, 5000);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Broken: they wait until their deadline, and hold up their connection. */
+static void an_election_releases_forwarded_requests(void **state UNUSED)
+{
+    resumes(3, 1, false);
+    resumes(3, 3, false);
+    resumes(5, 1, false);
+    resumes(5, 3, false);
+    resumes(3, 1, true);
+}
+
+/* Broken: a former leader that sends but does not receive is waited for. */
+static void a_former_leader_has_a_second_to_reply(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *old, *via;
+    size_t set;
+
+    trial_start(&t, &o);
+    trial_run(&t, 5000);
+    old = trial_elect(&t, 1);
+    via = trial_other(&t, old);
+    t.clients.deadline_ms = 60000;
+    network_lag(&t.c, via->id - 1, old->id - 1, 1800);
+    set = trial_ask(&t, via, OP_SET, 0);
+    transfer(old, &t.c.nodes[5 - old->id - via->id]);
+    trial_run(&t, 1100);
+    assert_int_equal(trial_past(&t, set)->status, STATUS_UNKNOWN);
+    trial_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +270,8 @@ int main(void)
         cmocka_unit_test(a_forwarded_request_is_not_forwarded_again),
         cmocka_unit_test(what_is_on_its_way_to_an_old_leader_is_not_overtaken),
         cmocka_unit_test(who_leads_no_more_is_named_until_another_does),
+        cmocka_unit_test(an_election_releases_forwarded_requests),
+        cmocka_unit_test(a_former_leader_has_a_second_to_reply),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -94,6 +94,52 @@ static void a_backup_cannot_hold_a_group_with_locks(void **state UNUSED)
     buf_release(&value);
 }
 
+static bool is_held(struct trial *trial, void *replica)
+{
+    return !is_released(trial, replica);
+}
+
+static bool leads_nothing(struct trial *trial, void *node)
+{
+    for (uint32_t group = 1; group <= 3; group++)
+        if (!trial_leader(trial, group) || trial_leader(trial, group) == node)
+            return false;
+    return true;
+}
+
+/* Stop the leader of `key` once Y is locked, and wait for its successor. */
+static struct told *fail_in_round(const char *key)
+{
+    struct sim_node *old = leader_of(key);
+    struct replica *r = replica_of(Y);
+    struct told *x = ask(leader_of(Z), 1, multi("incr %s;incr %s", X, Y), 1);
+
+    trial_wait(&sim, 400, is_held, r, "a lock");
+    old->paused_until = sim.c.now + 3000;
+    trial_wait(&sim, 2000, leads_nothing, old, "an election");
+    return x;
+}
+
+/* Broken: bystanders wait for the next periodic RESOLVE. */
+static void a_new_coordinator_frees_old_locks_at_once(void **state UNUSED)
+{
+    struct told *x = fail_in_round(X);
+
+    trial_wait(&sim, 60, is_released, replica_of(Y), "a release");
+    assert_string_equal(x->text, "!UNKNOWN");
+    trial_run(&sim, 3000);
+}
+
+/* Broken: the COMMIT waits for a poll and then for its pause. */
+static void a_new_participant_gets_its_commit_at_once(void **state UNUSED)
+{
+    fail_in_round(Y);
+    trial_run(&sim, 40);
+    assert_true(is_released(&sim, replica_of(Y)));
+    trial_run(&sim, 3000);
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -102,6 +148,8 @@ int main(void)
         CROSSING_TEST(locks_outlast_a_restart_until_they_are_resolved),
         CROSSING_TEST(a_backup_cannot_hold_a_group_with_locks),
         CROSSING_TEST(a_late_look_sees_no_half_of_a_commit),
+        CROSSING_TEST(a_new_coordinator_frees_old_locks_at_once),
+        CROSSING_TEST(a_new_participant_gets_its_commit_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -75,6 +75,20 @@ static void who_is_forgotten_begins_anew(void **state UNUSED)
     assert_true(slow_peers_owes(&l, more, 7, asked, after(1000)));
 }
 
+/* Broken: a short pause loses messages, or a long one stalls clients later. */
+static void a_suspect_is_excused_within_limits(void **state UNUSED)
+{
+    struct slow_peers l = {0};
+
+    assert_true(slow_peers_excuse(&l, 2, SLOW_PEERS_EXCUSED_BYTES, asked));
+    assert_false(slow_peers_excuse(&l, 2, 1, asked));
+    assert_false(slow_peers_owes(&l, 2, 8, after(999), after(999)));
+    assert_true(slow_peers_owes(&l, 2, 9, after(1000), after(1000)));
+    assert_true(slow_peers_answered(&l, 2, 9, after(1100)));
+    assert_false(slow_peers_owes(&l, 2, 10, after(5000), after(5000)));
+    assert_true(slow_peers_excuse(&l, 2, 1, after(5000)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -82,6 +96,7 @@ int main(void)
         cmocka_unit_test(who_is_silent_is_late_until_it_answers),
         cmocka_unit_test(later_answers_excuse_nothing),
         cmocka_unit_test(who_is_forgotten_begins_anew),
+        cmocka_unit_test(a_suspect_is_excused_within_limits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

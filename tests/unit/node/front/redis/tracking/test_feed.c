@@ -130,6 +130,17 @@ static void slots_from_an_unknown_group_flush(void **state UNUSED)
 
 #define FEED(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
+static void a_retry_ends_the_pause(void **state UNUSED)
+{
+    struct feed_group *g = &feed.groups[0];
+
+    feed_failed(g, FEED_CHANGES, now);
+    assert_false(feed_ask(g, FEED_CHANGES, now));
+    feed_retry(&feed);
+    assert_true(feed_ask(g, FEED_CHANGES, now));
+    assert_false(feed_ask(g, FEED_PROBE, now));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +150,7 @@ int main(void)
         FEED(only_missing_changes_are_a_gap),
         FEED(new_removed_and_recovered_groups_flush),
         FEED(slots_from_an_unknown_group_flush),
+        cmocka_unit_test_setup_teardown(a_retry_ends_the_pause, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
