@@ -134,6 +134,7 @@ static uint64_t timer_due(const struct group *g)
 
 instant group_deadline(const struct group *g)
 {
+    instant regular, early;
     uint64_t raw;
 
     if (g->role == GROUP_STARTING || g->role == GROUP_FAILED)
@@ -143,7 +144,11 @@ instant group_deadline(const struct group *g)
         raw = MIN_OF(raw, g->transfer.until.ms);
         raw = MIN_OF(raw, g->transfer.again.ms);
     }
-    return guard_deadline(raw, g->fired, g->o.grid);
+    regular = guard_deadline(raw, g->fired, g->o.grid);
+    early = group_campaign_at(g);
+    if (early.ms >= regular.ms)
+        return regular;
+    return guard_deadline(early.ms, g->fired, MS(1));
 }
 
 void group_timeout(struct group *g, instant now, struct group_effects *fx)
@@ -154,6 +159,7 @@ void group_timeout(struct group *g, instant now, struct group_effects *fx)
     if (!group_enter(g, now))
         return;
     g->fired = g->now;
+    group_campaign_if_due(g);
     if (g->now.ms >= timer_due(g)) {
         /* libraft would lead the old term (L2); starting anew raises it. */
         if (g->role == GROUP_FOLLOWER && !g->install.active &&

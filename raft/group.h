@@ -385,6 +385,15 @@ void group_wake(struct group *g, instant now, instant asked);
 /* As follower: as if a heartbeat of its leader had come at `heard`. */
 void group_vouch(struct group *g, instant now, instant heard);
 
+/* ---- a leader that seems to have failed ---- */
+
+/* As follower: grant votes and campaign without waiting for the election
+ * timeout. Pre-vote and promises still apply, so a majority has to agree. Any
+ * append from a leader undoes this. Changes group_deadline(). */
+void group_suspect(struct group *g, instant now);
+/* Withdraw the suspicion, if there is one. */
+void group_trust(struct group *g);
+
 /* ---- leader leases ---- */
 
 /* Neither vote nor campaign before `until`, except in an election that a leader

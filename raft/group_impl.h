@@ -10,6 +10,7 @@
  *   group_snapshot.c  truncation, snapshots to and from others
  *   group_forgot.c    replicas that have lost what they had acknowledged
  *   group_quiesce.c   heartbeats that are left out
+ *   group_suspect.c   early elections
  *   group_effects.c   the vector of effects
  *   group_check.c     what must hold between calls, for tests */
 #ifndef RAFT_GROUP_IMPL_H
@@ -105,6 +106,12 @@ struct group {
 
     /* As follower: who was seen leading `term`, or 0. */
     uint64_t leader_seen, leader_term;
+    struct suspicion {
+        uint64_t leader, term; /* leader 0: none */
+        instant campaign_at, until;
+        duration retry;
+        bool gives_way; /* to a better candidate, until campaign_at */
+    } suspicion;
     /* As leader. */
     uint64_t lead_term; /* the term we lead; 0: we do not */
     uint64_t barrier;   /* index of our barrier; 0: not submitted yet */
@@ -214,6 +221,16 @@ void group_told_forgot(struct group *g, const struct message *m,
                        struct group_effects *fx);
 /* Do we have it back? */
 void group_forgot_check(struct group *g, struct group_effects *fx);
+
+/* ---- group_suspect.c ---- */
+/* When to campaign against a suspected leader; INSTANT_NEVER without one. */
+instant group_campaign_at(const struct group *g);
+/* If that time has come, make libraft's election timer expire. */
+void group_campaign_if_due(struct group *g);
+/* Call before libraft gets the VOTE `m`. False: drop it. */
+bool group_admits_vote(struct group *g, const struct message *m);
+/* Has our own pre-vote been abandoned for a better candidate's? */
+bool group_gives_way(const struct group *g);
 
 /* ---- group_snapshot.c ---- */
 void group_snapshot_asked(struct group *g, uint64_t to, uint64_t index,

@@ -272,6 +272,8 @@ static void receive_vote(struct group *g, const struct message *m,
     /* A leader that has sent TimeoutNow has given up its lease. */
     if (group_promised(g, g->now) && !m->vote.disrupt)
         return;
+    if (!group_admits_vote(g, m))
+        return;
     guard_forget_leader(&g->r, g->now);
     begin(&x, g, m, RAFT_REQUEST_VOTE);
     x.raw.request_vote = (struct raft_request_vote){
@@ -293,7 +295,8 @@ static void receive_vote_result(struct group *g, const struct message *m,
 {
     struct received x;
 
-    if (!guard_vote_result(m, &g->r))
+    if (!guard_vote_result(m, &g->r) ||
+        (m->vote_result.granted && group_gives_way(g)))
         return;
     begin(&x, g, m, RAFT_REQUEST_VOTE_RESULT);
     x.raw.request_vote_result = (struct raft_request_vote_result){
@@ -395,6 +398,7 @@ enum status group_receive(struct group *g, instant now, const struct message *m,
         m->term >= g->term) {
         g->leader_seen = m->from;
         g->leader_term = m->term;
+        group_trust(g);
     }
     dispatch(g, m, fx);
     group_settle(g, fx);

@@ -362,13 +362,23 @@ void guard_forget_leader(struct raft *r, instant now)
 {
     if (PLANTED(L21_SILENT))
         return;
+    if (now.ms - r->election_timer_start >= r->election_timeout)
+        guard_drop_leader(r);
+}
+
+void guard_drop_leader(struct raft *r)
+{
     if (r->state != RAFT_FOLLOWER || r->follower_state.current_leader.id == 0)
-        return;
-    if (now.ms - r->election_timer_start < r->election_timeout)
         return;
     raft_free(r->follower_state.current_leader.address);
     r->follower_state.current_leader.address = NULL;
     r->follower_state.current_leader.id = 0;
+}
+
+void guard_expire_timer(struct raft *r, instant now)
+{
+    /* May wrap around on a young clock; libraft's sums then wrap back. */
+    r->election_timer_start += now.ms - raft_timeout(r);
 }
 
 bool guard_anchor(const struct message *m, uint64_t first, uint64_t snapshot,

@@ -168,6 +168,10 @@ bool guard_snapshot_moved(uint64_t asked, uint64_t snapshot, uint64_t match,
  * was not heard for a minimum election timeout (thesis, 4.2.3): when a vote is
  * asked for, and before a timer that expired begins anew, as a standby does. */
 void guard_forget_leader(struct raft *r, instant now);
+/* The same, however recently it was heard. */
+void guard_drop_leader(struct raft *r);
+/* Make the election timer of a follower or candidate due at `now`. */
+void guard_expire_timer(struct raft *r, instant now);
 
 /* L23: an old AppendEntries that begins before our log (prev_index 0, or
  * truncated meanwhile) is appended at its end. Everything up to our snapshot

@@ -209,6 +209,7 @@
     X(LEASE_VOTES_AT_START, "a replica votes right after a restart")           \
     X(LEASE_CAMPAIGNS, "a follower campaigns despite its promise")             \
     X(LEASE_OLD_SUPPORT, "a binding outlives the support that it names")       \
+    X(SUSPICION_ENDS_PROMISE, "suspecting a leader ends a lease promise")      \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

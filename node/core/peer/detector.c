@@ -110,7 +110,7 @@ void detector_heard(struct shard *s, struct peer *p)
     struct liveness *l = &p->liveness;
     bool probed = instant_since(l->watched_until, s->now).ms > GOSSIP_EVERY_MS;
 
-    s->detector.changed |= l->silent || l->node_silent;
+    s->detector.changed |= detector_suspects(p) || l->node_silent;
     if (l->node_silent || detector_silence(s, p).ms >= near_miss(s).ms)
         node_resumes(s, p->node);
     l->silent = false;

@@ -65,7 +65,7 @@ void detector_heard(struct shard *s, struct peer *p);
 /* The control connection with `node` has ended, or is a new one. */
 void detector_on_link(struct shard *s, uint32_t node);
 /* Call when a turn begins; one is needed at s->detector.due. True if a
- * suspicion has begun or ended since the last call. */
+ * suspicion has begun or ended since the last call, or a suspect was heard. */
 bool detector_turn(struct shard *s);
 
 #endif

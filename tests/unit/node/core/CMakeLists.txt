@@ -11,6 +11,7 @@ coat_unit_tests(
   move/mover move/restore
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot
+  peer/detector
   peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin
   replica/apply replica/damaged_sender replica/inspect replica/replica
   replica/snapshots replica/switch
@@ -49,7 +50,7 @@ coat_unit_tests(
   ${root}/node/core/effects.c ${root}/node/core/peer/peer_item.c
   ${root}/node/core/peer/peers.c ${root}/node/core/request/rounds.c
   ${root}/node/core/shard_lookup.c ${root}/node/core/budget.c
-  ${root}/node/core/replica/term_table.c
+  ${root}/node/core/replica/term_table.c ${root}/node/core/peer/detector.c
   LIBS coat_machine coat_raft coat_wal coat_proto)
 coat_unit_tests(
   jobs/jobs

@@ -1,0 +1,173 @@
+/* test_detector.c - one shard's view of a node with two loops. */
+#include "tests/unit/node/core/core_test.h"
+
+#include <stdlib.h>
+
+#include "node/core/shard_state.h"
+
+/* Who is heard; the first of them sends pulses. */
+enum { NOBODY, PARTNER = 1, THEIR_MAIN = 2, OUR_MAIN = 4, OTHER_NODE = 2 };
+
+static struct shard *s;
+static struct peer *partner, *their_main;
+
+/* Turns take place only when they are asked for, or when a frame has come. */
+static void run(unsigned ms, unsigned heard)
+{
+    while (ms--) {
+        unsigned now = ++s->now.ms % 100 ? NOBODY : heard;
+        if (now & PARTNER)
+            partner->pulses.since = partner->pulses.last = s->now;
+        if (now & PARTNER)
+            detector_heard(s, partner);
+        if (now & THEIR_MAIN)
+            detector_heard(s, their_main);
+        if (now & OUR_MAIN)
+            detector_heard(s, peers_find(s, 1, 0));
+        if (now || instant_reached(s->now, s->detector.due))
+            detector_turn(s);
+    }
+}
+
+static void calm(unsigned ms)
+{
+    run(ms, PARTNER | THEIR_MAIN | OUR_MAIN);
+}
+
+static void start(unsigned election_ms)
+{
+    s = xcalloc(1, sizeof *s);
+    s->o = (struct shard_options){.node = 1, .shard = 1, .shards = 2,
+                                  .election = MS(election_ms),
+                                  .heartbeat = MS(100)};
+    peers_expect(s, 1, 2);
+    peers_expect(s, OTHER_NODE, 2);
+    for (unsigned i = 0; i < s->n_peers; i++)
+        s->peers[i].up[CHANNEL_CONTROL] = s->peers[i].pulses.understood = true;
+    their_main = peers_find(s, OTHER_NODE, 0);
+    partner = peers_find(s, OTHER_NODE, 1);
+    detector_on_link(s, OTHER_NODE);
+    calm(1000);
+}
+
+static void end(void)
+{
+    for (unsigned i = 0; i < s->n_peers; i++)
+        peers_release(&s->peers[i]);
+    free(s->peers);
+    free(s);
+}
+
+static void must_suspect_after(unsigned ms)
+{
+    run(ms - 1, OUR_MAIN);
+    assert_false(detector_suspects(partner));
+    run(1, OUR_MAIN);
+    assert_true(detector_suspects(partner));
+    assert_true(detector_suspects_node(s, OTHER_NODE));
+}
+
+static void the_threshold_follows_the_election_timeout(void **state UNUSED)
+{
+    static const unsigned rows[][2] = {{200, 300}, {500, 300}, {9000, 5400}};
+
+    for (unsigned i = 0; i < ARRAY_LEN(rows); i++) {
+        start(rows[i][0]);
+        must_suspect_after(rows[i][1]);
+        calm(100);
+        assert_false(detector_suspects_node(s, OTHER_NODE));
+        end();
+    }
+}
+
+static void a_closed_connection_is_suspected_at_once(void **state UNUSED)
+{
+    start(500);
+    partner->up[CHANNEL_CONTROL] = their_main->up[CHANNEL_CONTROL] = false;
+    detector_on_link(s, OTHER_NODE);
+    assert_true(detector_turn(s));
+    assert_false(detector_turn(s));
+    detector_heard(s, partner); /* a late append, by the bulk connection */
+    assert_true(detector_turn(s));
+    assert_true(detector_suspects_node(s, OTHER_NODE));
+    assert_false(detector_suspects_node(s, 1));
+    end();
+}
+
+static void our_own_stalls_do_not_count(void **state UNUSED)
+{
+    start(500);
+    s->now.ms += 400;
+    detector_turn(s);
+    must_suspect_after(300);
+    end();
+
+    start(500);
+    run(400, NOBODY); /* loop 0 delivers nothing */
+    assert_false(detector_suspects(partner));
+    end();
+}
+
+static void one_stalled_loop_is_not_a_failed_node(void **state UNUSED)
+{
+    start(500);
+    run(1000, THEIR_MAIN | OUR_MAIN);
+    assert_true(their_main->out[CHANNEL_CONTROL].size); /* probes */
+    assert_true(detector_suspects(partner));
+    assert_false(detector_suspects_node(s, OTHER_NODE));
+    end();
+}
+
+static void a_false_suspicion_doubles_the_threshold(void **state UNUSED)
+{
+    start(500);
+    must_suspect_after(300);
+    calm(DETECTOR_ERRATIC_MS - 1000);
+    must_suspect_after(600);
+    run(2000, OUR_MAIN); /* this suspicion was right */
+    calm(1000);
+    must_suspect_after(300);
+    end();
+}
+
+static void a_near_miss_doubles_it_briefly(void **state UNUSED)
+{
+    start(500);
+    run(260, OUR_MAIN);
+    calm(DETECTOR_NEAR_MISS_MS);
+    assert_true(detector_is_erratic(s, partner));
+    calm(100);
+    assert_false(detector_is_erratic(s, partner));
+    end();
+}
+
+static void a_peer_without_pulses_is_probed_if_watched(void **state UNUSED)
+{
+    start(500);
+    run(400, PARTNER | OUR_MAIN);
+    assert_int_equal(their_main->out[CHANNEL_CONTROL].size, 0);
+    detector_watch(s, their_main);
+    detector_watch(s, partner);
+    run(299, PARTNER | OUR_MAIN);
+    assert_true(their_main->out[CHANNEL_CONTROL].size);
+    assert_int_equal(partner->out[CHANNEL_CONTROL].size, 0);
+    assert_false(detector_suspects(their_main));
+    run(1, PARTNER | OUR_MAIN);
+    assert_true(detector_suspects(their_main));
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_threshold_follows_the_election_timeout),
+        cmocka_unit_test(a_closed_connection_is_suspected_at_once),
+        cmocka_unit_test(our_own_stalls_do_not_count),
+        cmocka_unit_test(one_stalled_loop_is_not_a_failed_node),
+        cmocka_unit_test(a_false_suspicion_doubles_the_threshold),
+        cmocka_unit_test(a_near_miss_doubles_it_briefly),
+        cmocka_unit_test(a_peer_without_pulses_is_probed_if_watched),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,142 @@
+/* test_group_suspect.c - replica 1 suspects its leader, replica 2. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "one.h"
+#include "raft/group_impl.h"
+
+enum { LAST = 9, SOON_MS = 20, ELECTION_MS = 500 };
+
+static struct one x;
+
+static void append(unsigned entries)
+{
+    one_receive(&x, one_append(2, 1, LAST, 1, LAST, entries));
+}
+
+static void suspect(void)
+{
+    x = (struct one){0};
+    one_start(&x, 3, 1, LAST, 1);
+    append(0);
+    group_suspect(x.g, x.now);
+    one_clear(&x);
+}
+
+static void run(unsigned ms)
+{
+    while (ms--)
+        if (++x.now.ms >= group_deadline(x.g).ms)
+            group_timeout(x.g, x.now, &x.fx);
+}
+
+static bool grants_pre_vote(uint64_t last_index)
+{
+    struct message *m = one_message(MESSAGE_VOTE, 3, 2, 0);
+    const struct group_effect *e;
+
+    m->vote.pre_vote = true;
+    m->vote.last_index = last_index;
+    m->vote.last_term = 1;
+    one_clear(&x);
+    one_receive(&x, m);
+    e = one_find(&x, GROUP_SEND, 0);
+    return e && e->send.message->vote_result.granted;
+}
+
+static void receive_grant(void)
+{
+    struct message *m = one_message(MESSAGE_VOTE_RESULT, 3, 2, 0);
+
+    m->vote_result.pre_vote = m->vote_result.granted = true;
+    one_receive(&x, m);
+}
+
+static void campaigns_are_few_and_raise_no_term(void **state UNUSED)
+{
+    suspect();
+    run(SOON_MS);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2);
+    assert_false(one_find(&x, GROUP_SEND, 0)->send.message->vote.disrupt);
+    run(2 * ELECTION_MS);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2 * 6);
+    run(ELECTION_MS / 2);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2 * 6);
+    assert_int_equal(group_term(x.g), 1);
+    one_release(&x);
+}
+
+static void an_append_ends_the_suspicion(void **state UNUSED)
+{
+    suspect();
+    append(0);
+    run(ELECTION_MS - 1);
+    assert_false(grants_pre_vote(LAST + 1));
+    one_release(&x);
+}
+
+static void a_promise_outlasts_the_suspicion(void **state UNUSED)
+{
+    suspect();
+    group_promise(x.g, instant_add(x.now, MS(400)));
+    run(399);
+    assert_false(grants_pre_vote(LAST + 1));
+    assert_int_equal(group_role(x.g), GROUP_FOLLOWER);
+    run(SOON_MS);
+    assert_int_equal(group_role(x.g), GROUP_CANDIDATE);
+    one_release(&x);
+}
+
+static void a_campaign_follows_a_slow_sync_at_once(void **state UNUSED)
+{
+    suspect();
+    append(1);
+    group_suspect(x.g, x.now);
+    run(200);
+    assert_int_equal(group_role(x.g), GROUP_FOLLOWER);
+    one_persist(&x);
+    run(SOON_MS);
+    assert_int_equal(group_role(x.g), GROUP_CANDIDATE);
+    one_release(&x);
+}
+
+static void a_candidate_gives_way_for_a_while(void **state UNUSED)
+{
+    suspect();
+    run(SOON_MS);
+    assert_true(grants_pre_vote(LAST + 1));
+    receive_grant();
+    assert_int_equal(group_term(x.g), 1);
+    run(ELECTION_MS / 2 + SOON_MS);
+    receive_grant();
+    assert_int_equal(group_term(x.g), 2);
+    /* A real election gets the whole timeout. */
+    assert_true(group_deadline(x.g).ms >= x.now.ms + ELECTION_MS);
+    one_release(&x);
+}
+
+static void a_worse_candidate_prompts_a_campaign(void **state UNUSED)
+{
+    suspect();
+    assert_false(grants_pre_vote(LAST - 1));
+    run(1);
+    assert_int_equal(group_role(x.g), GROUP_CANDIDATE);
+    one_release(&x);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(campaigns_are_few_and_raise_no_term),
+        cmocka_unit_test(an_append_ends_the_suspicion),
+        cmocka_unit_test(a_promise_outlasts_the_suspicion),
+        cmocka_unit_test(a_campaign_follows_a_slow_sync_at_once),
+        cmocka_unit_test(a_candidate_gives_way_for_a_while),
+        cmocka_unit_test(a_worse_candidate_prompts_a_campaign),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
