@@ -10,7 +10,7 @@
 #include "rpc/net/pipe.h"
 #include "rpc/net/tcp.h"
 
-enum { DETAIL_SIZE = 400 };
+enum { DETAIL_SIZE = 400, LOOKUP_GRACE_MS = 50 };
 
 struct dialer {
     struct conn_set *set;
@@ -25,9 +25,11 @@ struct dialer {
     uv_timer_t timer;
     struct dial_ticket ticket; /* of options.line; placed for one try */
 
-    /* RESOLVING; or WAITING, when it takes longer than a try: what it finds is
-     * used as soon as it is there. */
+    /* It may outlast RESOLVING: what it finds is used as soon as it is there.
+     */
     struct lookup *lookup;
+    struct lookup_found known; /* the name's last addresses */
+    duration lookup_time;      /* of the latest try */
     struct lookup_found found; /* CONNECTING; from `next` on still to try */
     unsigned address_count;
     unsigned next;
@@ -118,6 +120,8 @@ static void fail(struct dialer *d, const char *why)
     char text[ADDRESS_MAX + 1];
     enum status status = d->denied ? STATUS_DENIED : STATUS_CONNECTION;
 
+    if (d->state == DIALER_RESOLVING && d->lookup)
+        status = STATUS_TIMEOUT;
     address_format(&d->options.address, text);
     snprintf(detail, sizeof detail, "cannot connect to %s: %s", text, why);
     forget_found(d);
@@ -271,10 +275,7 @@ static void try_next(struct dialer *d, const char *why)
     while (d->next < d->found.n) {
         union lookup_address *at =
             &d->found.at[(d->next++ + d->options.rotate) % d->found.n];
-        if (at->any.sa_family == AF_INET)
-            at->v4.sin_port = htons(d->options.address.port);
-        else
-            at->v6.sin6_port = htons(d->options.address.port);
+        lookup_set_port(at, d->options.address.port);
         why = try_at(d, &at->any);
         if (!why)
             return;
@@ -295,27 +296,55 @@ static void begin_connecting(struct dialer *d)
     d->address_count = d->found.n;
     if (d->options.rotate) /* name servers shuffle their answers */
         qsort(d->found.at, d->found.n, sizeof *d->found.at, compare_addresses);
-    move(d, DIALER_CONNECTING);
+    if (d->state != DIALER_CONNECTING)
+        move(d, DIALER_CONNECTING);
+    d->lookup_time = dialer_try_age(d);
     d->give_up_at = instant_add((instant){uv_now(d->loop)},
                                 d->options.connect_timeout);
     d->next = 0;
     try_next(d, "the name has no address");
 }
 
+/* Stop waiting for the name. `why` is the failure if no address is known. */
+static void use_known(struct dialer *d, const char *why)
+{
+    uv_timer_stop(&d->timer);
+    d->found = d->known;
+    if (d->found.n)
+        begin_connecting(d);
+    else
+        fail(d, why);
+}
+
+static bool has_new_address(const struct lookup_found *found,
+                            const struct lookup_found *known)
+{
+    for (unsigned i = 0; i < found->n; i++) {
+        unsigned k = 0;
+        while (k < known->n && compare_addresses(&found->at[i], &known->at[k]))
+            k++;
+        if (k == known->n)
+            return true;
+    }
+    return false;
+}
+
 static void on_found(const struct lookup_found *found, void *user)
 {
     struct dialer *d = user;
+    bool moved = has_new_address(found, &d->known);
 
     d->lookup = NULL;
+    if (found->n || lookup_is_denial(found))
+        d->known = *found;
     if (d->state == DIALER_RESOLVING) {
-        uv_timer_stop(&d->timer);
-        if (found->why) {
-            fail(d, found->why);
-            return;
-        }
-        d->found = *found;
-        begin_connecting(d);
-    } else if (d->state == DIALER_WAITING && !found->why) {
+        use_known(d, found->why);
+    } else if (d->state == DIALER_CONNECTING && moved) {
+        struct stream *outdated = end_try(d);
+        outdated->ops->close(outdated);
+        forget_found(d);
+        use_known(d, found->why);
+    } else if (d->state == DIALER_WAITING && moved) {
         /* It took longer than a try; the next one need not wait. */
         d->found = *found;
         uv_timer_start(&d->timer, on_timer, 0, 0);
@@ -324,15 +353,18 @@ static void on_found(const struct lookup_found *found, void *user)
 
 static void look_up(struct dialer *d)
 {
+    const struct dialer_options *o = &d->options;
+    uint64_t ms = MAX_OF(o->connect_timeout.ms, o->lookup_timeout.ms);
     const char *why = NULL;
 
+    if (lookup_recent(o->address.host, &d->known) || d->known.n)
+        ms = d->lookup ? 0 : LOOKUP_GRACE_MS;
     if (!d->lookup)
-        d->lookup = lookup_new(d->loop, d->options.address.host, on_found, d,
-                               &why);
+        d->lookup = lookup_new(d->loop, o->address.host, on_found, d, &why);
     if (d->lookup)
-        uv_timer_start(&d->timer, on_timer, d->options.connect_timeout.ms, 0);
+        uv_timer_start(&d->timer, on_timer, ms, 0);
     else
-        fail(d, why);
+        use_known(d, why);
 }
 
 /* A socket in the file system is there at once, or not at all. */
@@ -386,7 +418,7 @@ static void on_timer(uv_timer_t *timer)
     if (d->state == DIALER_WAITING && !d->conn) {
         begin_try(d);
     } else if (d->state == DIALER_RESOLVING) {
-        fail(d, "its name is still being looked up");
+        use_known(d, "its name is still being looked up");
     } else if (d->state == DIALER_CONNECTING) {
         late->ops->close(end_try(d));
         try_next(d, "no answer in time");
@@ -459,9 +491,16 @@ void dialer_stop(struct dialer *d)
     move(d, DIALER_STOPPED);
 }
 
+static void set_address(struct dialer *d, const struct address *address)
+{
+    if (strcmp(d->options.address.host, address->host) != 0)
+        d->known.n = 0;
+    d->options.address = *address;
+}
+
 void dialer_move(struct dialer *d, const struct address *address)
 {
-    d->options.address = *address;
+    set_address(d, address);
     if (d->state == DIALER_STOPPED)
         return;
     drop(d, "the address has changed");
@@ -474,7 +513,7 @@ void dialer_retarget(struct dialer *d, const struct address *address)
 {
     if (address_equal(&d->options.address, address))
         return;
-    d->options.address = *address;
+    set_address(d, address);
     lookup_free(d->lookup);
     d->lookup = NULL;
     forget_found(d);
@@ -523,6 +562,11 @@ const struct address *dialer_address(const struct dialer *d)
 unsigned dialer_address_count(const struct dialer *d)
 {
     return d->address_count;
+}
+
+duration dialer_lookup_time(const struct dialer *d)
+{
+    return d->state == DIALER_RESOLVING ? dialer_try_age(d) : d->lookup_time;
 }
 
 duration dialer_try_age(const struct dialer *d)

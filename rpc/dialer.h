@@ -8,6 +8,9 @@
  * accepts and hangs up at once makes us spin. A name that takes longer than a
  * try is used once it is there.
  *
+ * If the name's previous addresses are known, a try waits only 50 ms for the
+ * lookup and then uses them. It starts over if the lookup finds other ones.
+ *
  *   STOPPED --> WAITING --> RESOLVING --> CONNECTING --> UP
  *                  ^            |              |          |
  *                  +------------+--------------+----------+
@@ -40,6 +43,7 @@ struct dialer_options {
     struct address address;
     duration connect_timeout; /* for the name, then for all its addresses: each
                                  has its share */
+    duration lookup_timeout;  /* for the name, if longer than that */
     duration backoff_min;     /* above 0 */
     duration backoff_max;
     uint64_t seed; /* of the jitter */
@@ -70,8 +74,8 @@ struct dialer_events {
     void (*on_down)(struct dialer *d, enum status why, const char *detail);
     /* A try failed without coming up: every address of the name. `why` is
      * STATUS_CONNECTION, or STATUS_DENIED if somebody is there with whom TLS
-     * is not possible as things are; `detail` names the address. May be
-     * NULL. */
+     * is not possible as things are, or STATUS_TIMEOUT if the name is still
+     * being looked up; `detail` names the address. May be NULL. */
     void (*on_failed)(struct dialer *d, enum status why, const char *detail);
 };
 
@@ -111,6 +115,8 @@ duration dialer_pause(const struct dialer *d);
 
 /* How long ago the latest try began. */
 duration dialer_try_age(const struct dialer *d);
+/* How much of that it has waited for the name. */
+duration dialer_lookup_time(const struct dialer *d);
 /* How many addresses the name had when it last resolved; 0: it never has. */
 unsigned dialer_address_count(const struct dialer *d);
 

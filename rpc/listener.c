@@ -8,13 +8,13 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "rpc/net/lookup.h"
 #include "rpc/net/tcp.h"
 #include "rpc/tls/accept_queue.h"
 
@@ -222,16 +222,16 @@ static const char *reason(int error)
 
 /* Sharing a port must not hide that another process has it: without
  * SO_REUSEPORT, binding tells. Gives 0 or an error of libuv. */
-static int probe(const struct addrinfo *at)
+static int probe(const union lookup_address *at)
 {
-    int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(at->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int on = 1;
     int rv = 0;
 
     if (fd < 0)
         return uv_translate_sys_error(errno);
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (bind(fd, at->ai_addr, at->ai_addrlen))
+    if (bind(fd, &at->any, sizeof *at))
         rv = uv_translate_sys_error(errno);
     close(fd);
     return rv;
@@ -239,7 +239,7 @@ static int probe(const struct addrinfo *at)
 
 /* Gives 0 or an error of libuv. */
 static int bind_and_listen(struct listener *l, enum listener_share share,
-                           const struct addrinfo *at)
+                           const union lookup_address *at)
 {
     uv_os_fd_t fd;
     int on = 1;
@@ -253,7 +253,7 @@ static int bind_and_listen(struct listener *l, enum listener_share share,
             rv = uv_translate_sys_error(errno);
     }
     if (!rv)
-        rv = uv_tcp_bind(&l->handle, at->ai_addr, 0);
+        rv = uv_tcp_bind(&l->handle, &at->any, 0);
     if (!rv) /* an address in use is reported here, not by uv_tcp_bind */
         rv = uv_listen((uv_stream_t *)&l->handle, BACKLOG, on_connection);
     return rv;
@@ -282,11 +282,11 @@ static void on_handle_closed(uv_handle_t *handle)
 /* Gives NULL and `*rv` on failure. */
 static struct listener *open_at(uv_loop_t *loop,
                                 const struct listener_options *o,
-                                const struct addrinfo *at, int *rv)
+                                const union lookup_address *at, int *rv)
 {
     struct listener *l = xcalloc(1, sizeof *l);
 
-    *rv = uv_tcp_init_ex(loop, &l->handle, (unsigned)at->ai_family);
+    *rv = uv_tcp_init_ex(loop, &l->handle, (unsigned)at->any.sa_family);
     if (*rv) {
         free(l);
         return NULL;
@@ -313,25 +313,22 @@ struct listener *listener_new(uv_loop_t *loop,
                               listener_on_accept *on_accept, void *user,
                               char *error)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                                   .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
     struct listener *l = NULL;
-    struct addrinfo *found = NULL;
+    struct lookup_found found;
     char text[ADDRESS_MAX + 1];
-    char port[8];
-    int rv;
+    int rv = 0;
 
     assert(on_accept);
     address_format(&options->address, text);
-    snprintf(port, sizeof port, "%u", options->address.port);
-    rv = getaddrinfo(options->address.host, port, &hints, &found);
-    if (rv) {
-        snprintf(error, LISTENER_ERROR_SIZE, "%s: %s", gai_strerror(rv), text);
+    lookup_wait(options->address.host, &found);
+    if (found.why) {
+        snprintf(error, LISTENER_ERROR_SIZE, "%s: %s", found.why, text);
         return NULL;
     }
-    for (const struct addrinfo *at = found; at && !l; at = at->ai_next)
-        l = open_at(loop, options, at, &rv);
-    freeaddrinfo(found);
+    for (unsigned i = 0; i < found.n && !l; i++) {
+        lookup_set_port(&found.at[i], options->address.port);
+        l = open_at(loop, options, &found.at[i], &rv);
+    }
     if (!l) {
         snprintf(error, LISTENER_ERROR_SIZE, "%s: %s", reason(rv), text);
         return NULL;

@@ -73,7 +73,13 @@ static void on_timer(uv_timer_t *timer)
 {
     struct oneshot *e = timer->data;
     char at[ADDRESS_MAX + 1], text[ADDRESS_MAX + 40];
+    uint64_t used =
+        dialer_try_age(e->dialer).ms - dialer_lookup_time(e->dialer).ms;
 
+    if (e->how.lookup_timeout.ms && used < e->how.timeout.ms) {
+        uv_timer_start(timer, on_timer, e->how.timeout.ms - used, 0);
+        return;
+    }
     address_format(&e->how.to, at);
     snprintf(text, sizeof text, "%s did not answer in time", at);
     end(e, STATUS_TIMEOUT, text, NULL, (struct slice){0});
@@ -93,6 +99,7 @@ struct oneshot *oneshot_new(struct conn_set *set, const struct oneshot_how *how)
 
     e->how = *how;
     o.connect_timeout = how->timeout;
+    o.lookup_timeout = how->lookup_timeout;
     o.rotate = how->rotate;
     o.tls = how->tls;
     e->dialer = dialer_new(set, &o, &events, e);

@@ -8,6 +8,7 @@
 #include "proto/base/time.h"
 #include "rpc/conn.h"
 #include "rpc/net/address.h"
+#include "rpc/net/lookup.h"
 #include "rpc/tls/tls.h"
 
 struct oneshot;
@@ -15,6 +16,7 @@ struct oneshot;
 struct oneshot_how {
     struct address to;
     duration timeout;   /* for all of it */
+    duration lookup_timeout; /* if set, the name has this time of its own */
     uint16_t rotate;    /* see dialer_options */
     unsigned *address_count; /* optional: set for `to`, before `done` */
     struct tls_dialling tls;

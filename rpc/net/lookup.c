@@ -14,6 +14,8 @@
 
 #include "proto/base/bytes.h"
 
+enum { RECENT_MS = 60000, HOST_SIZE = 256 };
+
 struct lookup {
     uv_async_t async;
     LIST_ENTRY(lookup) next; /* while `job` is not NULL */
@@ -29,10 +31,18 @@ struct job {
     char host[];
 };
 
+struct answer {
+    char host[HOST_SIZE];
+    struct lookup_found found;
+    instant expires;
+    duration took;
+};
+
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static LIST_HEAD(, job) jobs = LIST_HEAD_INITIALIZER(jobs);
 static unsigned n_jobs;
+static struct answer answers[LOOKUP_NAMES_MAX];
 
 /* ---- fork: the child has none of the threads ---- */
 
@@ -56,6 +66,92 @@ static void in_child(void)
 static void watch_forks(void)
 {
     pthread_atfork(before_fork, in_parent, in_child);
+}
+
+/* ---- recent answers ---- */
+
+static instant now(void)
+{
+    return (instant){uv_hrtime() / 1000000};
+}
+
+static void take_lock(void)
+{
+    pthread_once(&once, watch_forks);
+    pthread_mutex_lock(&lock);
+}
+
+/* The entry of `host`, or else the oldest one. With the lock held. */
+static struct answer *answer_for(const char *host)
+{
+    struct answer *oldest = answers;
+
+    for (struct answer *a = answers; a < answers + LOOKUP_NAMES_MAX; a++) {
+        if (!strcmp(a->host, host))
+            return a;
+        if (a->expires.ms < oldest->expires.ms)
+            oldest = a;
+    }
+    return oldest;
+}
+
+static void remember(const char *host, const struct lookup_found *found,
+                     duration took)
+{
+    size_t size = strlen(host) + 1;
+    struct answer *a;
+
+    take_lock();
+    a = answer_for(host);
+    if (found->n && size <= HOST_SIZE) {
+        memcpy(a->host, host, size);
+        a->found = *found;
+        a->expires = instant_add(now(), MS(RECENT_MS));
+        a->took = took;
+    } else if (lookup_is_denial(found) && !strcmp(a->host, host)) {
+        a->expires = (instant){0};
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+bool lookup_recent(const char *host, struct lookup_found *out)
+{
+    const struct answer *a;
+    bool recent;
+
+    take_lock();
+    a = answer_for(host);
+    recent = !strcmp(a->host, host) && !instant_reached(now(), a->expires);
+    if (recent)
+        *out = a->found;
+    pthread_mutex_unlock(&lock);
+    return recent;
+}
+
+duration lookup_slowest(void)
+{
+    instant at = now();
+    uint64_t ms = 0;
+
+    take_lock();
+    for (unsigned i = 0; i < LOOKUP_NAMES_MAX; i++)
+        if (!instant_reached(at, answers[i].expires))
+            ms = MAX_OF(ms, answers[i].took.ms);
+    pthread_mutex_unlock(&lock);
+    return MS(ms);
+}
+
+bool lookup_is_denial(const struct lookup_found *found)
+{
+    return found->error == EAI_NONAME || found->error == EAI_NODATA;
+}
+
+void lookup_set_port(union lookup_address *at, uint16_t port)
+{
+    if (at->any.sa_family == AF_INET)
+        at->v4.sin_port = htons(port);
+    else
+        at->v6.sin6_port = htons(port);
 }
 
 /* ---- the thread ---- */
@@ -83,20 +179,35 @@ static void read_list(const struct addrinfo *a, struct lookup_found *out)
         out->why = "the name has no address";
 }
 
-static void *run(void *arg)
+static void resolve(const char *host, struct lookup_found *out)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct job *job = arg;
-    struct lookup_found found = {0};
     struct addrinfo *list = NULL;
-    int rv = getaddrinfo(job->host, NULL, &hints, &list);
+    instant began = now();
+    int rv = getaddrinfo(host, NULL, &hints, &list);
 
+    *out = (struct lookup_found){.error = rv};
     if (rv) {
-        found.why = reason(rv);
+        out->why = reason(rv);
     } else {
-        read_list(list, &found);
+        read_list(list, out);
         freeaddrinfo(list);
     }
+    remember(host, out, instant_since(now(), began));
+}
+
+void lookup_wait(const char *host, struct lookup_found *out)
+{
+    if (!lookup_recent(host, out))
+        resolve(host, out);
+}
+
+static void *run(void *arg)
+{
+    struct job *job = arg;
+    struct lookup_found found;
+
+    resolve(job->host, &found);
     pthread_mutex_lock(&lock);
     while (!LIST_EMPTY(&job->waiting)) {
         struct lookup *l = LIST_FIRST(&job->waiting);
@@ -191,8 +302,7 @@ struct lookup *lookup_new(uv_loop_t *loop, const char *host,
     l->async.data = l;
     l->on_found = on_found;
     l->user = user;
-    pthread_once(&once, watch_forks);
-    pthread_mutex_lock(&lock);
+    take_lock();
     job = job_for(host, why);
     l->job = job;
     if (job)

@@ -74,7 +74,10 @@ static struct map_plan plan_of(const struct node *n)
 
 static bool has_listened(const struct bootstrap *b)
 {
-    return instant_since(node_now(), b->plan_since).ms >= LISTEN_MS;
+    /* A surviving member probably has the same name servers. It may have to
+     * finish one lookup and make another before it can call. */
+    return instant_since(node_now(), b->plan_since).ms >=
+           LISTEN_MS + 2 * lookup_slowest().ms;
 }
 
 static bool take(struct node *n, enum init_step step,
@@ -244,6 +247,7 @@ static void survey(struct node *n, struct bootstrap *b)
     for (struct query *q = b->queries; q < b->queries + b->n; q++) {
         const struct oneshot_how how = {
             .to = q->to, .timeout = MS(ASK_MS),
+            .lookup_timeout = MS(LOOKUP_SLOW_MS),
             .tls = certificates_dialling(n, ""), .say = ask_status,
             .skip = on_login, .done = on_status, .arg = q};
         founder_clear(q->answer);

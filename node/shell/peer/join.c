@@ -280,6 +280,7 @@ void join_tick(struct node *n)
     if (j->oneshot || !instant_reached(node_now(), j->next))
         return;
     how.to = j->members[j->at];
+    how.lookup_timeout = MS(j->lasting ? LOOKUP_SLOW_MS : ASK_MS);
     how.rotate = j->lasting ? (uint16_t)(j->asked + 1) : 0;
     how.address_count = &j->addresses;
     how.tls = certificates_dialling(n, ""); /* no map says who is there */

@@ -164,6 +164,7 @@ enum status join_probe_begin(struct node *n, const struct map_node *who,
                                   .kind = "other nodes",
                                   .option = "advertise-peer"};
     as_client.tls = as_node.tls = certificates_dialling(n, who->name);
+    as_client.lookup_timeout = as_node.lookup_timeout = MS(JOIN_LOOKUP_MS);
     as_client.arg = &m->visits[0];
     as_node.arg = &m->visits[1];
     m->visits[0].oneshot = oneshot_new(n->peer_conns, &as_client);

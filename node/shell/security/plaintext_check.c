@@ -8,6 +8,7 @@
 
 #include "node/shell/node.h"
 #include "proto/base/log.h"
+#include "rpc/net/lookup.h"
 
 static const char mark[] = "guarded";
 
@@ -16,12 +17,12 @@ struct port {
     const struct address *address; /* no host: it is not listened to */
 };
 
-static bool is_loopback(const struct addrinfo *at)
+static bool is_loopback(const union lookup_address *at)
 {
-    const struct sockaddr_in *v4 = (const void *)at->ai_addr;
-    const struct sockaddr_in6 *v6 = (const void *)at->ai_addr;
+    const struct sockaddr_in *v4 = &at->v4;
+    const struct sockaddr_in6 *v6 = &at->v6;
 
-    if (at->ai_family == AF_INET)
+    if (at->any.sa_family == AF_INET)
         return ntohl(v4->sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
     return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) ||
            (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr) &&
@@ -32,16 +33,14 @@ static bool is_loopback(const struct addrinfo *at)
  * looked up now may be there in a moment. */
 static bool is_public(const char *host)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct addrinfo *found = NULL;
+    struct lookup_found found;
     bool public = false;
-    int rv = getaddrinfo(host, NULL, &hints, &found);
 
-    if (rv)
-        return rv != EAI_NONAME;
-    for (const struct addrinfo *at = found; at; at = at->ai_next)
-        public = public || !is_loopback(at);
-    freeaddrinfo(found);
+    lookup_wait(host, &found);
+    if (found.error)
+        return found.error != EAI_NONAME;
+    for (unsigned i = 0; i < found.n; i++)
+        public = public || !is_loopback(&found.at[i]);
     return public;
 }
 

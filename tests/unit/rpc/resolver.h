@@ -20,6 +20,8 @@ static pthread_cond_t resolver_turn = PTHREAD_COND_INITIALIZER;
 static bool resolver_held = true;
 static char resolver_names[1024][16];
 static unsigned resolver_n;
+/* The address of "late..."; NULL: there is no such name. */
+static const char *_Atomic resolver_late = "127.0.0.1";
 
 static inline void resolver_hold(void)
 {
@@ -80,7 +82,9 @@ int getaddrinfo(const char *name, const char *service,
     if (!strcmp(name, "two"))
         *out = resolver_address("127.0.0.1",
                                 resolver_address("127.0.0.2", NULL));
-    else if (!strncmp(name, "late", 4) || !strcmp(name, "localhost"))
+    else if (!strncmp(name, "late", 4) && resolver_late)
+        *out = resolver_address(resolver_late, NULL);
+    else if (!strcmp(name, "localhost"))
         *out = resolver_address("127.0.0.1", NULL);
     else if (inet_pton(AF_INET, name, &numeric) == 1)
         *out = resolver_address(name, NULL);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "rpc/dialer.h"
+#include "rpc/net/lookup.h"
 #include "rpc/net/tcp.h"
 #include "tests/unit/rpc/own_port.h"
 #include "tests/unit/rpc/resolver.h"
@@ -352,6 +353,7 @@ static void a_name_that_takes_longer_than_a_try_is_used(void **state)
     assert_in_range(time_out(&w, DIALER_RESOLVING).ms, 1, 100000);
     assert_int_equal(w.fails, 1);
     assert_non_null(strstr(w.detail, "its name is still being looked up"));
+    assert_int_equal(w.why, STATUS_TIMEOUT);
     dialer_start(w.d); /* in a hurry */
     time_out(&w, DIALER_RESOLVING);
     assert_int_equal(w.fails, 2);
@@ -359,6 +361,61 @@ static void a_name_that_takes_longer_than_a_try_is_used(void **state)
     until_up(&w, 1);
     assert_int_equal(resolver_asked("late"), 1);
     wire_close(&w);
+}
+
+static void a_redial_does_not_wait_for_the_name(void **state)
+{
+    struct wire w;
+
+    (void)state;
+    resolver_let_go();
+    wire_open(&w, "late-redial");
+    dialer_start(w.d);
+    until_up(&w, 1);
+    resolver_hold();
+    hang_up(&w);
+    until_up(&w, 2);
+    wire_close(&w);
+    resolver_let_go();
+}
+
+static void a_late_answer_replaces_the_known_address(void **state)
+{
+    struct lookup_found found;
+    struct wire w;
+
+    (void)state;
+    resolver_let_go();
+    resolver_late = "127.0.0.2";
+    lookup_wait("late-moved", &found);
+    resolver_hold();
+    lookup_wait("late-moved", &found); /* remembered, so it returns */
+    wire_open(&w, "late-moved");
+    dialer_start(w.d);
+    WIRE_UNTIL(&w, w.fails);
+    assert_int_equal(w.why, STATUS_CONNECTION);
+    resolver_late = "127.0.0.1";
+    resolver_let_go();
+    until_up(&w, 1);
+    wire_close(&w);
+}
+
+static void a_deleted_name_is_forgotten(void **state)
+{
+    struct lookup_found found;
+    struct wire w;
+
+    (void)state;
+    resolver_let_go();
+    resolver_late = "127.0.0.2";
+    lookup_wait("late-deleted", &found);
+    resolver_late = NULL;
+    wire_open(&w, "late-deleted");
+    dialer_start(w.d);
+    WIRE_UNTIL(&w, strstr(w.detail, "no such host"));
+    assert_false(lookup_recent("late-deleted", &found));
+    wire_close(&w);
+    resolver_late = "127.0.0.1";
 }
 
 /* Stopping and starting at once: the old connection's end must be told before
@@ -605,6 +662,9 @@ int main(void)
         cmocka_unit_test(a_name_that_is_none_fails_and_is_tried_again),
         cmocka_unit_test(freeing_during_a_lookup_is_clean),
         cmocka_unit_test(a_name_that_takes_longer_than_a_try_is_used),
+        cmocka_unit_test(a_redial_does_not_wait_for_the_name),
+        cmocka_unit_test(a_late_answer_replaces_the_known_address),
+        cmocka_unit_test(a_deleted_name_is_forgotten),
         cmocka_unit_test(stop_and_start_keep_their_order),
         cmocka_unit_test(a_stopped_dialer_stays_stopped),
         cmocka_unit_test(moving_connects_to_the_new_address),

@@ -8,6 +8,7 @@
 #include "rpc/oneshot.h"
 #include "rpc/types.h"
 #include "tests/unit/rpc/own_port.h"
+#include "tests/unit/rpc/resolver.h"
 
 /* Who asks, and somebody who answers as `mode` says. */
 struct world {
@@ -182,10 +183,33 @@ static void who_gives_it_up_hears_nothing(void **state)
     assert_int_equal(w.ends, 0);
 }
 
+static void a_slow_lookup_has_its_own_time(void **state)
+{
+    struct world w;
+    uint64_t until;
+
+    (void)state;
+    begin(&w);
+    snprintf(w.how.to.host, sizeof w.how.to.host, "late");
+    w.mode = IS_SILENT;
+    w.how.timeout = MS(20);
+    w.how.lookup_timeout = MS(600000);
+    oneshot_new(w.set, &w.how);
+    until = uv_now(&w.loop) + 100;
+    while (!w.ends && uv_now(&w.loop) < until)
+        uv_run(&w.loop, UV_RUN_ONCE);
+    assert_int_equal(w.ends, 0);
+    resolver_let_go();
+    while (!w.ends) /* the request's own timeout still applies */
+        uv_run(&w.loop, UV_RUN_NOWAIT);
+    end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_ends_it),
+        cmocka_unit_test(a_slow_lookup_has_its_own_time),
         cmocka_unit_test(silence_and_hanging_up_end_it_once),
         cmocka_unit_test(nobody_there_is_told_by_address),
         cmocka_unit_test(who_gives_it_up_hears_nothing),
