@@ -16,7 +16,7 @@ add_library(coat_client STATIC
   embedded.c options.c run.c session.c status.c transact.c wait.c
   engine/across.c
   engine/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
-  engine/fallback.c engine/handshake.c
+  engine/failover.c engine/fallback.c engine/handshake.c
   engine/leave.c engine/link.c engine/login.c engine/map_fetch.c engine/order.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
   engine/settle.c

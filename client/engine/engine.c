@@ -9,7 +9,7 @@
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
 
-enum { TICK = 10, CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
+enum { CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
 
 void engine_wake(struct coat_client *c)
 {
@@ -19,7 +19,7 @@ void engine_wake(struct coat_client *c)
         return;
     c->ticking = true;
     /* At once: the first request shall not wait for its connection to begin. */
-    uv_timer_start(&c->tick, engine_on_tick, 0, TICK);
+    uv_timer_start(&c->tick, engine_on_tick, 0, CLIENT_TICK_MS);
 }
 
 static struct request *request_of(struct order_write *w)
@@ -69,6 +69,20 @@ void engine_ready(struct coat_client *c, struct request *r)
     request_move(r, REQUEST_READY, &c->ready);
 }
 
+bool engine_may_resend(const struct coat_client *c, const struct request *r)
+{
+    return r->op != REQUEST_MAP && r->op != REQUEST_WATCH &&
+           request_is_repeatable(r) && r->attempts < c->settings.attempts_max;
+}
+
+void engine_resend(struct coat_client *c, struct request *r)
+{
+    assert(r->place == REQUEST_SENT && engine_may_resend(c, r));
+    if (request_is_write(r))
+        order_doubt(&c->order, &r->order);
+    engine_ready(c, r);
+}
+
 static void delay(struct coat_client *c, struct request *r, duration d)
 {
     come_back(c, r);
@@ -93,6 +107,13 @@ static unsigned group_of(const struct coat_client *c, const struct request *r)
              : c->routes.group_at[engine_slot(c, r)];
 }
 
+uint32_t engine_leader_of(const struct coat_client *c, const struct request *r)
+{
+    unsigned leader = c->routes.leader[group_of(c, r)];
+
+    return leader ? c->routes.map->nodes[leader - 1].id : 0;
+}
+
 /* A leader that is cut off from the others may go on naming itself, and others
  * on its side may name it: who has been sent on in vain asks all in turn. So
  * does a request whose leader was made blank and refuses the login. */
@@ -115,20 +136,37 @@ static bool shuns(struct coat_client *c, const struct link *l)
     return foreign;
 }
 
+/* Remove the silent nodes, unless all are. Returns how many remain. */
+static unsigned skip_silent(const struct coat_client *c, uint16_t *nodes,
+                            unsigned n)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < n; i++) {
+        const struct peer *p = fallback_peer_of(c, nodes[i]);
+        if (!p || !p->liveness.silent)
+            nodes[kept++] = nodes[i];
+    }
+    return kept ? kept : n;
+}
+
 /* The route to the group's best node: see fallback.c. */
-static struct peer *choose_peer(struct coat_client *c, const struct request *r)
+struct peer *engine_choose_peer(struct coat_client *c, const struct request *r)
 {
     uint16_t nodes[REPLICA_COUNT_MAX];
     bool leader_first = r->consistency == CONSISTENCY_LINEARIZABLE;
     /* Stale reads spread over the replicas; so do tries without a leader. */
     unsigned turn = leader_first ? r->attempts : (unsigned)c->rng.state >> 7;
     bool doubts = leader_first && doubts_leader(r);
-    unsigned n = routes_of_group(&c->routes, group_of(c, r),
-                                 leader_first && !doubts,
+    unsigned group = group_of(c, r);
+    unsigned n = routes_of_group(&c->routes, group, leader_first && !doubts,
                                  (doubts ? 0 : turn) + r->pauses, nodes);
 
     if (!leader_first)
         (void)rng_next(&c->rng);
+    /* A silent leader stays first: other nodes would only forward to it. */
+    if (!leader_first || doubts || !c->routes.leader[group])
+        n = skip_silent(c, nodes, n);
     return fallback_choose(c, nodes, n, r->pauses);
 }
 
@@ -204,6 +242,7 @@ bool engine_may_send(struct coat_client *c, struct request *r,
 
 void engine_dispatch(struct coat_client *c, struct request *r)
 {
+    struct peer *p;
     struct link *l;
     unsigned lane, group;
 
@@ -219,13 +258,16 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     }
     across_plan(c, r);
     group = group_of(c, r);
-    if (!c->routes.leader[group])
+    if (c->routes.leader[group])
+        r->leader = engine_leader_of(c, r);
+    else
         map_fetch_want(c);
     r->relayed = r->op == REQUEST_WATCH && fallback_needs_relay(c, group);
     lane = r->lane ? r->lane : group;
     lane %= c->settings.connections_per_node;
-    l = r->op == REQUEST_WATCH ? peer_watch_link(c, choose_peer(c, r), lane)
-                               : peer_link(c, choose_peer(c, r), lane);
+    p = engine_choose_peer(c, r);
+    l = r->op == REQUEST_WATCH ? peer_watch_link(c, p, lane)
+                               : peer_link(c, p, lane);
     if (engine_may_send(c, r, l))
         link_submit(l, r);
 }
@@ -415,7 +457,10 @@ static void refused(struct coat_client *c, struct request *r,
         engine_ready(c, r);
         return;
     }
-    delay(c, r, retry_pause(++r->pauses, &c->rng));
+    r->pauses++;
+    delay(c, r, r->order.crosses && verdict == VERDICT_ROUTE
+                    ? retry_pause_eager(r->pauses, &c->rng)
+                    : retry_pause(r->pauses, &c->rng));
 }
 
 /* Learn who leads. True: somebody else than the node that answered. */
@@ -559,7 +604,7 @@ static void wake_delayed(struct coat_client *c)
 
     for (; r; r = next) {
         next = r->next;
-        if (instant_reached(now, r->wake_at))
+        if (failover_wakes(c, r) || instant_reached(now, r->wake_at))
             engine_ready(c, r);
     }
 }
@@ -583,6 +628,7 @@ void engine_on_tick(uv_timer_t *timer)
         peers_let_go(c);
     map_fetch_tick(c);
     flows_tick(c);
+    failover_tick(c);
     engine_run(c);
     if (!flows_alive(c) && !c->outstanding && !c->watches &&
         !c->map_fetch.wanted &&

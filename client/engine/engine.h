@@ -3,6 +3,7 @@
  * link.c       connections to nodes: sending, receiving, up and down
  * handshake.c  identifies the node behind a connection, and logs in
  * fallback.c   routes around advertised addresses that do not work
+ * failover.c   notices silent nodes, and follows new leaders
  * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
  * engine.c     where a request goes next, and how it ends
  * across.c     which requests go to the coordinator
@@ -20,6 +21,7 @@
 #include <uv.h>
 
 #include "client/engine/cert_reload.h"
+#include "client/engine/failover.h"
 #include "client/engine/login.h"
 #include "client/engine/request.h"
 #include "client/engine/routes.h"
@@ -33,7 +35,7 @@
 /* Of one group each: what a program watches is not a request that it waits for,
  * and has a limit of its own. */
 enum { CLIENT_WATCHES_MAX = 1 << 20 };
-enum { CLIENT_REPEATED = 256 };
+enum { CLIENT_REPEATED = 256, CLIENT_TICK_MS = 10 };
 /* How long others are preferred after a failure, in ms. */
 enum { SUSPECT_FAILED = 500, SUSPECT_LOST = 200, SUSPECT_SILENT = 1000 };
 
@@ -73,6 +75,7 @@ struct peer {
     bool endpoint;         /* the caller named it */
     bool in_map;
     instant suspect_until; /* others are tried first until then */
+    struct liveness liveness;
     uint64_t failed; /* which failure of the client's was its last one, since
                         it was heard of; 0: none */
     bool stranger;   /* ... because it is no node of Coatcheck */
@@ -118,6 +121,8 @@ struct map_fetch {
     instant next_at;         /* not before */
     unsigned in_a_row;       /* fetches without a pause */
     struct peer *turn;       /* asked last */
+    uint64_t asked_tick;
+    unsigned hedges;         /* questions abandoned since the last answer */
 };
 
 /* Why nobody would give us a map, the last time that it was so. */
@@ -143,6 +148,7 @@ struct coat_client {
     unsigned home; /* all keys of our keyspace are in this slot + 1; 0: each has
                       its own */
     struct map_fetch map_fetch;
+    struct failover failover;
     struct peer *peers;
     bool peers_leaving; /* some are not in the map, but not idle yet */
     struct peer **node_peers; /* by node index of the map */
@@ -171,7 +177,7 @@ struct coat_client {
 
     uv_timer_t tick;
     bool ticking;
-    unsigned ticks;
+    uint64_t ticks;
     instant submitted_at;  /* see engine_read_clock() */
     uint64_t away_ms;      /* in all, that its loop did not run: session.c */
     atomic_bool cancelled; /* coat_session_cancel() */
@@ -212,6 +218,13 @@ static inline instant engine_active_now(const struct coat_client *c)
     return (instant){engine_now(c).ms - c->away_ms};
 }
 
+/* How long the client has been at work since this tick. */
+static inline uint64_t engine_ms_since(const struct coat_client *c,
+                                       uint64_t tick)
+{
+    return (c->ticks - tick) * CLIENT_TICK_MS;
+}
+
 /* Where it goes. Scans and watches know it themselves. */
 static inline uint16_t engine_slot(const struct coat_client *c,
                                    const struct request *r)
@@ -226,6 +239,13 @@ static inline uint16_t engine_slot(const struct coat_client *c,
 /* Find the way for a request that is READY or nowhere yet. May complete it only
  * if it was sent before. */
 void engine_dispatch(struct coat_client *c, struct request *r);
+/* Where `r` would go now, and the id of its leader (0: unknown). Both need a
+ * map. */
+struct peer *engine_choose_peer(struct coat_client *c, const struct request *r);
+uint32_t engine_leader_of(const struct coat_client *c, const struct request *r);
+/* Stop waiting for the reply to the SENT request `r`, and make it READY. */
+void engine_resend(struct coat_client *c, struct request *r);
+bool engine_may_resend(const struct coat_client *c, const struct request *r);
 /* Dispatch all that are ready. Only from loop callbacks. */
 void engine_run(struct coat_client *c);
 /* A reply of a node to the request `id`; unknown ids are ignored. */
@@ -271,6 +291,8 @@ struct peer *fallback_choose(struct coat_client *c, const uint16_t *nodes,
                              unsigned n, unsigned turn);
 /* Does a watch of this group need a relay to reach the leader? */
 bool fallback_needs_relay(struct coat_client *c, unsigned group);
+/* Connect to this peer in the background, if nothing does yet. */
+void fallback_dial(struct coat_client *c, struct peer *p);
 /* Should connections to this peer, which is not in the map, stay open? */
 bool fallback_keeps(const struct coat_client *c, const struct peer *p);
 /* A request on `l` was answered with this status, or met with silence. */
@@ -373,6 +395,10 @@ void links_check(struct coat_client *c);
 /* The last time that bytes moved behind which may stand what the node owed the
  * sent request `r` by the time `due`. */
 instant link_moved_at(const struct request *r, instant due);
+/* How long the sent request `r` has waited, beyond what its size explains. */
+duration link_waited(const struct request *r, instant now);
+/* Has a large transfer made progress since `too_old`? */
+bool link_is_moving(const struct link *l, instant too_old);
 /* Free the peer and its connections; no request is on them any more. */
 void peer_free(struct peer *p);
 
@@ -381,6 +407,8 @@ void peer_free(struct peer *p);
 void map_fetch_want(struct coat_client *c);
 /* The same; the node that would answer is gone: ask the next one at once. */
 void map_fetch_hurry(struct coat_client *c);
+/* Ask a responsive node who leads, unless one was asked within `interval`. */
+void map_fetch_poll(struct coat_client *c, duration interval);
 void map_fetch_tick(struct coat_client *c);
 /* This connection came up. */
 void map_fetch_up(struct coat_client *c, struct link *l);

@@ -27,7 +27,7 @@ static bool is_usable(struct coat_client *c, const struct peer *p)
 }
 
 /* A dialer that runs keeps its own pace. A refused login is not repeated. */
-static void keep_dialing(struct coat_client *c, struct peer *p)
+void fallback_dial(struct coat_client *c, struct peer *p)
 {
     struct link *l = peer_link(c, p, 0);
 
@@ -62,13 +62,13 @@ static struct peer *find_node(struct coat_client *c, unsigned node)
 
     if (p == advertised)
         return p;
-    keep_dialing(c, advertised);
+    fallback_dial(c, advertised);
     if (is_usable(c, advertised) && advertised->unreachable &&
         !peer_is_hidden(advertised) && !advertised->links[0]->shut_out)
         link_start(advertised->links[0]); /* it may have restarted */
     for (struct peer *e = c->peers; !p && e; e = e->next)
         if (e->endpoint && !e->left)
-            keep_dialing(c, e);
+            fallback_dial(c, e);
     return p;
 }
 
@@ -109,7 +109,7 @@ struct peer *fallback_choose(struct coat_client *c, const uint16_t *nodes,
         if (!p)
             hidden |= peer_is_hidden(c->node_peers[nodes[i]]);
         else if (hidden && !p->ours && !peer_up_link(p))
-            keep_dialing(c, p);
+            fallback_dial(c, p);
         else if (is_usable(c, p))
             return p;
         else if (!suspect)
@@ -227,7 +227,7 @@ static void resume_watches(struct link *l)
         struct peer *p = leader ? find_node(c, leader - 1) : NULL;
         if (!p || p == l->peer)
             continue;
-        keep_dialing(c, p);
+        fallback_dial(c, p);
         if (peer_up_link(p) && is_usable(c, p))
             link_cancel(l, r->id);
     }

@@ -251,7 +251,10 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
     bool first = !l->heard;
 
     l->heard = true;
-    l->peer->suspect_until = (instant){0};
+    /* A node that answers probes may still serve no requests. */
+    if (header->id != IDENTIFY_ID || first || l->peer->liveness.silent)
+        l->peer->suspect_until = (instant){0};
+    l->peer->liveness = (struct liveness){.heard_tick = c->ticks};
     l->peer->failed = 0;
     if (c->closing)
         return;
@@ -337,7 +340,7 @@ static void delay_queue(struct link *l)
         dialer_stop(l->dialer);
 }
 
-static void link_failed(struct link *l, const char *detail, bool stranger)
+static void route_around(struct link *l, const char *detail)
 {
     struct coat_client *c = l->client;
 
@@ -348,9 +351,15 @@ static void link_failed(struct link *l, const char *detail, bool stranger)
     }
     l->peer->unreachable = !peer_up_link(l->peer);
     peer_suspect(c, l->peer, SUSPECT_FAILED);
+    failover_forget(l->peer);
     delay_queue(l);
-    reach_failed(c, l->peer, stranger);
-    engine_run(c);
+}
+
+static void link_failed(struct link *l, const char *detail, bool stranger)
+{
+    route_around(l, detail);
+    reach_failed(l->client, l->peer, stranger);
+    engine_run(l->client);
 }
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
@@ -376,6 +385,7 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
     l->peer->unreachable |= why == STATUS_DENIED && !peer_up_link(l->peer);
     note_trouble(l, text);
     peer_suspect(c, l->peer, SUSPECT_LOST);
+    failover_forget(l->peer);
     delay_queue(l);
     /* A callback may submit, but nothing is sent on this link any more. */
     while (l->sent.first)
@@ -389,7 +399,10 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
 
 static void on_failed(struct dialer *d, enum status why, const char *detail)
 {
-    link_failed(dialer_user(d), detail, why == STATUS_DENIED);
+    if (why == STATUS_TIMEOUT) /* a slow lookup says nothing about the node */
+        route_around(dialer_user(d), detail);
+    else
+        link_failed(dialer_user(d), detail, why == STATUS_DENIED);
 }
 
 static const struct dialer_events events = {
@@ -432,7 +445,8 @@ void peer_suspect(struct coat_client *c, struct peer *p, uint64_t ms)
 
 bool peer_is_suspect(const struct coat_client *c, const struct peer *p)
 {
-    return p->suspect_until.ms > engine_now(c).ms;
+    /* A probe finds out when a silent node is back, so no request has to. */
+    return p->suspect_until.ms > (p->liveness.silent ? 0 : engine_now(c).ms);
 }
 
 struct link *peer_up_link(const struct peer *p)
@@ -487,6 +501,7 @@ struct link *peer_watch_link(struct coat_client *c, struct peer *p,
 
 void peer_rest(struct peer *p)
 {
+    failover_forget(p);
     for (unsigned i = 0; i < p->n_links; i++) {
         struct link *l = p->links[i];
         if (l && !l->queue.count && !l->sent.count)
@@ -585,14 +600,15 @@ instant link_moved_at(const struct request *r, instant due)
 }
 
 /* What is large takes its group longer, too. */
-static bool is_silent(const struct request *r, instant too_old)
+duration link_waited(const struct request *r, instant now)
 {
-    return r->moved_at.ms + r->payload.size / BYTES_PER_MS < too_old.ms;
+    return instant_since(
+        now, instant_add(r->moved_at, MS(r->payload.size / BYTES_PER_MS)));
 }
 
 /* Is its queue waited in with reason? A node reads nothing while much of its
  * own waits to be sent. */
-static bool is_moving(const struct link *l, instant too_old)
+bool link_is_moving(const struct link *l, instant too_old)
 {
     return l->up && (l->progress.drained_at.ms >= too_old.ms ||
                      l->progress.large_at.ms >= too_old.ms);
@@ -610,19 +626,15 @@ static void link_check(struct link *l, instant too_old)
     }
     for (; r && r->since.ms < too_old.ms; r = next) {
         next = r->next;
-        if (r->op == REQUEST_MAP || r->op == REQUEST_WATCH ||
-            !request_is_repeatable(r) || !is_silent(r, too_old) ||
-            r->attempts >= c->settings.attempts_max)
+        if (!link_waited(r, too_old).ms || !engine_may_resend(c, r))
             continue; /* its deadline ends it */
-        if (request_is_write(r))
-            order_doubt(&c->order, &r->order);
         peer_suspect(c, l->peer, SUSPECT_SILENT);
         fallback_note(l, STATUS_TIMEOUT);
         map_fetch_want(c);
-        engine_ready(c, r);
+        engine_resend(c, r);
     }
     while (l->queue.first && l->queue.first->since.ms < too_old.ms &&
-           !is_moving(l, too_old)) {
+           !link_is_moving(l, too_old)) {
         peer_suspect(c, l->peer, SUSPECT_SILENT);
         engine_delay(c, l->queue.first);
         fallback_note(l, STATUS_TIMEOUT);

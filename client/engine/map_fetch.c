@@ -2,7 +2,8 @@
  *
  * One question is under way at a time. The nodes are asked in turn, those that
  * failed lately last; one that has to be dialled first gets a little time
- * before the next one is tried as well.
+ * before the next one is tried as well. A question to a node that says nothing
+ * moves to another node as soon as that one shows a sign of life.
  * Questions that follow each other closely are spread by growing, random
  * pauses: many clients learn of one failure at the same time.
  *
@@ -28,7 +29,7 @@
 
 /* Times in ms. After a quiet time the pauses start small again. */
 enum { ANSWER_MAX = 1000, DIAL_INTERVAL = 100, QUIET = 2000, IN_A_ROW_MAX = 8 };
-enum { CROSS_CHECK = 500 };
+enum { CROSS_CHECK = 500, HEDGE = 60, HEDGES_MAX = 5, ROUND_TRIP_MAX = 250 };
 enum { LEADERS_BYTES_MAX = 64 * 1024 };
 
 void map_fetch_want(struct coat_client *c)
@@ -78,15 +79,17 @@ static void ask(struct coat_client *c, struct link *l)
     f->wanted = false;
     f->pending = r;
     f->turn = l->peer;
-    pause_next(c);
+    f->asked_tick = c->ticks;
     request_move(r, REQUEST_READY, &c->ready);
     link_submit(l, r);
 }
 
 void map_fetch_up(struct coat_client *c, struct link *l)
 {
-    if (c->map_fetch.wanted && !c->map_fetch.pending && !c->closing)
+    if (c->map_fetch.wanted && !c->map_fetch.pending && !c->closing) {
+        pause_next(c);
         ask(c, l);
+    }
 }
 
 /* ---- rounds ---- */
@@ -177,11 +180,80 @@ static struct peer *choose(struct coat_client *c)
         p = next_peer(c, p);
         if (!p->endpoint && !p->in_map)
             continue;
-        if (!peer_is_suspect(c, p) && !peer_is_hidden(p))
+        if (!peer_is_suspect(c, p) && !peer_is_hidden(p) && !p->liveness.silent)
             return p;
         suspect = suspect ? suspect : p;
     }
     return suspect;
+}
+
+static bool may_answer(const struct peer *p)
+{
+    return (p->in_map || p->endpoint) && !p->foreign && !p->unreachable &&
+           !p->liveness.silent;
+}
+
+/* Its connection on which a question would leave at once, or NULL. */
+static struct link *free_link(const struct peer *p)
+{
+    struct link *l = may_answer(p) ? peer_up_link(p) : NULL;
+
+    return l && !l->queue.count && dialer_conn(l->dialer) ? l : NULL;
+}
+
+void map_fetch_poll(struct coat_client *c, duration interval)
+{
+    enum { SOURCES = 2 }; /* one of them may be the deposed leader */
+    struct map_fetch *f = &c->map_fetch;
+    struct peer *p = f->turn;
+    struct link *l = NULL;
+    unsigned sources = 0;
+
+    if (f->pending || c->closing ||
+        engine_ms_since(c, f->asked_tick) < interval.ms)
+        return;
+    for (const struct peer *q = c->peers; q; q = q->next) {
+        p = next_peer(c, p);
+        sources += may_answer(p) && peer_up_link(p);
+        l = l ? l : free_link(p);
+    }
+    for (p = c->peers; p && sources < SOURCES; p = p->next) {
+        if (may_answer(p) && !p->left && !peer_up_link(p)) {
+            fallback_dial(c, p);
+            sources++;
+        }
+    }
+    if (l)
+        ask(c, l);
+}
+
+/* Look for a node that answers sooner than the one that was asked. The delay
+ * doubles with each move, so that a slow answer arrives in the end. */
+static void hedge(struct coat_client *c)
+{
+    const struct outcome abandoned = {.status = STATUS_CANCELLED};
+    struct map_fetch *f = &c->map_fetch;
+    struct peer *asked = f->pending->link->peer, *p;
+    uint64_t ticks = (((uint64_t)HEDGE << f->hedges) +
+                      c->failover.round_trip_ms) / CLIENT_TICK_MS;
+    uint64_t due = f->asked_tick + ticks;
+
+    if (c->ticks < due || asked->liveness.heard_tick > f->asked_tick)
+        return;
+    for (p = c->peers; p; p = p->next) {
+        if (p->liveness.heard_tick < due || !free_link(p))
+            continue;
+        failover_probe(c, asked);
+        f->hedges = MIN_OF(f->hedges + 1, (unsigned)HEDGES_MAX);
+        engine_finish(c, f->pending, &abandoned);
+        ask(c, free_link(p));
+        return;
+    }
+    if ((c->ticks - due) % ticks || !(p = choose(c)))
+        return;
+    f->turn = p;
+    fallback_dial(c, p);
+    failover_probe(c, p);
 }
 
 void map_fetch_tick(struct coat_client *c)
@@ -191,6 +263,8 @@ void map_fetch_tick(struct coat_client *c)
     struct link *l;
 
     round_look_blank(c);
+    if (f->pending && f->pending->place == REQUEST_SENT && !c->closing)
+        hedge(c);
     if (!f->wanted || f->pending || c->closing ||
         !instant_reached(engine_now(c), f->next_at))
         return;
@@ -200,6 +274,7 @@ void map_fetch_tick(struct coat_client *c)
     f->turn = p;
     l = peer_up_link(p);
     if (l) {
+        pause_next(c);
         ask(c, l);
         return;
     }
@@ -532,6 +607,10 @@ void map_fetch_reply(struct coat_client *c, struct link *l, uint64_t id,
         o.detail = m.detail;
         map_fetch_failed(c, &o);
     } else {
+        c->map_fetch.hedges = 0;
+        c->failover.round_trip_ms =
+            (unsigned)MIN_OF(engine_ms_since(c, c->map_fetch.asked_tick),
+                             (uint64_t)ROUND_TRIP_MAX);
         engine_finish(c, r, &o);
         take_reply(c, l, &m);
     }

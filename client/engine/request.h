@@ -53,6 +53,7 @@ struct request {
     enum op operation; /* of OPERATE */
     uint16_t slot;
     uint32_t group;    /* of SCAN, WATCH; 0: whose the slot is */
+    uint32_t leader;   /* the last one known when it was routed; a node id */
     unsigned lane;
     unsigned attempts; /* times sent */
     unsigned pauses;   /* times delayed */

@@ -1,6 +1,8 @@
 /* retry.c - see retry.h. */
 #include "client/engine/retry.h"
 
+#include "proto/base/macros.h"
+
 enum { PAUSE_MIN = 4, DOUBLINGS_MAX = 7 };
 
 enum verdict retry_verdict(enum status status, bool repeatable)
@@ -37,4 +39,13 @@ duration retry_pause(unsigned attempt, struct rng *rng)
                     << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
 
     return MS(full / 2 + rng_below(rng, full / 2 + 1));
+}
+
+duration retry_pause_eager(unsigned attempt, struct rng *rng)
+{
+    const unsigned plateau = 4, length = 14;
+
+    return retry_pause(attempt > plateau + length ? attempt - length
+                                                  : MIN_OF(attempt, plateau),
+                       rng);
 }

@@ -25,5 +25,8 @@ enum verdict retry_verdict(enum status status, bool repeatable);
 /* How long to wait before try number `attempt` (from 1): 4 ms doubling up to
  * 512 ms, a random part of the upper half. */
 duration retry_pause(unsigned attempt, struct rng *rng);
+/* The same, but it stays at 32 ms for about half a second: for a request that
+ * may wait for an election in any group. */
+duration retry_pause_eager(unsigned attempt, struct rng *rng);
 
 #endif

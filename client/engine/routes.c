@@ -64,12 +64,21 @@ bool routes_set_leader(struct routes *r, uint32_t group, uint32_t node)
 {
     const struct map_group *g = r->map ? map_group_find(r->map, group) : NULL;
     const struct map_node *n = g && node ? map_node_find(r->map, node) : NULL;
+    uint16_t leader = n ? (uint16_t)(n - r->map->nodes + 1) : 0;
 
     if (!g || (node && !n))
         return false;
-    r->leader[g - r->map->groups] =
-        n ? (uint16_t)(n - r->map->nodes + 1) : 0;
+    r->changes += leader && leader != r->leader[g - r->map->groups];
+    r->leader[g - r->map->groups] = leader;
     return true;
+}
+
+uint32_t routes_leader(const struct routes *r, uint32_t group)
+{
+    const struct map_group *g = r->map ? map_group_find(r->map, group) : NULL;
+    unsigned leader = g ? r->leader[g - r->map->groups] : 0;
+
+    return leader ? r->map->nodes[leader - 1].id : 0;
 }
 
 void routes_set_owner(struct routes *r, uint16_t slot, uint32_t group)

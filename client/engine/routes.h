@@ -10,6 +10,7 @@
 struct routes {
     struct cluster_map *map;       /* NULL: none yet */
     uint16_t *leader;              /* per group: node index + 1, 0 unknown */
+    uint64_t changes;              /* how often a new leader was learned */
     uint16_t group_at[SLOT_COUNT]; /* group index */
 };
 
@@ -23,6 +24,9 @@ bool routes_set_map(struct routes *r, struct cluster_map *map);
 /* `node` (id; 0: nobody known) leads `group` (id). False when the map does not
  * know one of them: a newer map is needed. */
 bool routes_set_leader(struct routes *r, uint32_t group, uint32_t node);
+
+/* The id of the node that leads `group` (id); 0: unknown. */
+uint32_t routes_leader(const struct routes *r, uint32_t group);
 
 /* `group` (id) has `slot`, as a node says whose map is no older than ours. It
  * counts until a newer map comes. One that the map does not know is ignored. */

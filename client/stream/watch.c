@@ -270,6 +270,7 @@ static void ask(struct strand *x)
         .slot = WATCH_ANY_SLOT,
     };
     struct buf body = {0}, payload = {0};
+    uint32_t leader;
     struct stream_request r = {.keyspace = slice_str(w->keyspace)};
     enum status rv;
 
@@ -278,6 +279,8 @@ static void ask(struct strand *x)
         x->place.group = routes_group(&w->flow.client->routes, x->slot);
     }
     m.group = x->place.group;
+    leader = routes_leader(&w->flow.client->routes, m.group);
+    x->leader = leader ? leader : x->leader;
     x->follows = watch_follows(w);
     if (x->follows) {
         m.flags |= WATCH_FOLLOWS;
@@ -499,6 +502,22 @@ static bool is_silent(const struct strand *x)
                             MS((x->quiet - patience) * TICK_MS));
 }
 
+/* A pause for lack of a leader ends as soon as there is a new one. */
+static void await_leader(struct strand *x)
+{
+    struct coat_client *c = x->watch->flow.client;
+    uint32_t leader = routes_leader(&c->routes, x->place.group);
+
+    if (x->logins || x->refused_since.ms ||
+        x->failures >= FAILOVER_ATTEMPTS_MAX ||
+        instant_reached(engine_now(c), x->ask_at))
+        return;
+    if (leader && leader != x->leader)
+        x->ask_at = engine_now(c);
+    else
+        failover_search(c);
+}
+
 static void strand_tick(struct strand *x)
 {
     struct coat_watch *w = x->watch;
@@ -515,6 +534,8 @@ static void strand_tick(struct strand *x)
         x->asked = 0;
         strand_later(x);
     }
+    if (!x->asked && x->failures)
+        await_leader(x);
     if (!x->asked && !x->queued && !w->failed && !w->paused &&
         instant_reached(engine_now(c), x->ask_at) &&
         watch_moves_goes_on(w->places, w->n_strands, &x->place) &&
@@ -552,6 +573,7 @@ static void on_tick(struct flow *flow)
         watch_open_strands(w);
     if (w->strands)
         look_refused(w);
+    failover_watch(flow->client, w->progress / 4);
     for (unsigned i = 0; i < w->n_strands; i++)
         strand_tick(w->strands[i]);
     watch_pump(w);

@@ -29,6 +29,7 @@ struct strand {
     bool placed;          /* its group was not chosen by the map alone */
     uint64_t asked;       /* request under way; 0: none */
     instant ask_at;       /* not before */
+    uint32_t leader;      /* the last one known when it asked; a node id */
     unsigned failures;    /* in a row */
     unsigned logins;      /* refused since it was heard of ... */
     uint64_t logins_since; /* ... behind this failure of the client's */

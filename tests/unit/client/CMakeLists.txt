@@ -53,7 +53,7 @@ coat_unit_tests(
   transact wait
   engine/engine engine/fail_fast engine/leave engine/link engine/link_silence
   engine/map_fetch engine/order engine/request engine/retry engine/routes
-  engine/fallback engine/settle
+  engine/failover engine/fallback engine/settle
   stream/cursor stream/flow stream/merge stream/scan stream/scan_tools
   stream/watch stream/watch_moves stream/watch_positions stream/watch_tools
   LIBS client_fake)

@@ -252,6 +252,7 @@ static void on_identify(struct fake_node *n, struct conn *c,
     struct auth_reply m = {0};
     struct buf b = {0};
 
+    n->probes++;
     if (!n->not_initialised) {
         m.cluster = slice_of(map->cluster, ID_BYTES);
         m.node = n->id;
@@ -339,6 +340,8 @@ static void on_frame(struct conn *c, const struct frame_header *h,
 {
     struct fake_node *n = conn_user(c);
 
+    if (n->stopped)
+        return;
     if (h->type == MESSAGE_WATCH_CANCEL) {
         fake_watch_cancel(n, c, h->id);
         return;

@@ -47,6 +47,8 @@ struct fake_node {
     unsigned left;       /* clients that have said goodbye */
     unsigned forgets;    /* executes, then closes instead of answering */
     bool mute;           /* executes, and says nothing */
+    bool stopped;        /* ignores every frame */
+    unsigned probes;     /* requests for its identity */
     bool hint_none;      /* NOT_LEADER without a hint */
     bool map_silent;     /* does not answer map requests */
     bool not_initialised;

@@ -158,6 +158,24 @@ static void names_that_hang_hold_nobody(void **state)
     resolver_let_go();
 }
 
+static void a_slow_lookup_does_not_fail_fast(void **state)
+{
+    struct coat_options o = COAT_OPTIONS;
+    char error[COAT_ERROR_MAX];
+    struct coat_session *s;
+
+    (void)state;
+    resolver_hold();
+    o.endpoints = "hang5:1";
+    o.fail_fast = o.connect_timeout = 1;
+    o.timeout = 100;
+    s = session_new(&o, error, sizeof error);
+    assert_int_equal(coat_set_wait(s, COAT_STR("k"), COAT_STR("v"), NULL, NULL),
+                     COAT_TIMEOUT);
+    coat_disconnect(s);
+    resolver_let_go();
+}
+
 enum { FIRST_ENDS_MS = 300, SECOND_ENDS_MS = 320 };
 
 /* Takes until the time of the second request is over. */
@@ -241,6 +259,7 @@ int main(void)
         cmocka_unit_test(calls_wait_for_their_answers),
         cmocka_unit_test(a_connection_that_ended_meanwhile_is_noticed),
         cmocka_unit_test(connecting_says_why_it_fails),
+        cmocka_unit_test(a_slow_lookup_does_not_fail_fast),
         cmocka_unit_test(names_that_hang_hold_nobody),
         cmocka_unit_test(a_call_that_a_timer_ends_returns),
         cmocka_unit_test(another_thread_cancels_a_call),

@@ -58,12 +58,24 @@ static void pauses_grow_and_differ(void **state)
     assert_in_range(retry_pause(0, &rng).ms, 2, 4);
 }
 
+static void eager_pauses_grow_only_after_an_election(void **state)
+{
+    struct rng rng;
+
+    (void)state;
+    rng_init(&rng, 1);
+    for (unsigned attempt = 4; attempt <= 18; attempt++)
+        assert_in_range(retry_pause_eager(attempt, &rng).ms, 16, 32);
+    assert_in_range(retry_pause_eager(22, &rng).ms, 256, 512);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_safe_statuses_repeat_a_write),
         cmocka_unit_test(reads_repeat_what_may_change),
         cmocka_unit_test(pauses_grow_and_differ),
+        cmocka_unit_test(eager_pauses_grow_only_after_an_election),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
