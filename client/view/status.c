@@ -29,6 +29,15 @@ void status_ignore_foreign(struct survey *s)
             s->nodes[i].status.n_replicas = 0;
 }
 
+struct slice status_avoids_leading(const struct survey_node *n)
+{
+    const struct node_health *h = &n->status.health;
+
+    if (!n->answered || slice_equal(h->not_leading, slice_str("not_preferred")))
+        return slice_str("");
+    return h->not_leading_detail;
+}
+
 static PRINTF(2, 3) void note(json_t *notes, const char *format, ...)
 {
     char text[600];
@@ -43,6 +52,7 @@ static PRINTF(2, 3) void note(json_t *notes, const char *format, ...)
 static void note_node(json_t *notes, const struct survey_node *n)
 {
     const struct map_node *m = n->in_map;
+    struct slice why = status_avoids_leading(n);
 
     if (status_is_foreign(n))
         note(notes, "node %u: %s answers at its address: see `coatcheck node "
@@ -56,6 +66,9 @@ static void note_node(json_t *notes, const struct survey_node *n)
     else if (m->state == NODE_LEAVING)
         note(notes, "node %u: it is being removed: see `coatcheck plan`",
              m->id);
+    else if (why.size)
+        note(notes, "node %u: it avoids leading because %.*s", m->id,
+             (int)why.size, (const char *)why.data);
 }
 
 json_t *status_notes(const struct survey *s)
@@ -288,6 +301,10 @@ void alarms_set_json(json_t *node, const struct node_status *s)
                                        : json_null());
     if (h->not_serving.size)
         json_set_bytes(node, "not_serving", h->not_serving);
+    if (h->not_leading.size) {
+        json_set_bytes(node, "not_leading", h->not_leading);
+        json_set_bytes(node, "not_leading_detail", h->not_leading_detail);
+    }
     for (unsigned i = 0; i < h->n_alarms; i++) {
         json_t *j = json_object();
         json_set_bytes(j, "name", h->alarms[i].name);

@@ -21,6 +21,9 @@ json_t *status_notes(const struct survey *s);
 /* The document of `coatcheck -o json status`. Its nodes and groups are in the
  * order of `s`. `replicas`: list each node's. */
 json_t *status_json(const struct survey *s, bool replicas);
+/* Why the node hands over its leaderships, in words; empty: it does not. */
+struct slice status_avoids_leading(const struct survey_node *n);
+
 /* Set "ready", "unready", "serving", "not_serving" and "alarms" of a node's
  * object; null where its program does not tell. */
 void alarms_set_json(json_t *node, const struct node_status *s);

@@ -3,9 +3,12 @@
 
 #include <stdio.h>
 
+#include "node/core/control/balance.h"
 #include "node/core/control/succession.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
+#include "node/core/peer/fitness.h"
+#include "node/core/peer/slowness.h"
 #include "node/core/shard_state.h"
 #include "proto/base/sorted.h"
 #include "proto/map/map_zones.h"
@@ -238,8 +241,51 @@ static void add_leader(const struct shard *s, const struct map_group *g,
     add_locks(s, r, sum);
 }
 
+static bool is_preferred_anywhere(const struct shard *s)
+{
+    for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_replica *r = balance_preferred(&s->map->groups[i]);
+        if (r && r->node == s->o.node)
+            return true;
+    }
+    return false;
+}
+
+static struct leading_vitals why_slow(const struct slowness *w, instant now)
+{
+    return (struct leading_vitals){
+        .reason = w->cause == SLOW_PAUSES    ? NOT_LEADING_PAUSES
+                  : w->cause == SLOW_NETWORK ? NOT_LEADING_SLOW_NETWORK
+                                             : NOT_LEADING_SLOW_DISK,
+        .own_us = w->own_us,
+        .peers_us = w->peers_us,
+        .returns_in_ms = w->recovered ? instant_since(w->until, now).ms : 0};
+}
+
+static struct leading_vitals why_not_leading(const struct shard *s)
+{
+    const struct map_node *self = map_node_find(s->map, s->o.node);
+    struct leading_vitals v = {0};
+
+    if (fitness_of(s, s->o.node) == FITNESS_HUNG)
+        v.reason = NOT_LEADING_DISK_HUNG;
+    else if (self && self->state == NODE_DRAINING)
+        v.reason = NOT_LEADING_DRAINED;
+    else if (self && self->state == NODE_LEAVING)
+        v.reason = NOT_LEADING_LEAVING;
+    else if (s->nearly_full)
+        v.reason = NOT_LEADING_DISK_LOW;
+    else if (fitness_verdict(s))
+        v = why_slow(fitness_verdict(s), s->now);
+    else if (!is_preferred_anywhere(s))
+        v.reason = NOT_LEADING_NOT_PREFERRED;
+    return v;
+}
+
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
+    if (!s->o.shard)
+        sum->leading = why_not_leading(s);
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)

@@ -69,6 +69,27 @@ struct lock_vitals {
     uint64_t round, age_ms;
 };
 
+/* Why a node is not meant to lead any group. The first that applies counts. */
+enum not_leading {
+    NOT_LEADING_NONE,
+    NOT_LEADING_DISK_HUNG,
+    NOT_LEADING_DRAINED,
+    NOT_LEADING_LEAVING,
+    NOT_LEADING_DISK_LOW,
+    NOT_LEADING_SLOW_DISK,
+    NOT_LEADING_SLOW_NETWORK,
+    NOT_LEADING_PAUSES,
+    NOT_LEADING_NOT_PREFERRED,
+    NOT_LEADING_REASONS
+};
+
+struct leading_vitals {
+    enum not_leading reason;
+    /* Only for a slow node: */
+    uint32_t own_us, peers_us;
+    uint64_t returns_in_ms; /* 0: it has not recovered */
+};
+
 /* Of some shards; zeroed: of none. */
 struct shard_vitals {
     struct shard_counts counts;
@@ -95,6 +116,7 @@ struct shard_vitals {
      * behind it. */
     struct troubled unready;
     const char *unready_why; /* of that group: "has no leader"; static */
+    struct leading_vitals leading;
 };
 
 enum { VITALS_CLOCK_MS = 5000 }; /* clocks that differ by less are in order */

@@ -30,6 +30,47 @@ static void say_groups(char *to, struct troubled t, const char *what)
         say(to, "group %" PRIu32 " %s (and %u more)", t.group, what, t.n - 1);
 }
 
+static const struct {
+    const char *name, *text;
+} not_leading[NOT_LEADING_REASONS] = {
+    [NOT_LEADING_NONE] = {"", ""},
+    [NOT_LEADING_DISK_HUNG] = {"disk_hung", "its disk hangs"},
+    [NOT_LEADING_DRAINED] = {"drained", "it is drained"},
+    [NOT_LEADING_LEAVING] = {"leaving", "it is being removed"},
+    [NOT_LEADING_DISK_LOW] = {"disk_low", "its disk is nearly full"},
+    [NOT_LEADING_SLOW_DISK] = {"slow_disk", "slow disk syncs"},
+    [NOT_LEADING_SLOW_NETWORK] = {"slow_network", "slow network round trips"},
+    [NOT_LEADING_PAUSES] = {"pauses", "repeated pauses"},
+    [NOT_LEADING_NOT_PREFERRED] = {"not_preferred",
+                                   "it is no group's preferred leader"},
+};
+
+const char *health_not_leading_name(enum not_leading reason)
+{
+    return not_leading[reason].name;
+}
+
+static void judge_leading(const struct leading_vitals *v, struct health *h)
+{
+    const char *text = not_leading[v->reason].text;
+
+    h->not_leading = v->reason;
+    if (v->returns_in_ms)
+        say(h->not_leading_detail,
+            "it had %s, and may lead again in %" PRIu64 " s", text,
+            (v->returns_in_ms + 999) / 1000);
+    else if (v->own_us)
+        say(h->not_leading_detail, "it has %s (%.0f ms; other nodes: %.1f ms)",
+            text, v->own_us / 1e3, v->peers_us / 1e3);
+    else
+        say(h->not_leading_detail, "%s", text);
+}
+
+static bool is_hung(const struct vitals *v)
+{
+    return v->shards.leading.reason == NOT_LEADING_DISK_HUNG;
+}
+
 static void judge_ready(const struct vitals *v, struct health *h)
 {
     static const char *const why[CONDITIONS] = {
@@ -42,6 +83,8 @@ static void judge_ready(const struct vitals *v, struct health *h)
 
     if (why[v->condition])
         say(h->unready, "%s", why[v->condition]);
+    else if (is_hung(v))
+        say(h->unready, "its disk hangs");
     else
         say_groups(h->unready, v->shards.unready, v->shards.unready_why);
 }
@@ -49,7 +92,7 @@ static void judge_ready(const struct vitals *v, struct health *h)
 /* A node forwards what it cannot answer, so its own replicas do not matter. */
 static void judge_serving(const struct vitals *v, struct health *h)
 {
-    if (v->condition != CONDITION_SERVING)
+    if (v->condition != CONDITION_SERVING || is_hung(v))
         memcpy(h->not_serving, h->unready, sizeof h->not_serving);
     else if (v->cut_off)
         say(h->not_serving, "it cannot reach a majority of any data group");
@@ -178,6 +221,8 @@ static void judge_machine(const struct vitals *v, struct health *h)
         say(h->alarms[ALARM_SYNC_SLOW],
             "a write to the log has been waiting for %" PRIu64 " s",
             v->unsynced_ms / 1000);
+    else if (is_hung(v))
+        say(h->alarms[ALARM_SYNC_SLOW], "its disk hangs");
     else if (v->slow_syncs >= SLOW_SYNCS_MIN &&
              v->slow_syncs >= v->syncs / SLOW_SYNCS_PART)
         say(h->alarms[ALARM_SYNC_SLOW],
@@ -224,6 +269,7 @@ void health_judge(const struct vitals *v, struct health *out)
     *out = (struct health){0};
     judge_ready(v, out);
     judge_serving(v, out);
+    judge_leading(&v->shards.leading, out);
     judge_zones(&v->shards, out);
     judge_replicas(&v->shards, out);
     judge_locks(&v->shards, out);

@@ -16,11 +16,17 @@ struct health {
     char unready[HEALTH_TEXT_SIZE];
     /* Why a load balancer should send it no clients; "": it serves them. */
     char not_serving[HEALTH_TEXT_SIZE];
+    /* Why it is not meant to lead; "": it is. */
+    enum not_leading not_leading;
+    char not_leading_detail[HEALTH_TEXT_SIZE];
     /* Of each alarm what exactly is wrong; "": it is off. */
     char alarms[ALARMS][HEALTH_TEXT_SIZE];
 };
 
 void health_judge(const struct vitals *v, struct health *out);
+
+/* As status and metrics spell it; "" for NOT_LEADING_NONE. */
+const char *health_not_leading_name(enum not_leading reason);
 
 /* Those that are on, into out[ALARMS], which borrows from `h`; gives how
  * many. */

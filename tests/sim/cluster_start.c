@@ -340,6 +340,12 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     cluster_later(c, l, 100, tick, NULL);
     e.disk.write_age =
         MS(wal_oldest_age(n->journal.wal, cluster_us(c, n)) / 1000);
+    e.disk.loop_cpu = MS(n->tick_cpu_ms);
+    /* As disk_probe.c measures them. */
+    if (n->slow_disk_until <= c->now || !n->disk.responded)
+        n->disk.responded = c->now;
+    e.disk.sync_age = MS(c->now - n->disk.responded);
+    e.disk.sync_us = 1 + 1000 * n->disk.lag_ms + 500 * c->disk_max;
     e.disk.nearly_full =
         n->nearly_full || !wal_accepts_entries(n->journal.wal);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);

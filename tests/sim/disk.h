@@ -46,6 +46,7 @@ struct disk {
     struct wal_effect *jobs; /* files to make or remove, one after the other */
     unsigned n_jobs, cap_jobs;
 
+    uint64_t responded; /* the last tick at which it did not hang */
     unsigned lag_ms; /* added to every sync */
     bool full;       /* no new file can be made */
     unsigned unlisted; /* so often more the files cannot be listed */

@@ -11,6 +11,7 @@
 #include "client/cli/cluster/node_operand.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
+#include "client/view/status.h"
 
 struct replica_args {
     const char *verb;
@@ -27,6 +28,7 @@ struct wish {
     uint64_t replica; /* that is to go from `from`; 0: it has */
     bool over;        /* it has been done before */
     bool undone;      /* the cluster has decided otherwise since */
+    char avoids[200]; /* why `to` avoids leading; "": it does not */
 };
 
 static error_t take(int key, char *arg, struct argp_state *state,
@@ -202,6 +204,10 @@ static int ask(struct cli *cli, struct wish *w, struct change_map *m,
                          "%s: the cluster has since chosen a different "
                          "placement: see `coatcheck map`; `coatcheck pause` "
                          "stops automatic balancing", w->what);
+    if (!code && w->avoids[0])
+        return cli_error(cli, EXIT_REFUSED,
+                         "%s: node %u is the preferred leader, but avoids "
+                         "leading because %s", w->what, w->to, w->avoids);
     if (!code)
         say(cli, w, how->wait || w->over ? t->over : t->begun);
     return code;
@@ -288,7 +294,14 @@ static bool leads(const struct waiting_look *l, void *user, unsigned *left)
         return true;
     w->undone = g->replicas[0].node != w->to ||
                 g->replicas[0].state == REPLICA_LEAVING;
-    return w->undone;
+    for (unsigned i = 0; i < l->s->n_nodes; i++) {
+        struct slice why = status_avoids_leading(&l->s->nodes[i]);
+        if (why.size && l->s->nodes[i].status.node == w->to &&
+            l->s->nodes[i].status.map_epoch >= map->epoch)
+            snprintf(w->avoids, sizeof w->avoids, "%.*s", (int)why.size,
+                     (const char *)why.data);
+    }
+    return w->undone || w->avoids[0];
 }
 
 int cmd_leader(struct cli *cli, int argc, char **argv)

@@ -12,6 +12,7 @@ import { capital } from "../format.js";
  *   membership: string, error?: string, silent_ms?: string, state?: string,
  *   version?: string, uptime_ms?: string, boot_count?: string,
  *   ready?: boolean | null, unready?: string, resident_bytes?: string,
+ *   not_leading?: string, not_leading_detail?: string,
  *   store_bytes?: string, peers_up?: number[], notes?: string[],
  *   alarms?: Alarm[] | null, connections?: number, disk_free_bytes?: string,
  *   certificate_expires_ms?: string, cpu_percent?: number,

@@ -79,7 +79,9 @@ function nodeCard(feed, cluster, node) {
       h("p", { class: "mono muted" }, node.address),
       h("a", { href: `#/groups?node=${id}` },
         plural(sum(cluster.groups, (group) => isOn(group, id)), "replica"),
-        `, leads ${ledBy(cluster, id).length}`)),
+        `, leads ${ledBy(cluster, id).length}`),
+      node.not_leading_detail && h("p", { class: "muted" },
+        `Not meant to lead: ${node.not_leading_detail}`)),
     h("div", { class: "stack tight" },
       node.reachable && figures(node),
       lines.length > 0 &&

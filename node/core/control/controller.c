@@ -7,6 +7,7 @@
 #include "node/core/control/plan_text.h"
 #include "node/core/control/reports.h"
 #include "node/core/jobs/jobs.h"
+#include "node/core/peer/fitness.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
@@ -331,6 +332,8 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
                                                       c->nodes[i].before_ms),
                                  c->nodes[i].at),
             .free_bytes = c->nodes[i].free_bytes,
+            .slow = fitness_of(s, c->nodes[i].node) == FITNESS_SLOW,
+            .hung = fitness_of(s, c->nodes[i].node) == FITNESS_HUNG,
             .loops = loops_of(s, c->nodes[i].node)};
     find_hidden(s, nodes);
     for (unsigned i = 0; i < c->n_groups; i++) {

@@ -61,10 +61,16 @@ static bool answers(const struct view *v, uint32_t node)
                   f->heard_ms + FACTS_OLD_MS >= v->clock_ms));
 }
 
+static bool is_hung(const struct view *v, uint32_t node)
+{
+    return answers(v, node) && of_node(v, node)->hung;
+}
+
 struct voters {
     unsigned all, well;
     uint32_t ill;  /* the node of one that is not well; 0: all are */
     bool broken;   /* ... as its data is damaged or lost */
+    bool hung;     /* ... or its disk hangs */
 };
 
 /* As the group's leader told last, else by the map. The one on the node `but`
@@ -84,11 +90,12 @@ static struct voters voters_of(const struct view *v, const struct map_group *g,
         n.all += x.voter;
         if (!x.voter || r->node == but)
             continue;
-        if (answers(v, r->node) && !x.broken) {
+        if (answers(v, r->node) && !x.broken && !is_hung(v, r->node)) {
             n.well++;
         } else {
             n.ill = r->node;
             n.broken = x.broken;
+            n.hung = is_hung(v, r->node);
         }
     }
     return n;
@@ -96,6 +103,8 @@ static struct voters voters_of(const struct view *v, const struct map_group *g,
 
 static const char *illness(const struct voters *n)
 {
+    if (n->hung)
+        return "has a hung disk";
     return n->broken ? "has a damaged or lost replica" : "does not answer";
 }
 
@@ -157,6 +166,9 @@ static struct safety_check unfit(const struct view *v, uint32_t node,
                                                          : STATUS_BUSY,
                       "node %u does not answer: start it, or choose another "
                       "node", node);
+    if (f->hung)
+        return object(STATUS_DENIED,
+                      "node %u has a hung disk: choose another node", node);
     if (f->hidden)
         return object(STATUS_BUSY, "most nodes cannot reach node %u: check the "
                       "network, or choose another node", node);
@@ -279,6 +291,21 @@ static struct safety_check to_move(const struct view *v,
     return o.status ? o : without_majority(v, g);
 }
 
+static struct safety_check to_transfer(const struct view *v,
+                                       const struct map_change *c)
+{
+    const struct map_group *g = map_group_find(v->map, c->group);
+    const struct map_replica *r = g ? map_replica_find(g, c->replica) : NULL;
+    const struct node_facts *f = r ? of_node(v, r->node) : NULL;
+
+    if (!f || !(f->slow || f->hung))
+        return (struct safety_check){0};
+    return object(STATUS_DENIED,
+                  "node %u %s and would not keep the leadership: see "
+                  "`coatcheck status`", f->node,
+                  f->hung ? "has a hung disk" : "is slower than its peers");
+}
+
 struct safety_check safety_check_to(const struct map_change *c,
                                     const struct cluster_map *map,
                                     const struct facts *facts,
@@ -290,6 +317,8 @@ struct safety_check safety_check_to(const struct map_change *c,
         return (struct safety_check){0};
     if (c->kind == MAP_NODE_ADD && c->value)
         return to_auto_replace(&v, c->node);
+    if (c->kind == MAP_REPLICA_FIRST)
+        return to_transfer(&v, c);
     if (c->kind == MAP_REPLICA_LEAVE)
         return to_move(&v, c);
     if (c->kind == MAP_NODE_STATE && c->value == NODE_LEAVING)

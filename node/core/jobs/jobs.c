@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/leader_transfer.h"
+#include "node/core/peer/fitness.h"
 #include "node/core/shard_state.h"
 #include "proto/base/planted.h"
 
@@ -22,6 +23,7 @@ struct jobs *jobs_new(void)
     j->verify.next = INSTANT_NEVER;
     j->mover.next = INSTANT_NEVER;
     j->users.next = INSTANT_NEVER;
+    j->fitness = fitness_new();
     return j;
 }
 
@@ -35,6 +37,7 @@ void jobs_free(struct jobs *j)
     reclaimer_release(&j->reclaimer);
     buf_release(&j->users.document);
     buf_release(&j->users.told);
+    free(j->fitness);
     free(j);
 }
 

@@ -31,6 +31,8 @@ struct jobs {
     struct verify_jobs verify;
     struct mover mover;
     struct users_job users;
+    struct fitness_state *fitness; /* peer/fitness.h */
+    bool write_is_late;            /* leader_transfer_on_disk() */
 };
 
 /* As long as the group's replica is here. */

@@ -1,12 +1,17 @@
 /* leader_transfer.c - see leader_transfer.h. */
 #include "node/core/jobs/leader_transfer.h"
 
+#include "node/core/jobs/jobs.h"
+#include "node/core/peer/fitness.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 #include "proto/map/map_change.h"
 
 enum { BALANCE_AFTER_MS = 2000 }; /* of leading, or of a try that failed */
+
+/* Entries that a successor may lack. A slow leader has more in flight. */
+enum { LAG_MAX = 64, SLOW_LAG_MAX = 4096 };
 
 /* By the map: is it to lead at all? */
 static bool is_meant_to_lead(const struct shard *s, const struct map_replica *m)
@@ -16,14 +21,20 @@ static bool is_meant_to_lead(const struct shard *s, const struct map_replica *m)
     return m->state != REPLICA_LEAVING && n && n->state == NODE_SERVING;
 }
 
+static bool is_fit(const struct shard *s, uint32_t node)
+{
+    return fitness_of(s, node) == FITNESS_GOOD;
+}
+
 /* May replica `m` of another node take over now? */
 static bool could_lead(struct shard *s, const struct replica *r,
                        const struct map_replica *m)
 {
     const struct peer *p = peers_with(s, m->node, r->group);
+    uint64_t lag = is_fit(s, s->o.node) ? LAG_MAX : SLOW_LAG_MAX;
 
     return p && p->up[CHANNEL_CONTROL] && p->up[CHANNEL_BULK] &&
-           !p->nearly_full && group_caught_up(r->raft, s->now, m->id, 64);
+           !p->nearly_full && group_caught_up(r->raft, s->now, m->id, lag);
 }
 
 /* Who shall lead instead of `r`; NULL: it may stay. */
@@ -33,17 +44,22 @@ static const struct map_replica *better_leader(struct shard *s,
 {
     const struct map_replica *self = map_replica_find(g, r->id);
     bool away = s->nearly_full || (self && !is_meant_to_lead(s, self));
+    const struct map_replica *last_resort = NULL;
 
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct map_replica *m = &g->replicas[i];
         if (!is_meant_to_lead(s, m))
             continue;
-        if (m->id != r->id && could_lead(s, r, m))
-            return m;
-        if (!away)
+        if (m->id != r->id && could_lead(s, r, m)) {
+            if (is_fit(s, m->node))
+                return m;
+            if (away && !last_resort && fitness_of(s, m->node) != FITNESS_HUNG)
+                last_resort = m;
+        }
+        if (!away && is_fit(s, s->o.node))
             return NULL; /* only the first is better than this one */
     }
-    return NULL;
+    return last_resort;
 }
 
 static void balance(struct shard *s, struct replica *r, struct effects *fx)
@@ -51,7 +67,8 @@ static void balance(struct shard *s, struct replica *r, struct effects *fx)
     const struct map_group *g = map_group_find(s->map, r->group);
     const struct map_node *node = map_node_find(s->map, s->o.node);
     bool waits = !node || node->state == NODE_SERVING;
-    bool hurries = s->nearly_full || (node && node->state == NODE_DRAINING);
+    bool hurries = s->nearly_full || !is_fit(s, s->o.node) ||
+                   (node && node->state == NODE_DRAINING);
     const struct map_replica *to;
 
     if (!g || r->role != GROUP_LEADER ||
@@ -72,6 +89,37 @@ void leader_transfer_turn(struct shard *s, struct effects *fx)
     for (unsigned i = 0; i < s->n_replicas && !s->stopping; i++)
         if (s->replicas[i]->raft)
             balance(s, s->replicas[i], fx);
+}
+
+static void give_up_all(struct shard *s, struct effects *fx)
+{
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        if (!r->raft || r->role != GROUP_LEADER)
+            continue;
+        if (group_transfer(r->raft, s->now, 0, &s->raft_fx))
+            log_warn("transfer_refused", "group=%u", r->group);
+        replica_carry(s, r, fx);
+    }
+}
+
+void leader_transfer_on_disk(struct shard *s, duration write_age,
+                             struct effects *fx)
+{
+    bool late = write_age.ms > s->o.election.ms;
+
+    if (late && !s->jobs->write_is_late)
+        log_error("disk_hangs", "oldest_write_ms=%lu",
+                  (unsigned long)write_age.ms);
+    if (!late && s->jobs->write_is_late)
+        log_info("disk_recovered", "group=%s", "all");
+    s->jobs->write_is_late = late;
+    if (!late) {
+        s->disk_hangs = false;
+    } else if (!s->disk_hangs && fitness_others_write_faster(s, write_age)) {
+        give_up_all(s, fx);
+        s->disk_hangs = true;
+    }
 }
 
 void leader_transfer_map(struct shard *s)

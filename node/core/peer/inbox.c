@@ -7,6 +7,7 @@
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/move/mover.h"
+#include "node/core/peer/fitness.h"
 #include "node/core/peer/lease.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
@@ -157,6 +158,8 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return lease_on_bound(s, p, body);
     case ITEM_PROGRESS:
         return progress_on_report(s, body);
+    case ITEM_FITNESS:
+        return fitness_on_report(s, p, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

@@ -93,6 +93,13 @@ SOURCE(alarms)
                s->health->alarms[i][0] != 0);
 }
 
+SOURCE(not_leading)
+{
+    for (unsigned i = NOT_LEADING_NONE + 1; i < NOT_LEADING_REASONS; i++)
+        expose(x, LABELS("reason", health_not_leading_name(i)),
+               s->health->not_leading == i);
+}
+
 /* ---- connections ---- */
 
 #define BY_DOOR(source_name, value)                                            \
@@ -397,6 +404,8 @@ static const struct metric metrics[] = {
     {"coatcheck_last_backup_timestamp_seconds", "gauge", last_backup,
      "Start time of the cluster's last completed backup; 0 if there is none."},
     {"coatcheck_alarm", "gauge", alarms, "1 while the alarm is active."},
+    {"coatcheck_not_leading", "gauge", not_leading,
+     "1 for the reason why the node is not meant to lead any group."},
 
     {"coatcheck_connections", "gauge", connections, "Open connections."},
     {"coatcheck_connections_total", "counter", connections_opened,

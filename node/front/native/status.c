@@ -182,9 +182,12 @@ static int by_group(const void *x, const void *y)
 
 static struct node_health probes_of(const struct health *h)
 {
-    return (struct node_health){.unready = slice_str(h->unready),
-                                .has_serving = true,
-                                .not_serving = slice_str(h->not_serving)};
+    return (struct node_health){
+        .unready = slice_str(h->unready),
+        .has_serving = true,
+        .not_serving = slice_str(h->not_serving),
+        .not_leading = slice_str(health_not_leading_name(h->not_leading)),
+        .not_leading_detail = slice_str(h->not_leading_detail)};
 }
 
 /* The fields that the message requires are zero or empty. */

@@ -238,9 +238,25 @@ static void serving_does_not_depend_on_local_replicas(void **state)
     assert_false(serves());
 }
 
+static void a_hung_disk_fails_both_probes_but_a_slow_one_neither(void **state)
+{
+    (void)state;
+    be_well();
+    v.shards.leading.reason = NOT_LEADING_DISK_HUNG;
+    assert_false(serves());
+    assert_string_equal(h.unready, "its disk hangs");
+    v.shards.leading =
+        (struct leading_vitals){NOT_LEADING_SLOW_DISK, 20000, 500, 0};
+    assert_true(serves());
+    assert_string_equal(h.unready, "");
+    assert_string_equal(h.not_leading_detail,
+                        "it has slow disk syncs (20 ms; other nodes: 0.5 ms)");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_hung_disk_fails_both_probes_but_a_slow_one_neither),
         cmocka_unit_test(alarms_of_the_cluster_name_what_is_wrong),
         cmocka_unit_test(versions_are_mixed_by_a_node_or_by_the_map),
         cmocka_unit_test(alarms_of_the_machine_leave_the_node_ready),

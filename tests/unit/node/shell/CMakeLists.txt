@@ -31,7 +31,7 @@ coat_unit_tests(
   resources/openfiles resources/threads resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
   store/pinned_views
-  wal/group_commit
+  wal/disk_probe wal/group_commit
   WITH scratch.c
   LIBS coat_shell)
 coat_unit_tests(

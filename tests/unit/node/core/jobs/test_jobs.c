@@ -5,6 +5,7 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/leader_transfer.h"
+#include "node/core/peer/fitness.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
@@ -68,6 +69,11 @@ void replies_send(struct shard *x UNUSED, struct origin to UNUSED,
 {
     asked.answered++;
     asked.status = reply->status;
+}
+
+struct fitness_state *fitness_new(void)
+{
+    return NULL;
 }
 
 /* What follows the map is Raft's, and the cluster's: test_members.c,

@@ -1,0 +1,325 @@
+/* fitness.c - see fitness.h. */
+#include "node/core/peer/fitness.h"
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/peer/slowness.h"
+#include "node/core/shard_state.h"
+#include "proto/base/log.h"
+
+enum {
+    TICK_MS = 100, /* between EVENT_DISKs */
+    SAMPLE_MS = 1000,
+    FRESH_MS = 2000,
+    /* On a crowded machine, work takes this many times its CPU time. */
+    CPU_STRETCH = 4,
+};
+
+struct node_report {
+    uint32_t node;
+    enum fitness fitness;
+    bool has_reference;
+    struct slow_figures reference;
+    uint32_t disk_wait_us;
+    uint64_t sent_ms; /* by its clock */
+    instant received;
+    uint32_t trip_us[2]; /* the last round trips; 0: none */
+    uint32_t best_trip_us;
+};
+
+/* The ticks of one sample. */
+struct interval {
+    unsigned ticks;
+    uint64_t length_ms, late_ms, late_max_ms, paused_ms, sync_sum_us;
+    uint32_t sync_min_us, sync_max_us, disk_wait_us;
+};
+
+struct fitness_state {
+    struct node_report reports[NODE_COUNT_MAX];
+    unsigned n_reports;
+    instant ticked;
+    uint64_t stalled_ms; /* the disk's current wait, without pauses */
+    struct interval current, previous;
+    struct slowness slowness;
+    enum fitness announced;
+};
+
+struct fitness_state *fitness_new(void)
+{
+    return xcalloc(1, sizeof(struct fitness_state));
+}
+
+static uint32_t to_us(uint64_t ms)
+{
+    return (uint32_t)MIN_OF(ms, (uint64_t)UINT32_MAX / 1000) * 1000;
+}
+
+static uint64_t excess(uint64_t value, uint64_t allowed)
+{
+    return value - MIN_OF(value, allowed);
+}
+
+static struct node_report *report_of(const struct shard *s, uint32_t node)
+{
+    struct fitness_state *f = s->jobs->fitness;
+
+    for (unsigned i = 0; i < f->n_reports; i++)
+        if (f->reports[i].node == node)
+            return &f->reports[i];
+    return NULL;
+}
+
+static bool is_fresh(const struct shard *s, const struct node_report *r)
+{
+    return r && instant_since(s->now, r->received).ms < FRESH_MS;
+}
+
+/* ---- verdicts ---- */
+
+const struct slowness *fitness_verdict(const struct shard *s)
+{
+    const struct slowness *w = &s->jobs->fitness->slowness;
+
+    return instant_reached(s->now, w->until) ? NULL : w;
+}
+
+enum fitness fitness_of(const struct shard *s, uint32_t node)
+{
+    uint64_t stalled_ms = s->jobs->fitness->stalled_ms;
+
+    if (node != s->o.node || s->o.shard) {
+        const struct node_report *r = report_of(s, node);
+        return r ? r->fitness : FITNESS_GOOD;
+    }
+    if (stalled_ms >= FITNESS_HUNG_MS && stalled_ms >= 2 * s->o.election.ms)
+        return FITNESS_HUNG;
+    return fitness_verdict(s) || s->disk_hangs ? FITNESS_SLOW : FITNESS_GOOD;
+}
+
+static bool has_faster_majority(const struct shard *s, const struct replica *r,
+                                uint32_t limit_us)
+{
+    const struct members *m = group_members(r->raft);
+    unsigned faster = 0;
+
+    for (unsigned i = 0; i < m->n; i++) {
+        const struct node_report *other =
+            report_of(s, shard_node_of(s, r->group, m->v[i].replica));
+        faster += m->v[i].role == MEMBER_VOTER && m->v[i].replica != r->id &&
+                  is_fresh(s, other) && other->disk_wait_us < limit_us;
+    }
+    return faster && faster >= members_quorum(m);
+}
+
+bool fitness_others_write_faster(const struct shard *s, duration age)
+{
+    uint32_t limit_us = to_us(age.ms) / SLOWNESS_RATIO;
+
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        if (s->replicas[i]->raft &&
+            has_faster_majority(s, s->replicas[i], limit_us))
+            return true;
+    return s->map->level < FITNESS_LEVEL;
+}
+
+/* ---- reports ---- */
+
+static void forget_removed(struct shard *s)
+{
+    struct fitness_state *f = s->jobs->fitness;
+
+    for (unsigned i = f->n_reports; i-- > 0;)
+        if (!map_node_find(s->map, f->reports[i].node))
+            f->reports[i] = f->reports[--f->n_reports];
+}
+
+void fitness_report(struct shard *s)
+{
+    const struct fitness_state *f = s->jobs->fitness;
+    struct slow_figures reference;
+    struct buf body = {0};
+
+    if (s->o.shard || s->map->level < FITNESS_LEVEL)
+        return;
+    buf_u8(&body, (uint8_t)fitness_of(s, s->o.node));
+    buf_u8(&body, slowness_reference(&f->slowness, &reference));
+    buf_u32(&body, MAX_OF(f->current.disk_wait_us, f->previous.disk_wait_us));
+    for (unsigned i = 0; i < SLOW_SIGNALS; i++)
+        buf_u32(&body, reference.us[i]);
+    buf_u64(&body, s->now.ms);
+    buf_u64(&body, 0);
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct peer *p = &s->peers[i];
+        const struct node_report *r = p->shard ? NULL : report_of(s, p->node);
+        uint64_t echo = 0;
+        if (is_fresh(s, r))
+            echo = r->sent_ms + instant_since(s->now, r->received).ms;
+        put_u64(body.data + body.size - 8, echo);
+        if (p->level >= FITNESS_LEVEL)
+            peers_tell(p, ITEM_FITNESS, buf_slice(&body));
+    }
+    buf_release(&body);
+}
+
+static void add_trip(struct node_report *r, uint64_t ms)
+{
+    r->trip_us[1] = r->trip_us[0];
+    r->trip_us[0] = to_us(MAX_OF(ms, UINT64_C(1)));
+    if (!r->best_trip_us || r->trip_us[0] < r->best_trip_us)
+        r->best_trip_us = r->trip_us[0];
+}
+
+bool fitness_on_report(struct shard *s, const struct peer *p, struct slice body)
+{
+    struct fitness_state *f = s->jobs->fitness;
+    struct node_report *known = report_of(s, p->node);
+    struct node_report r = known ? *known : (struct node_report){0};
+    struct reader in = reader_of(body);
+    uint64_t echo;
+
+    r.node = p->node;
+    r.received = s->now;
+    r.fitness = reader_u8(&in);
+    r.has_reference = reader_u8(&in);
+    r.disk_wait_us = reader_u32(&in);
+    for (unsigned i = 0; i < SLOW_SIGNALS; i++)
+        r.reference.us[i] = reader_u32(&in);
+    r.sent_ms = reader_u64(&in);
+    echo = reader_u64(&in);
+    if (in.failed || reader_left(&in) || r.fitness > FITNESS_HUNG)
+        return false;
+    /* An echo from far ahead is of the clock before a reboot. */
+    if (echo && echo < s->now.ms + FRESH_MS)
+        add_trip(&r, excess(s->now.ms, echo));
+    if (known) {
+        *known = r;
+    } else if (map_node_find(s->map, p->node)) {
+        forget_removed(s);
+        f->reports[f->n_reports++] = r;
+    }
+    return true;
+}
+
+/* ---- measurements ---- */
+
+/* The part of a round trip that the operator has chosen by naming zones. */
+static uint64_t distance_us(const struct shard *s, const struct node_report *r)
+{
+    const struct map_node *self = map_node_find(s->map, s->o.node);
+    const struct map_node *other = map_node_find(s->map, r->node);
+
+    if (!self || !other || !strcmp(self->zone, other->zone))
+        return 0;
+    return (uint64_t)r->best_trip_us * 3 / 2;
+}
+
+static void sample_network(const struct shard *s, uint32_t *low, uint32_t *high)
+{
+    const struct fitness_state *f = s->jobs->fitness;
+    /* A busy loop delays a report on its way out, and the echo coming in. */
+    uint64_t busy_us = to_us(2 * f->current.late_max_ms);
+    uint32_t lows[NODE_COUNT_MAX], highs[NODE_COUNT_MAX];
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < f->n_reports; i++) {
+        const struct node_report *r = &f->reports[i];
+        uint32_t trip_us = MIN_OF(r->trip_us[0], r->trip_us[1]);
+        if (!is_fresh(s, r) || !trip_us)
+            continue;
+        lows[n] = (uint32_t)excess(trip_us, busy_us + distance_us(s, r));
+        highs[n++] = MAX_OF(r->trip_us[0], r->trip_us[1]);
+    }
+    *low = n ? slowness_rank(lows, n, n / 2 + 1) : 0;
+    *high = n ? slowness_rank(highs, n, n / 2 + 1) : 0;
+}
+
+static void end_interval(struct shard *s)
+{
+    struct fitness_state *f = s->jobs->fitness;
+    const struct interval *t = &f->current;
+    struct slow_figures low, high, peers[NODE_COUNT_MAX];
+    unsigned n = 0;
+
+    low.us[SLOW_PAUSES] = to_us(t->paused_ms);
+    high.us[SLOW_PAUSES] = to_us(t->late_ms);
+    low.us[SLOW_SYNCS] = t->sync_min_us;
+    high.us[SLOW_SYNCS] = (uint32_t)(t->sync_sum_us / t->ticks);
+    low.us[SLOW_WORST_SYNC] = t->sync_max_us;
+    high.us[SLOW_WORST_SYNC] = t->disk_wait_us;
+    sample_network(s, &low.us[SLOW_NETWORK], &high.us[SLOW_NETWORK]);
+    slowness_add(&f->slowness, &low, &high);
+    for (unsigned i = 0; i < f->n_reports; i++)
+        if (is_fresh(s, &f->reports[i]) && f->reports[i].has_reference)
+            peers[n++] = f->reports[i].reference;
+    slowness_judge(&f->slowness, s->now, peers, n);
+    f->previous = f->current;
+    f->current = (struct interval){0};
+}
+
+static void add_tick(struct fitness_state *f, const struct event *e,
+                     uint64_t gap_ms)
+{
+    struct interval *t = &f->current;
+    uint64_t late_ms = excess(gap_ms, TICK_MS);
+    uint64_t wait_ms = e->disk.sync_age.ms;
+    uint32_t sync_us = MAX_OF(e->disk.sync_us, to_us(wait_ms));
+
+    if (!e->disk.nearly_full) /* or the log may be waiting for space */
+        wait_ms = MAX_OF(wait_ms, e->disk.write_age.ms);
+    f->stalled_ms = MIN_OF(wait_ms, f->stalled_ms + SAMPLE_MS);
+    t->disk_wait_us = MAX_OF(t->disk_wait_us, to_us(wait_ms));
+    t->disk_wait_us = MAX_OF(t->disk_wait_us, sync_us);
+    t->sync_min_us = t->ticks ? MIN_OF(t->sync_min_us, sync_us) : sync_us;
+    t->sync_max_us = MAX_OF(t->sync_max_us, sync_us);
+    t->sync_sum_us += sync_us;
+    t->late_max_ms = MAX_OF(t->late_max_ms, late_ms);
+    if (late_ms > TICK_MS / 4) { /* less is the scheduler's jitter */
+        t->late_ms += late_ms;
+        t->paused_ms += excess(late_ms, CPU_STRETCH * e->disk.loop_cpu.ms);
+    }
+    t->length_ms += gap_ms;
+    t->ticks++;
+}
+
+static void log_change(const struct shard *s, enum fitness fitness)
+{
+    static const char *const causes[SLOW_SIGNALS] = {
+        [SLOW_PAUSES] = "pauses",
+        [SLOW_SYNCS] = "syncs",
+        [SLOW_WORST_SYNC] = "worst_sync",
+        [SLOW_NETWORK] = "network",
+    };
+    const struct slowness *w = &s->jobs->fitness->slowness;
+
+    if (fitness == FITNESS_HUNG)
+        log_error("node_hung", "cause=%s", "disk");
+    else if (fitness == FITNESS_SLOW)
+        log_warn("node_slow", "cause=%s own_us=%u peers_us=%u delay_ms=%lu",
+                 causes[w->cause], w->own_us, w->peers_us,
+                 (unsigned long)w->delay.ms);
+    else
+        log_info("node_recovered", "node=%u", s->o.node);
+}
+
+void fitness_on_disk(struct shard *s, const struct event *e)
+{
+    struct fitness_state *f = s->jobs->fitness;
+    enum fitness fitness;
+
+    if (s->o.shard || !e->disk.sync_us)
+        return;
+    add_tick(f, e, f->ticked.ms ? instant_since(s->now, f->ticked).ms : 0);
+    f->ticked = s->now;
+    if (f->current.length_ms >= SAMPLE_MS - TICK_MS / 2)
+        end_interval(s);
+    fitness = fitness_of(s, s->o.node);
+    if (fitness == FITNESS_SLOW && !fitness_verdict(s))
+        fitness = FITNESS_GOOD; /* one late write is logged as disk_hangs */
+    if (fitness != f->announced)
+        log_change(s, fitness);
+    /* Peers with a late write must learn in time that ours is late too. */
+    if (fitness != f->announced ||
+        (fitness == FITNESS_GOOD &&
+         f->stalled_ms >= s->o.election.ms / SLOWNESS_RATIO))
+        fitness_report(s);
+    f->announced = fitness;
+}

@@ -1,0 +1,91 @@
+/* slowness.c - see slowness.h. */
+#include "node/core/peer/slowness.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "proto/base/macros.h"
+#include "proto/limits.h"
+
+/* A reference rises this many samples before a verdict could, and falls as many
+ * later. So a slowdown of all nodes singles out none when it starts or ends. */
+enum { MARGIN_SAMPLES = 2 };
+
+static const struct {
+    unsigned samples;   /* of the window that must be slow */
+    uint32_t excess_us; /* a smaller difference is not worth a transfer */
+} rules[SLOW_SIGNALS] = {
+    [SLOW_PAUSES] = {3, 100000},
+    [SLOW_SYNCS] = {5, 5000},
+    [SLOW_WORST_SYNC] = {5, 100000},
+    [SLOW_NETWORK] = {5, 15000},
+};
+
+static int descending(const void *x, const void *y)
+{
+    uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
+
+    return a > b ? -1 : a < b;
+}
+
+uint32_t slowness_rank(uint32_t *values, unsigned n, unsigned rank)
+{
+    assert(rank >= 1 && rank <= n);
+    qsort(values, n, sizeof *values, descending);
+    return values[rank - 1];
+}
+
+static uint32_t ranked(const struct slow_figures *v, unsigned n,
+                       enum slow_signal signal, unsigned rank)
+{
+    uint32_t values[NODE_COUNT_MAX];
+
+    assert(n <= NODE_COUNT_MAX);
+    for (unsigned i = 0; i < n; i++)
+        values[i] = v[i].us[signal];
+    return slowness_rank(values, n, rank);
+}
+
+void slowness_add(struct slowness *w, const struct slow_figures *low,
+                  const struct slow_figures *high)
+{
+    w->low[w->samples % SLOWNESS_WINDOW] = *low;
+    w->high[w->samples % SLOWNESS_WINDOW] = *high;
+    w->samples++;
+}
+
+bool slowness_reference(const struct slowness *w, struct slow_figures *out)
+{
+    for (unsigned i = 0; i < SLOW_SIGNALS; i++)
+        out->us[i] = ranked(w->high, SLOWNESS_WINDOW, i,
+                            rules[i].samples - MARGIN_SAMPLES);
+    return w->samples > SLOWNESS_WINDOW / 2;
+}
+
+static duration next_delay(const struct slowness *w, instant now)
+{
+    if (!instant_reached(now, w->until))
+        return w->delay;
+    if (!w->delay.ms || instant_since(now, w->until).ms >= SLOWNESS_FORGET_MS)
+        return MS(SLOWNESS_DELAY_MIN_MS);
+    return MS(MIN_OF(2 * w->delay.ms, (uint64_t)SLOWNESS_DELAY_MAX_MS));
+}
+
+void slowness_judge(struct slowness *w, instant now,
+                    const struct slow_figures *peers, unsigned n)
+{
+    w->recovered = true;
+    for (unsigned i = 0; n && i < SLOW_SIGNALS; i++) {
+        uint32_t own = ranked(w->low, SLOWNESS_WINDOW, i, rules[i].samples);
+        uint32_t others = ranked(peers, n, i, (n + 1) / 2);
+        if (own / SLOWNESS_RATIO < others || own - others < rules[i].excess_us)
+            continue;
+        w->cause = i;
+        w->own_us = own;
+        w->peers_us = others;
+        w->recovered = false;
+        w->delay = next_delay(w, now);
+        w->until = instant_add(now, w->delay);
+        return;
+    }
+}

@@ -1,0 +1,62 @@
+/* slowness.h - decides whether this node is much slower than its peers.
+ *
+ * Each signal is sampled about once a second, as a range. The low end leaves
+ * out whatever the node's own load or its distance can explain; the high end
+ * leaves out nothing. A node compares its low ends with its peers' high ends,
+ * so noise and load count in its favor.
+ *
+ * A verdict outlasts its cause by a delay that doubles with each relapse. */
+#ifndef NODE_CORE_PEER_SLOWNESS_H
+#define NODE_CORE_PEER_SLOWNESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/time.h"
+
+/* In the order of blame: a pause also delays syncs and messages. */
+enum slow_signal {
+    SLOW_PAUSES,     /* time for which the main loop did not run */
+    SLOW_SYNCS,      /* the usual small sync */
+    SLOW_WORST_SYNC, /* the longest one */
+    SLOW_NETWORK,    /* the round trip to a majority of the nodes */
+    SLOW_SIGNALS
+};
+
+enum {
+    SLOWNESS_WINDOW = 8, /* samples */
+    SLOWNESS_RATIO = 4,
+    SLOWNESS_DELAY_MIN_MS = 10 * 1000,
+    SLOWNESS_DELAY_MAX_MS = 600 * 1000,
+    SLOWNESS_FORGET_MS = 1800 * 1000, /* a later verdict is not a relapse */
+};
+
+struct slow_figures {
+    uint32_t us[SLOW_SIGNALS];
+};
+
+/* Zero-initialized: no samples and no verdict. */
+struct slowness {
+    struct slow_figures low[SLOWNESS_WINDOW], high[SLOWNESS_WINDOW];
+    uint64_t samples;
+    /* The latest verdict: */
+    enum slow_signal cause;
+    uint32_t own_us, peers_us;
+    bool recovered; /* only the delay remains */
+    duration delay;
+    instant until;
+};
+
+void slowness_add(struct slowness *w, const struct slow_figures *low,
+                  const struct slow_figures *high);
+/* What peers compare themselves with. False: there are too few samples. */
+bool slowness_reference(const struct slowness *w, struct slow_figures *out);
+/* Start or extend a verdict if more than half of the `n` references are
+ * SLOWNESS_RATIO times faster. `n` is at most NODE_COUNT_MAX. */
+void slowness_judge(struct slowness *w, instant now,
+                    const struct slow_figures *peers, unsigned n);
+
+/* The `rank`-th largest of `n` values, counted from 1. Reorders them. */
+uint32_t slowness_rank(uint32_t *values, unsigned n, unsigned rank);
+
+#endif
