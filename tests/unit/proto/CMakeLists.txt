@@ -1,7 +1,7 @@
 # Tests of proto/.
 coat_unit_tests(
   alarm given_up identity slot slot_set
-  auth/access auth/login auth/rights
+  auth/access auth/login auth/rights auth/rights_required
   backup/backup backup/backup_file backup/copy_item backup/restore
   base/crc base/decimal base/glob
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
