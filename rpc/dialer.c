@@ -381,6 +381,14 @@ static void try_path(struct dialer *d)
     }
     leave_line(d);
     move(d, DIALER_CONNECTING);
+    if (o->open && o->tls.hub) {
+        assert(!o->tls.plain_too);
+        d->stream = s;
+        s->user = d;
+        uv_timer_start(&d->timer, on_timer, o->connect_timeout.ms, 0);
+        on_connect(s, STATUS_OK, "");
+        return;
+    }
     move(d, DIALER_UP);
     d->conn = conn_new(d->set, s, &dialer_conn_events, d);
     d->events->on_up(d, d->conn);

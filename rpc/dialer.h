@@ -53,7 +53,7 @@ struct dialer_options {
     struct dial_queue *line; /* it is WAITING until it has a place there; NULL:
                                it takes no turns. Borrowed until dialer_free */
     /* If set, it makes each connection (NULL: failed), and `address` is only a
-     * name. */
+     * name. `tls` applies, and must not have plain_too. */
     struct stream *(*open)(void *user);
     void *open_user;
 };

@@ -59,7 +59,8 @@ enum frame_kind {
     X(ITEMS, 0x0110, ONEWAY) /* all else (node/core/peer/peer_item.h) */       \
     X(MAIL, 0x0111, ONEWAY) /* from a door to those of its kind, which  \
                                       the id names; feature level 5 */         \
-    X(DISCOVERY, 0x0112, ONEWAY) /* node/core/peer/discovery_message.h */
+    X(DISCOVERY, 0x0112, ONEWAY) /* node/core/peer/discovery_message.h */      \
+    X(ROUTED, 0x0113, ONEWAY) /* node/core/peer/router.h; feature level 7 */
 
 enum frame_type {
 #define X(name, number, kind) MESSAGE_##name = number,

@@ -229,6 +229,7 @@ TESTED_BY = {
     "node/settings.c": "config",
     "node/shell/bootstrap/init_step.c": "start_init",
     "node/shell/peer/locate.c": "links",
+    "node/shell/peer/routing.c": "links",
     "node/shell/store/view_job.c": "scans",
     "node/shell/store/worker_reads.c": "stores",
 }

@@ -8,6 +8,7 @@ add_library(coat_sim STATIC
   fail.c faults.c faults_disk.c faults_forge.c faults_loss.c faults_move.c
   faults_network.c faults_node.c faults_slots.c history.c homes.c invariants.c
   leases.c lists.c mem_store.c model.c network.c planted.c promises.c restored.c
+  net/frames.c net/routing.c
   row_backup.c row_bank.c row_collection.c row_condition.c row_count.c
   row_cache.c
   row_evaluation.c row_expiry.c row_large.c row_leftover.c row_lock.c

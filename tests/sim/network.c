@@ -11,52 +11,9 @@
  * only those, may also arrive again, much later. */
 #include <stdlib.h>
 
-#include "node/core/peer/peer_item.h"
 #include "node/core/peer/trust.h"
 #include "tests/sim/addresses.h"
-#include "tests/sim/cluster.h"
-
-enum { GIVE_UP_MS = 1500, RESEND_MS = 200, AGAIN_MS = 2000 };
-
-struct flying {
-    struct flying *next;
-    uint64_t due, sent;
-    uint32_t node;     /* that sent it */
-    unsigned from, to; /* shards */
-    struct buf items;
-};
-
-struct lane;
-
-/* One direction of a lane. */
-struct pipe {
-    struct lane *lane;
-    unsigned side; /* of the sender */
-    struct flying *head, **tail;
-    uint64_t last_due;
-    bool armed;
-    uint64_t armed_for;
-};
-
-struct lane {
-    unsigned end[2]; /* places of nodes */
-    enum channel channel;
-    bool open;
-    unsigned epoch;  /* grows with each connection and each end of one */
-    bool told_up[2]; /* what the nodes were told last */
-    unsigned loops[2]; /* how many each end has, as its hello said */
-    uint32_t id[2];    /* who that was */
-    bool redialing;
-    struct pipe pipe[2];
-};
-
-struct network {
-    struct lane lanes[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX][2];
-    bool blocked[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
-    unsigned slow[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
-    unsigned lag[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
-    unsigned dial_lag[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
-};
+#include "tests/sim/net/lanes.h"
 
 /* A message to one end of a lane, as of one epoch. */
 struct notice {
@@ -66,12 +23,6 @@ struct notice {
 
 static void redial(struct cluster *c, struct sim_loop *none, void *arg,
                    bool dropped);
-
-static struct sim_node *at(struct cluster *c, const struct lane *l,
-                           unsigned side)
-{
-    return &c->nodes[l->end[side]];
-}
 
 /* What its program says that it knows. */
 static uint32_t known_to(const struct sim_node *n)
@@ -86,6 +37,17 @@ static uint32_t known_to(const struct sim_node *n)
                            : HELLO_KNOWS;
 }
 
+static void tell_router(struct cluster *c, const struct lane *l, unsigned side)
+{
+    struct router *r = router_at(c, l, side);
+    instant now = cluster_clock(c, at(c, l, side));
+
+    if (r && l->told_up[side])
+        router_up(r, l->id[1 - side], l->path.n > 2, now);
+    else if (r)
+        router_down(r, l->id[1 - side], now);
+}
+
 static void tell(struct cluster *c, struct lane *l, unsigned side,
                  enum event_type type)
 {
@@ -93,6 +55,7 @@ static void tell(struct cluster *c, struct lane *l, unsigned side,
     struct event e = {.type = type};
 
     l->told_up[side] = type == EVENT_PEER_UP;
+    tell_router(c, l, side);
     e.peer.node = l->id[1 - side];
     e.peer.channel = l->channel;
     e.peer.shards = l->loops[1 - side];
@@ -103,209 +66,6 @@ static void tell(struct cluster *c, struct lane *l, unsigned side,
         addresses_link(c, n, at(c, l, 1 - side), e.peer.node, l->told_up[side]);
     for (unsigned i = 0; n->up && i < n->n_loops; i++)
         loop_post_event(c, &n->loops[0], &n->loops[i], &e);
-}
-
-/* ---- frames ---- */
-
-static void pipe_clear(struct pipe *p)
-{
-    while (p->head) {
-        struct flying *f = p->head;
-        p->head = f->next;
-        buf_release(&f->items);
-        free(f);
-    }
-    p->tail = &p->head;
-    p->last_due = 0;
-}
-
-static void lane_break(struct cluster *c, struct lane *l);
-
-static void pipe_run(struct cluster *c, struct sim_loop *none UNUSED,
-                     void *arg, bool dropped);
-
-static void pipe_arm(struct cluster *c, struct pipe *p, uint64_t delay)
-{
-    if (p->armed && p->armed_for <= c->now + delay)
-        return;
-    p->armed = true;
-    p->armed_for = c->now + delay;
-    cluster_later(c, NULL, delay, pipe_run, p);
-}
-
-/* On the loop it is for. */
-static void frame_run(struct cluster *c, struct sim_loop *l, void *arg,
-                      bool dropped)
-{
-    struct flying *f = arg;
-    struct event e = {.type = EVENT_PEER_FRAME};
-
-    e.frame.node = f->node;
-    e.frame.shard = f->from;
-    e.frame.items = buf_slice(&f->items);
-    if (!dropped && c->judge.received)
-        c->judge.received(c->judge.arg, l, &e);
-    if (!dropped)
-        loop_step(c, l, &e);
-    buf_release(&f->items);
-    free(f);
-}
-
-/* Raft's messages of a frame that has arrived, once more. */
-struct repeated {
-    struct lane *lane;
-    unsigned side; /* of the sender */
-    struct flying *frame;
-};
-
-static void repeat(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
-                   bool dropped)
-{
-    struct repeated *r = arg;
-    struct sim_node *to = at(c, r->lane, 1 - r->side);
-
-    if (!dropped && to->up && to->paused_until <= c->now &&
-        r->lane->told_up[1 - r->side] && r->frame->to < to->n_loops) {
-        loop_letter(c, &to->loops[0], &to->loops[r->frame->to], frame_run,
-                    r->frame);
-    } else {
-        buf_release(&r->frame->items);
-        free(r->frame);
-    }
-    free(r);
-}
-
-static void repeat_later(struct cluster *c, struct pipe *p,
-                         const struct flying *f)
-{
-    struct reader in = reader_of(buf_slice(&f->items));
-    struct repeated *r = xcalloc(1, sizeof *r);
-    enum item_type type;
-    struct slice body;
-
-    r->lane = p->lane;
-    r->side = p->side;
-    r->frame = xcalloc(1, sizeof *r->frame);
-    r->frame->node = f->node;
-    r->frame->from = f->from;
-    r->frame->to = f->to;
-    while (item_next(&in, &type, &body)) {
-        size_t begun;
-        if (type != ITEM_RAFT)
-            continue;
-        begun = item_begin(&r->frame->items, type);
-        buf_append(&r->frame->items, body.data, body.size);
-        item_end(&r->frame->items, begun);
-    }
-    cluster_later(c, NULL, cluster_draw(c, STREAM_NET, AGAIN_MS), repeat, r);
-}
-
-static void pipe_run(struct cluster *c, struct sim_loop *none UNUSED,
-                     void *arg, bool dropped)
-{
-    struct pipe *p = arg;
-    struct lane *l = p->lane;
-    struct sim_node *to = at(c, l, 1 - p->side);
-    struct flying *f = p->head;
-
-    if (dropped)
-        return;
-    p->armed = false;
-    if (!f)
-        return;
-    if (f->due > c->now) {
-        pipe_arm(c, p, f->due - c->now);
-        return;
-    }
-    if (c->network->blocked[l->end[p->side]][l->end[1 - p->side]]) {
-        if (c->now - f->sent > GIVE_UP_MS)
-            lane_break(c, l);
-        else
-            pipe_arm(c, p, 5);
-        return;
-    }
-    if (to->paused_until > c->now) {
-        pipe_arm(c, p, to->paused_until - c->now);
-        return;
-    }
-    if (!l->told_up[1 - p->side]) {
-        pipe_arm(c, p, 1);
-        return;
-    }
-    p->head = f->next;
-    if (!p->head)
-        p->tail = &p->head;
-    if (f->to >= to->n_loops)
-        cluster_fail(c, "node %u has no shard %u", to->id, f->to);
-    if (c->again && cluster_odds(c, STREAM_NET, c->again))
-        repeat_later(c, p, f);
-    loop_letter(c, &to->loops[0], &to->loops[f->to], frame_run, f);
-    if (p->head)
-        pipe_arm(c, p, p->head->due > c->now ? p->head->due - c->now : 0);
-}
-
-static struct lane *lane_of(struct cluster *c, unsigned a, unsigned b,
-                            enum channel channel, unsigned *side)
-{
-    *side = a < b ? 0 : 1;
-    return &c->network->lanes[a < b ? a : b][a < b ? b : a][channel];
-}
-
-/* How long a frame takes; what is lost on the way is sent again after a
- * while, which holds up all that is behind it. */
-static uint64_t transit(struct cluster *c, unsigned from, unsigned to)
-{
-    unsigned slow = c->network->slow[from][to];
-    uint64_t ms = 1 + cluster_draw(c, STREAM_NET, c->delay_max) +
-                  c->network->lag[from][to];
-
-    if (slow)
-        ms += cluster_draw(c, STREAM_NET, slow);
-    for (unsigned again = RESEND_MS;
-         again < 16 * RESEND_MS && cluster_odds(c, STREAM_NET, c->resend);
-         again *= 2)
-        ms += again;
-    return ms;
-}
-
-void network_send(struct cluster *c, struct sim_node *from,
-                  unsigned from_shard, uint32_t to, unsigned to_shard,
-                  enum channel channel, uint64_t number,
-                  struct slice items)
-{
-    struct sim_node *target = cluster_node(c, to);
-    unsigned side;
-    struct lane *l;
-    struct pipe *p;
-    struct flying *f;
-
-    if (!target && c->o.moves)
-        return; /* its machine is another node by now */
-    if (!target || target == from)
-        cluster_fail(c, "node %u sends to node %u", from->id, to);
-    l = lane_of(c, from->place, target->place, channel, &side);
-    if (!l->open || !l->told_up[side] || (number && number != l->epoch))
-        return; /* the sender has been told, or will be */
-    if (cluster_odds(c, STREAM_NET, c->loss)) {
-        lane_break(c, l);
-        return;
-    }
-    if (c->judge.sent)
-        c->judge.sent(c->judge.arg, from, items);
-    p = &l->pipe[side];
-    f = xcalloc(1, sizeof *f);
-    f->sent = c->now;
-    f->node = from->id;
-    f->from = from_shard;
-    f->to = to_shard;
-    f->due = c->now + transit(c, from->place, target->place);
-    if (f->due < p->last_due)
-        f->due = p->last_due;
-    p->last_due = f->due;
-    buf_append(&f->items, items.data, items.size);
-    *p->tail = f;
-    p->tail = &f->next;
-    pipe_arm(c, p, f->due - c->now);
 }
 
 /* ---- connections ---- */
@@ -482,24 +242,17 @@ static void knows(struct cluster *c, const struct sim_node *n,
                      n->id, other->id);
 }
 
-static void redial(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
-                   bool dropped)
+/* False if the ends are not ready for a connection, or refuse it. */
+static bool lane_open(struct cluster *c, struct lane *l,
+                      struct router_path path)
 {
-    struct lane *l = arg;
-    bool free_both = network_free(c, l->end[0], l->end[1]);
-
-    if (dropped)
-        return;
-    l->redialing = false;
-    if (!free_both || !at(c, l, 0)->up || !at(c, l, 1)->up ||
-        l->told_up[0] || l->told_up[1] ||
-        !addresses_meet(c, at(c, l, 0), at(c, l, 1)) ||
+    if (!at(c, l, 0)->up || !at(c, l, 1)->up || l->told_up[0] ||
+        l->told_up[1] ||
+        (path.n == 2 && !addresses_meet(c, at(c, l, 0), at(c, l, 1))) ||
         /* Who is refused hears why: both, always. */
-        greeted(c, l, 0) + greeted(c, l, 1) < 2) {
-        lane_tried(c, l);
-        want_redial(c, l);
-        return;
-    }
+        greeted(c, l, 0) + greeted(c, l, 1) < 2)
+        return false;
+    l->path = path;
     knows(c, at(c, l, 0), at(c, l, 1));
     knows(c, at(c, l, 1), at(c, l, 0));
     l->open = true;
@@ -510,9 +263,92 @@ static void redial(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
     l->id[1] = at(c, l, 1)->id;
     later(c, l, 0, cluster_draw(c, STREAM_NET, 5), notice_up);
     later(c, l, 1, cluster_draw(c, STREAM_NET, 5), notice_up);
+    return true;
 }
 
-static void lane_break(struct cluster *c, struct lane *l)
+static void redial(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
+                   bool dropped)
+{
+    struct lane *l = arg;
+
+    if (dropped)
+        return;
+    l->redialing = false;
+    if (l->open ||
+        (network_free(c, l->end[0], l->end[1]) &&
+         lane_open(c, l, (struct router_path){2, {l->end[0], l->end[1]}})))
+        return;
+    lane_tried(c, l);
+    want_redial(c, l);
+}
+
+/* ---- tunnels ---- */
+
+/* Is it a tunnel that lacks a direct connection for one of its hops? */
+static bool lacks_hop(struct cluster *c, const struct router_path *path,
+                      enum channel channel)
+{
+    for (unsigned i = 0, side; path->n > 2 && i + 1 < path->n; i++) {
+        const struct lane *hop =
+            lane_of(c, path->nodes[i], path->nodes[i + 1], channel, &side);
+        if (!hop->open || hop->path.n > 2)
+            return true;
+    }
+    return false;
+}
+
+void network_reroute(struct cluster *c, const struct router_path *ids,
+                     enum channel channel)
+{
+    struct router_path path = {0};
+    struct lane *l;
+    unsigned side;
+
+    while (path.n < ids->n) {
+        const struct sim_node *n = cluster_node(c, ids->nodes[path.n]);
+        if (!n || n->paused_until > c->now)
+            return;
+        path.nodes[path.n++] = n->place;
+    }
+    if (path_is_blocked(c, &path, 0) || path_is_blocked(c, &path, 1) ||
+        lacks_hop(c, &path, channel))
+        return;
+    l = lane_of(c, path.nodes[0], path.nodes[ids->n - 1], channel, &side);
+    lane_break(c, l);
+    for (unsigned end = 0; end < 2; end++)
+        if (l->told_up[end])
+            tell(c, l, end, EVENT_PEER_DOWN);
+    if (lane_open(c, l, side ? router_path_reverse(&path) : path))
+        cluster_say(c, "lane %u-%u/%u has %u relays", l->id[0], l->id[1],
+                    channel, path.n - 2);
+}
+
+void network_route(struct cluster *c)
+{
+    if (c->network->routing)
+        return;
+    c->network->routing = routing_new(c);
+    for (unsigned a = 0; a < c->o.nodes; a++)
+        for (unsigned b = a + 1; b < c->o.nodes; b++)
+            for (unsigned k = 0; k < 4; k++)
+                tell_router(c, &c->network->lanes[a][b][k / 2], k % 2);
+}
+
+unsigned network_tunnels(const struct cluster *c)
+{
+    unsigned n = 0;
+
+    for (unsigned a = 0; a < c->o.nodes; a++)
+        for (unsigned k = 0; k < 2 * c->o.nodes; k++) {
+            const struct lane *l = &c->network->lanes[a][k / 2][k % 2];
+            n += l->open && l->path.n > 2;
+        }
+    return n;
+}
+
+/* ---- faults ---- */
+
+void lane_break(struct cluster *c, struct lane *l)
 {
     if (!l->open)
         return;
@@ -525,6 +361,12 @@ static void lane_break(struct cluster *c, struct lane *l)
             later(c, l, side, cluster_draw(c, STREAM_NET, 30), notice_down);
     }
     want_redial(c, l);
+    for (unsigned a = 0; a < c->o.nodes; a++)
+        for (unsigned b = a + 1; b < c->o.nodes; b++) {
+            struct lane *other = &c->network->lanes[a][b][l->channel];
+            if (lacks_hop(c, &other->path, l->channel))
+                lane_break(c, other);
+        }
 }
 
 void network_break(struct cluster *c, unsigned a, unsigned b,
@@ -551,6 +393,7 @@ void network_cut(struct cluster *c, struct sim_node *from, uint32_t to,
 
 void network_node_down(struct cluster *c, struct sim_node *n)
 {
+    routing_node_down(c->network->routing, n);
     for (unsigned other = 0; other < c->o.nodes; other++) {
         for (unsigned ch = 0; ch < 2 && other != n->place; ch++) {
             unsigned side;
@@ -647,6 +490,7 @@ void network_release(struct cluster *c)
             for (unsigned ch = 0; ch < 2; ch++)
                 for (unsigned s = 0; s < 2; s++)
                     pipe_clear(&c->network->lanes[a][b][ch].pipe[s]);
+    routing_free(c->network->routing);
     free(c->network);
     c->network = NULL;
 }

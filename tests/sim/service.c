@@ -7,6 +7,7 @@
 
 #include "node/core/control/planner.h"
 #include "node/core/peer/lease.h"
+#include "tests/sim/net/routing.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/steward.h"
 
@@ -121,6 +122,11 @@ static bool leaders_are_preferred(struct trial *t, void *arg UNUSED)
     return true;
 }
 
+static bool links_are_direct(struct trial *t, void *arg UNUSED)
+{
+    return !network_tunnels(&t->c);
+}
+
 static bool groups_rest(struct trial *t, void *arg UNUSED)
 {
     for (uint32_t g = 1; g <= t->c.o.groups; g++) {
@@ -228,6 +234,8 @@ static void run_outage(struct trial *t, const struct course *x, struct outage o)
     if (row->scope == ONE_NODE)
         must_lead_nothing(t, o.node);
     cluster_run(c, o.until - 1);
+    if (network_tunnels(c) != (row->scope == ONE_LINK ? 2 : 0))
+        cluster_fail(c, "there are %u tunnels", network_tunnels(c));
     rows_none_waits(&t->rows, w->phase[PHASE_ADAPTED].bound_ms);
     if (row->scope == ALL_NODES && o.delay_ms)
         return; /* too few requests to be sure of every kind */
@@ -244,6 +252,7 @@ void service_run(struct trial *t, const struct course *x)
     struct outage o;
     uint64_t terms;
 
+    network_route(c);
     settle(t);
     terms = sum_of_terms(t);
     o = choose_outage(t, row);
@@ -271,6 +280,7 @@ void service_run(struct trial *t, const struct course *x)
 
     waits_enter(w, c, PHASE_HEALED, HANDOVER_MS + request_ms(x, 0));
     trial_run(t, BEFORE_MS);
+    trial_wait(t, RETURNED_MS, links_are_direct, NULL, "direct links");
     trial_wait(t, RETURNED_MS, leaders_are_preferred, NULL,
                "the return of the leaders");
     trial_run(t, BEFORE_MS);

@@ -4,6 +4,7 @@
  *   greet.c  hellos: who we are, and who the others are
  *   items.c  what goes through them, and how much of it may wait
  *   locate.c where to dial
+ *   routing.c tunnels around a broken link
  *   heal.c   the map, when it is lost or too old */
 #ifndef NODE_SHELL_PEER_LANES_H
 #define NODE_SHELL_PEER_LANES_H
@@ -14,6 +15,7 @@
 #include "node/core/peer/trust.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/send_limit.h"
+#include "node/shell/peer/tunnel.h"
 #include "node/shell/post.h"
 #include "rpc/conn.h"
 #include "rpc/dialer.h"
@@ -27,13 +29,18 @@ struct lane {
     struct dialer *dialer;  /* NULL: the other side dials */
     char address[ADDRESS_MAX + 1]; /* the candidate that it dials */
     struct conn *conn;      /* said hello; NULL: down */
-    bool dialed;            /* conn is the dialer's */
+    bool dialed;            /* conn is one of the dialers' */
     struct send_limit crowding; /* of the bulk channel */
     uint64_t told;          /* statuses logged since it was up, a bit each */
     unsigned shards;        /* of that node, as it said */
     uint64_t number;        /* of conn */
     instant since;          /* of the last change: up or down */
     instant dialed_at;      /* a dialed connection that said no hello yet */
+    uint32_t via;           /* the first relay of conn; 0: it is direct */
+    struct dialer *tunnel_dialer; /* makes a single attempt ... */
+    struct routed opening;  /* ... which begins with this */
+    struct tunnel *tunnel;
+    uint64_t received, sent; /* bytes of conn, at the last tick */
 };
 
 struct link {
@@ -52,9 +59,16 @@ struct accepted {
     struct links *links;
     struct conn *conn;
     struct lane *lane;      /* once it said hello */
+    uint32_t via;           /* as in struct lane */
     uint32_t heals;         /* this node shall bring a map; 0: none */
     instant since;
     struct accepted *next, **slot;
+};
+
+struct routing {
+    struct links *links;
+    enum channel channel;
+    struct router *router;  /* NULL until there is a map */
 };
 
 struct links {
@@ -65,6 +79,7 @@ struct links {
     struct accepted *accepted;
     struct boots boots;
     struct discovery *discovery; /* NULL until there is a map */
+    struct routing routing[2];
     LIST_HEAD(, locate_probe) probes;
     uint64_t process;       /* discovery_self.process; any thread */
     bool problem_logged;    /* discovery_problem() */
@@ -88,6 +103,10 @@ struct link *link_of(const struct links *l, uint32_t node);
 void lane_event(struct lane *lane, enum event_type type);
 /* The node says by `c`, which is closed, that it does not let us in. */
 void lane_refused(struct lane *lane, struct conn *c, const struct hello *h);
+/* Replace the lane's tunnel_dialer. */
+void lane_dial_tunnel(struct lane *lane, const struct dialer_options *o);
+/* Takes a stream that a peer has opened. `via` is 0 unless it is a tunnel. */
+void links_accept(struct links *l, struct stream *stream, uint32_t via);
 
 /* ---- greet.c ---- */
 
@@ -131,8 +150,17 @@ void locate_dial_failed(struct lane *lane);
 void locate_by_certificate(struct lane *lane, struct conn *c);
 /* Answer a LOCATE at the peer port, and close the connection. */
 void locate_answer(struct accepted *a, uint64_t id, struct slice request);
+/* Try to reach `node` directly. If true, router_probed() follows. */
+MUST_CHECK bool locate_probe_link(struct links *l, uint32_t node,
+                                  struct router *router);
 void locate_tick(struct links *l);
 void locate_stop(struct links *l);
+
+/* ---- routing.c ---- */
+
+struct router *routing_of(const struct lane *lane);
+void routing_follow_map(struct links *l, const struct cluster_map *map);
+void routing_tick(struct links *l);
 
 /* ---- heal.c ---- */
 

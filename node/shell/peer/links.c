@@ -9,7 +9,7 @@
  * (node/core/peer/hello.h); only then the shards hear of the channel. A newer
  * connection replaces an older one that the same side dialed; of two that both
  * sides dialed the higher id's stays. Where to dial is decided by
- * node/core/peer/discovery.h.
+ * node/core/peer/discovery.h, and when to use a tunnel by router.h.
  *
  * With TLS the handshake has shown that the other end is a node; which one, its
  * certificate has to prove before a HELLO is said or believed. */
@@ -93,13 +93,17 @@ void lane_event(struct lane *lane, enum event_type type)
 
 /* False: the connection that is there stays. */
 static bool lane_up(struct lane *lane, struct conn *c, const struct hello *h,
-                    bool dialed)
+                    bool dialed, uint32_t via)
 {
     struct links *l = lane->link->links;
     struct conn *old = lane->conn;
     bool higher = l->n->id > lane->link->node;
+    /* A dial from before the tunnel does not show that the link works. */
+    bool returns = lane->via && !via &&
+                   instant_since(node_now(), lane->since).ms > DIAL_TOO_MS;
 
-    if (old && old != c && lane->dialed != dialed && lane->dialed == higher)
+    if (old && old != c && lane->dialed != dialed && lane->dialed == higher &&
+        !returns)
         return false;
     if (old && old != c) {
         lane->conn = NULL;
@@ -109,6 +113,7 @@ static bool lane_up(struct lane *lane, struct conn *c, const struct hello *h,
     lane->conn = c;
     lane->shards = h->shards;
     lane->dialed = dialed;
+    lane->via = via;
     lane->told = 0;
     l->redial = true; /* our own dialer may be needless now */
     lane->link->asked_at = INSTANT_NEVER; /* an answer as good as any */
@@ -117,6 +122,10 @@ static bool lane_up(struct lane *lane, struct conn *c, const struct hello *h,
     log_info("peer_up", "node=%u channel=%s%s", lane->link->node,
              channel_name(lane->channel),
              conn_stream(c)->ops->identity ? " tls=yes" : "");
+    if (via)
+        log_warn("peer_relayed", "node=%u channel=%s via=%u", lane->link->node,
+                 channel_name(lane->channel), via);
+    router_up(routing_of(lane), lane->link->node, via != 0, lane->since);
     if (lane->channel == CHANNEL_CONTROL)
         discovery_up(l->discovery, h);
     lane_event(lane, EVENT_PEER_UP);
@@ -130,7 +139,9 @@ static void lane_down(struct lane *lane, struct conn *c, enum status why,
         return;
     lane->conn = NULL;
     lane->since = node_now();
+    lane->via = 0;
     lane->link->links->redial = true;
+    router_down(routing_of(lane), lane->link->node, lane->since);
     if (lane->channel == CHANNEL_CONTROL)
         discovery_down(lane->link->links->discovery, lane->link->node,
                        lane->since);
@@ -153,12 +164,18 @@ void lane_refused(struct lane *lane, struct conn *c, const struct hello *h)
 static void hear(struct lane *lane, const struct frame_header *h,
                  struct slice payload)
 {
+    uint32_t node = lane->link->node;
+    bool valid = true;
+
     if (h->type == MESSAGE_HELLO)
         greet_again(lane, payload);
-    else if (h->type != MESSAGE_DISCOVERY)
+    else if (h->type == MESSAGE_DISCOVERY)
+        valid = discovery_receive(lane->link->links->discovery, node, payload);
+    else if (h->type == MESSAGE_ROUTED)
+        valid = router_receive(routing_of(lane), node, payload, node_now());
+    else
         lane_items(lane, h, payload);
-    else if (!discovery_receive(lane->link->links->discovery, lane->link->node,
-                                payload))
+    if (!valid)
         conn_close(lane->conn, STATUS_BAD_MESSAGE,
                    "it sent a malformed message");
 }
@@ -207,15 +224,34 @@ static void check_names(struct link *link)
 
 /* ---- dialed ---- */
 
+/* Is the lane's connection that of `d`? */
+static bool carries(const struct lane *lane, const struct dialer *d)
+{
+    return lane->conn && lane->dialed &&
+           d == (lane->via ? lane->tunnel_dialer : lane->dialer);
+}
+
+static void stop_dialing(struct lane *lane, struct dialer **d, enum status why,
+                         const char *detail)
+{
+    if (carries(lane, *d))
+        lane_down(lane, lane->conn, why, detail);
+    if (d == &lane->dialer)
+        lane->address[0] = 0;
+    dialer_free(*d);
+    *d = NULL;
+}
+
 static void on_dialed(struct dialer *d, struct conn *c)
 {
     struct lane *lane = dialer_user(d);
 
-    if (unproved(lane->link->links, c, lane->link->node))
+    if (d == lane->dialer && unproved(lane->link->links, c, lane->link->node))
         locate_by_certificate(lane, c);
     if (!proves_name(lane, c))
         return;
-    lane->dialed_at = node_now();
+    if (d == lane->dialer)
+        lane->dialed_at = node_now();
     greet_say(lane->link->links, c, MESSAGE_HELLO, 1, lane->link->node,
               lane->channel, STATUS_OK, "");
 }
@@ -226,6 +262,7 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
     struct lane *lane = dialer_user(d);
     struct links *l = lane->link->links;
     struct conn *c = dialer_conn(d);
+    uint32_t via = d == lane->dialer ? 0 : lane->opening.path.nodes[1];
     struct hello hello = {0};
     const char *why = "";
     enum status st;
@@ -247,7 +284,7 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
         st = greet_check(l, &hello, &why);
     }
     if (st == STATUS_OK && hello.node != lane->link->node) {
-        discovery_hint(l->discovery, hello.node, lane->address);
+        discovery_hint(l->discovery, hello.node, via ? "" : lane->address);
         st = STATUS_WRONG_NODE;
     }
     /* Most refusals are over in a moment; the others may last for days. */
@@ -273,7 +310,10 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
     lane->link->knows_marks = hello.lineage.n;
     lane->link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     lane->link->knows = hello.knows;
-    if (!lane_up(lane, c, &hello, true))
+    if (lane_up(lane, c, &hello, true, via))
+        stop_dialing(lane, via ? &lane->dialer : &lane->tunnel_dialer,
+                     STATUS_CANCELLED, "");
+    else
         conn_close(c, STATUS_EXISTS, "the peer's connection is kept instead");
 }
 
@@ -282,11 +322,14 @@ static void on_dial_failed(struct dialer *d, enum status why,
 {
     struct lane *lane = dialer_user(d);
 
-    locate_dial_failed(lane);
     if (tell(lane, why) && !lane->conn)
         log_warn("peer_unreachable", "node=%u channel=%s why=%s detail=\"%s\"",
                  lane->link->node, channel_name(lane->channel),
                  status_name(why), detail);
+    if (d == lane->tunnel_dialer)
+        stop_dialing(lane, &lane->tunnel_dialer, why, detail);
+    else
+        locate_dial_failed(lane);
 }
 
 static void on_dialed_down(struct dialer *d, enum status why,
@@ -294,13 +337,17 @@ static void on_dialed_down(struct dialer *d, enum status why,
 {
     struct lane *lane = dialer_user(d);
 
+    if (d == lane->tunnel_dialer) {
+        stop_dialing(lane, &lane->tunnel_dialer, why, detail);
+        return;
+    }
     lane->dialed_at = INSTANT_NEVER;
     if (why == STATUS_DENIED && !lane->conn) /* TLS, behind the handshake */
         on_dial_failed(d, why, detail);
-    else if (!lane->conn || !lane->dialed)
-        locate_dial_failed(lane);
-    if (lane->dialed)
+    else if (carries(lane, d))
         lane_down(lane, lane->conn, why, detail);
+    else
+        locate_dial_failed(lane);
 }
 
 static const struct dialer_events dialer_callbacks = {
@@ -309,6 +356,15 @@ static const struct dialer_events dialer_callbacks = {
     .on_frame = on_dialed_frame,
     .on_down = on_dialed_down,
 };
+
+void lane_dial_tunnel(struct lane *lane, const struct dialer_options *o)
+{
+    stop_dialing(lane, &lane->tunnel_dialer, STATUS_TIMEOUT,
+                 "the tunnel is silent");
+    lane->tunnel_dialer = dialer_new(lane->link->links->n->peer_conns, o,
+                                     &dialer_callbacks, lane);
+    dialer_start(lane->tunnel_dialer);
+}
 
 /* ---- accepted ---- */
 
@@ -372,7 +428,7 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
     link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     link->knows = hello.knows;
     conn_limit(a->conn, FRAME_PAYLOAD_MAX);
-    if (lane_up(&link->lanes[hello.channel], a->conn, &hello, false))
+    if (lane_up(&link->lanes[hello.channel], a->conn, &hello, false, a->via))
         a->lane = &link->lanes[hello.channel];
     else
         conn_close(a->conn, STATUS_EXISTS,
@@ -413,7 +469,7 @@ static void on_accepted_close(struct conn *c, enum status why,
     *a->slot = a->next;
     if (a->next)
         a->next->slot = a->slot;
-    if (a->links->listener)
+    if (a->links->listener && !a->via)
         listener_left(a->links->listener);
     free(a);
 }
@@ -423,14 +479,12 @@ static const struct conn_events accepted_callbacks = {
     .on_close = on_accepted_close,
 };
 
-static void on_accept(struct listener *listener, struct stream *stream,
-                      void *user)
+void links_accept(struct links *l, struct stream *stream, uint32_t via)
 {
-    struct links *l = user;
     struct accepted *a = xcalloc(1, sizeof *a);
 
-    (void)listener;
     a->links = l;
+    a->via = via;
     a->since = node_now();
     a->next = l->accepted;
     a->slot = &l->accepted;
@@ -439,6 +493,12 @@ static void on_accept(struct listener *listener, struct stream *stream,
     l->accepted = a;
     a->conn = conn_new(l->n->peer_conns, stream, &accepted_callbacks, a);
     conn_limit(a->conn, STRANGER_PAYLOAD_MAX);
+}
+
+static void on_accept(struct listener *listener UNUSED, struct stream *stream,
+                      void *user)
+{
+    links_accept(user, stream, 0);
 }
 
 bool links_listen(struct node *n, char *error)
@@ -470,13 +530,8 @@ static void dial(struct links *l, struct lane *lane, bool wanted)
     struct dialer_options o;
     struct address address;
 
-    if (lane->dialer && !wanted) {
-        dialer_free(lane->dialer);
-        lane->dialer = NULL;
-        lane->address[0] = 0;
-        if (lane->dialed)
-            lane_down(lane, lane->conn, STATUS_CANCELLED, "redialed");
-    }
+    if (lane->dialer && !wanted)
+        stop_dialing(lane, &lane->dialer, STATUS_CANCELLED, "redialed");
     if (!wanted || lane->dialer || !locate_next(lane, &address))
         return;
     o = dialer_options_default(&address, (uint64_t)lane->link->node * 2 +
@@ -491,6 +546,8 @@ static void dial(struct links *l, struct lane *lane, bool wanted)
 static bool dial_wanted(const struct node *n, const struct cluster_map *map,
                         const struct lane *lane)
 {
+    if (lane->via)
+        return router_may_return(routing_of(lane), lane->link->node);
     if (lane->conn && lane->dialed)
         return true;
     if (!discovery_next(n->links->discovery, lane->link->node, ""))
@@ -514,6 +571,7 @@ void links_follow_map(struct node *n)
         listener_limit(l->listener, n->files.peers);
     heal_follow_map(l, map);
     locate_follow_map(l, map);
+    routing_follow_map(l, map);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *m = &map->nodes[i];
         struct link *link = link_of(l, m->id);
@@ -552,6 +610,8 @@ static void drop(struct links *l, unsigned at)
         struct lane *lane = &link->lanes[c];
         lane_down(lane, lane->conn, STATUS_WRONG_NODE, "the node was removed");
         dialer_free(lane->dialer);
+        dialer_free(lane->tunnel_dialer);
+        tunnel_close(lane->tunnel);
         l->full -= lane->crowding.full;
     }
     for (struct accepted *a = l->accepted; a; a = a->next)
@@ -587,6 +647,7 @@ void links_tick(struct node *n)
         greet_tick(l);
     }
     locate_tick(l);
+    routing_tick(l);
     for (unsigned i = 0; i < l->count; i++)
         for (unsigned c = 0; c < 2; c++) {
             struct lane *lane = &l->v[i]->lanes[c];
@@ -613,7 +674,8 @@ void links_stop(struct node *n)
         for (unsigned c = 0; c < 2; c++) {
             struct lane *lane = &l->v[i]->lanes[c];
             dialer_free(lane->dialer);
-            lane->dialer = NULL;
+            dialer_free(lane->tunnel_dialer);
+            lane->dialer = lane->tunnel_dialer = NULL;
             lane->conn = NULL; /* a dialed one is gone with it */
         }
     listener_free(l->listener);

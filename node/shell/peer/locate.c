@@ -18,6 +18,7 @@ struct locate_probe {
     struct oneshot *oneshot;
     uint32_t node;
     uint64_t token; /* 0: an introduction */
+    struct router *router; /* that has asked; NULL: discovery has */
     struct buf request;
 };
 
@@ -43,7 +44,7 @@ static void on_connected(struct conn *c, void *arg)
 {
     const struct locate_probe *p = arg;
 
-    if (p->token)
+    if (p->request.size)
         send_frame(c, MESSAGE_LOCATE, FRAME_REQUEST, 1, buf_slice(&p->request));
     else
         greet_say(p->links, c, MESSAGE_HELLO, 1, p->node, CHANNEL_CONTROL,
@@ -69,13 +70,28 @@ static void on_reply(void *arg, enum status st, const char *detail,
         greet_end_if_removed(l, &hello);
 }
 
-static bool probe(void *arg, uint64_t token, const char *address, uint32_t node,
-                  struct slice request)
+static void on_link_reply(void *arg, enum status st, const char *detail UNUSED,
+                          const struct frame_header *h, struct slice payload)
 {
-    struct links *l = arg;
-    const struct map_node *row = map_node_find(greet_map(l), node);
-    struct oneshot_how how = {.timeout = MS(DISCOVERY_PROBE_MS),
-                              .say = on_connected, .done = on_reply};
+    struct locate_probe *p = arg;
+    struct discovery_message here;
+    bool reached = st == STATUS_OK && h->type == MESSAGE_LOCATE_REPLY &&
+                   discovery_message_decode(payload, &here) &&
+                   here.node == p->node;
+
+    router_probed(p->router, p->node, reached, node_now());
+    probe_free(p);
+}
+
+static bool start_probe(struct locate_probe what, const char *address,
+                        struct slice request)
+{
+    enum { LINK_PROBE_MS = 8000 }; /* allows for a slow name server */
+    struct links *l = what.links;
+    const struct map_node *row = map_node_find(greet_map(l), what.node);
+    struct oneshot_how how = {
+        .timeout = what.router ? MS(LINK_PROBE_MS) : MS(DISCOVERY_PROBE_MS),
+        .say = on_connected, .done = what.router ? on_link_reply : on_reply};
     char error[ADDRESS_ERROR_SIZE];
     struct locate_probe *p;
     struct rng rng;
@@ -83,16 +99,39 @@ static bool probe(void *arg, uint64_t token, const char *address, uint32_t node,
     if (l->stopping || address_parse(slice_str(address), 0, &how.to, error))
         return false;
     p = xcalloc(1, sizeof *p);
-    *p = (struct locate_probe){.links = l, .node = node, .token = token};
+    *p = what;
     buf_append(&p->request, request.data, request.size);
     /* One name in `join` may stand for all nodes, this one included. */
-    rng_init(&rng, l->process + token);
-    how.rotate = node ? 0 : (uint16_t)rng_next(&rng);
+    rng_init(&rng, l->process + p->token);
+    how.rotate = p->node ? 0 : (uint16_t)rng_next(&rng);
     how.tls = certificates_dialling(l->n, row ? row->name : "");
     how.arg = p;
     p->oneshot = oneshot_new(l->n->peer_conns, &how);
     LIST_INSERT_HEAD(&l->probes, p, entry);
     return true;
+}
+
+static bool probe(void *arg, uint64_t token, const char *address, uint32_t node,
+                  struct slice request)
+{
+    const struct locate_probe p = {.links = arg, .node = node, .token = token};
+
+    return start_probe(p, address, request);
+}
+
+bool locate_probe_link(struct links *l, uint32_t node, struct router *router)
+{
+    const struct locate_probe p = {.links = l, .node = node, .router = router};
+    const char *address = discovery_next(l->discovery, node, "");
+    struct discovery_message m = {.kind = DISCOVERY_LOCATE};
+    struct buf request = {0};
+    bool started;
+
+    memcpy(m.cluster, l->n->dir.cluster, ID_BYTES);
+    discovery_message_encode(&m, &request);
+    started = address && start_probe(p, address, buf_slice(&request));
+    buf_release(&request);
+    return started;
 }
 
 /* ---- the other effects ---- */

@@ -26,7 +26,7 @@ coat_unit_tests(
 coat_unit_tests(
   background log/log_json log/log_limit log/log_writer turns
   datadir/datadir datadir/files
-  peer/send_limit
+  peer/send_limit peer/tunnel
   resources/cgroup resources/memory_limit resources/memory_share
   resources/openfiles resources/threads resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit

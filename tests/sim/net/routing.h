@@ -1,0 +1,36 @@
+/* routing.h - the nodes' routers (node/core/peer/router.h) in the simulator.
+ *
+ * Their keepalives and searches travel on the lanes. A tunnel is a lane with a
+ * path: it has the delays and faults of each hop, and breaks with any of them.
+ * Its byte stream is not simulated. */
+#ifndef TESTS_SIM_NET_ROUTING_H
+#define TESTS_SIM_NET_ROUTING_H
+
+#include "node/core/peer/router.h"
+#include "tests/sim/cluster.h"
+
+/* ---- routing.c ---- */
+
+struct sim_routing;
+
+struct sim_routing *routing_new(struct cluster *c);
+/* `x` may be NULL in all of these. */
+void routing_free(struct sim_routing *x);
+/* NULL while the node is down. */
+struct router *routing_router(struct sim_routing *x, struct sim_node *n,
+                              enum channel channel);
+void routing_node_down(struct sim_routing *x, const struct sim_node *n);
+
+/* ---- network.c and frames.c ---- */
+
+/* From now on, nodes route around broken links. */
+void network_route(struct cluster *c);
+void network_send_routed(struct cluster *c, struct sim_node *from, uint32_t to,
+                         enum channel channel, struct slice message);
+/* Replace the connection between the ends of `path`, if that path works. */
+void network_reroute(struct cluster *c, const struct router_path *path,
+                     enum channel channel);
+/* How many connections are tunnels. */
+unsigned network_tunnels(const struct cluster *c);
+
+#endif
