@@ -13,7 +13,7 @@
 enum {
     FIRST_MS = 5,  /* for the other voters to notice, too */
     RANK_MS = 15,
-    RETRY_MS = 60, /* doubles, up to half an election timeout */
+    RETRY_MS = 30, /* doubles, up to half an election timeout */
 };
 
 static bool suspects(const struct group *g)

@@ -12,6 +12,7 @@
 #include "node/core/order/parked.h"
 #include "node/core/order/wait_script.h"
 #include "node/core/order/wait_slot.h"
+#include "node/core/peer/failover.h"
 #include "node/core/peer/inbox.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
@@ -352,7 +353,8 @@ static void apply_on(struct shard *s, struct effects *fx)
 /* The failure detector has begun or ceased to suspect some peer. */
 static void on_suspicion(struct shard *s)
 {
-    s->next_deadline = s->next_sweep = s->now;
+    failover_review(s);
+    s->next_sweep = s->now;
     blocked_peers_changed(s);
 }
 

@@ -267,6 +267,18 @@ const struct past *trial_answer(struct trial *t, struct sim_node *n,
     return trial_past(t, number);
 }
 
+void trial_delay_elections(struct trial *t, uint64_t ms)
+{
+    for (struct sim_node *n = t->c.nodes; n < t->c.nodes + t->c.o.nodes; n++) {
+        instant until = instant_add(cluster_clock(&t->c, n), MS(ms));
+        for (uint32_t g = 0; n->up && g <= t->c.o.groups; g++) {
+            struct replica *r = trial_replica(n, g);
+            if (r && r->raft)
+                group_promise(r->raft, until);
+        }
+    }
+}
+
 void trial_isolate(struct trial *t, struct sim_node *n, bool cut)
 {
     for (unsigned i = 0; i < t->c.o.nodes; i++) {

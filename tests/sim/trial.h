@@ -55,6 +55,8 @@ const struct past *trial_answer(struct trial *t, struct sim_node *n,
 const struct past *trial_past(struct trial *t, size_t number);
 /* Cut a node off from all others, or connect it again. */
 void trial_isolate(struct trial *t, struct sim_node *n, bool cut);
+/* For `ms`, no replica votes or campaigns, even against a suspected leader. */
+void trial_delay_elections(struct trial *t, uint64_t ms);
 /* Wait until all replicas are equal. */
 void trial_converge(struct trial *t);
 /* All replicas equal, nothing left over, the history true. */

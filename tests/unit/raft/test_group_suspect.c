@@ -62,9 +62,9 @@ static void campaigns_are_few_and_raise_no_term(void **state UNUSED)
     assert_int_equal(one_count(&x, GROUP_SEND), 2);
     assert_false(one_find(&x, GROUP_SEND, 0)->send.message->vote.disrupt);
     run(2 * ELECTION_MS);
-    assert_int_equal(one_count(&x, GROUP_SEND), 2 * 6);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2 * 7);
     run(ELECTION_MS / 2);
-    assert_int_equal(one_count(&x, GROUP_SEND), 2 * 6);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2 * 7);
     assert_int_equal(group_term(x.g), 1);
     one_release(&x);
 }

@@ -11,7 +11,7 @@ coat_unit_tests(
   move/mover move/restore
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot
-  peer/detector
+  peer/detector peer/failover
   peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin
   peer/slowness
   replica/apply replica/damaged_sender replica/inspect replica/replica

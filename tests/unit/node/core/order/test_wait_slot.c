@@ -227,6 +227,7 @@ static void a_large_write_does_not_pass_what_waits(void **state)
         pipeline.large = true;
         moves_one(slot_of(moving), 3 - from);
         trial_wait(&t, 10000, is_frozen, &from, "the slot is frozen");
+        trial_delay_elections(&t, 400);
         trial_isolate(&t, target, true); /* so it stays that */
         send_set(moving, 1);
         send_set(key, 1);

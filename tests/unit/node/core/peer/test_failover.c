@@ -5,7 +5,8 @@
 #include "node/core/peer/lease.h"
 #include "tests/sim/trial.h"
 
-enum { GROUPS = 6, SEEDS = 12, CRASH_MS = 80, SILENCE_MS = 360 };
+/* The simulator reports a closed connection up to 30 ms late. */
+enum { GROUPS = 6, SEEDS = 12, CRASH_MS = 100, SILENCE_MS = 360 };
 
 static struct trial t;
 

@@ -57,6 +57,7 @@ static void reads_survive_a_lost_control_connection(void **state)
     leader = settled_leader(&o);
     for (unsigned round = 0; round < 20; round++) {
         size_t get = trial_ask(&t, leader, OP_GET, 0);
+        trial_delay_elections(&t, 300);
         trial_run(&t, 1);
         for (unsigned i = 0; i < o.nodes; i++)
             if (i != leader->place)

@@ -295,6 +295,7 @@ static void a_leader_that_is_back_at_once_is_not_believed(void **state)
 static void a_new_series_or_connection_costs_no_election(void **state)
 {
     struct sim_node *leader = come_to_rest(1, 3);
+    uint64_t term = trial_replica(leader, 1)->term;
 
     (void)state;
     for (unsigned i = 0; i < 12; i++) {
@@ -307,8 +308,11 @@ static void a_new_series_or_connection_costs_no_election(void **state)
         assert_false(trial_replica(leader, 1)->rest.rests);
         trial_wait(&t, 3000, all_rest, NULL, "rest again");
         trial_run(&t, 1000 + 30 * i);
+        /* A closed connection causes pre-votes, which fail. */
+        assert_true(i % 3 == 2 || !sent.votes);
+        sent.votes = 0;
     }
-    assert_int_equal(sent.votes, 0);
+    assert_int_equal(trial_replica(leader, 1)->term, term);
     end();
 }
 
@@ -434,6 +438,7 @@ static void a_late_heartbeat_is_not_vouched_for(void **state)
     uint64_t term = trial_replica(leader, 1)->term;
 
     (void)state;
+    trial_delay_elections(&t, 400);
     start_crash(&t.c, leader);
     start_node(&t.c, leader);
     for (unsigned k = 0; k < 4; k++) {

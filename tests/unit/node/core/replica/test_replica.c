@@ -398,6 +398,7 @@ static void a_log_kept_by_a_deposed_leader_goes(void **state)
     trial_isolate(&t, leader, true);
     start_node(&t.c, dead);
     trial_wait(&t, 10000, led_by_another, leader, "another leader");
+    trial_run(&t, 700); /* until it misses its majority */
     assert_int_not_equal(group_role(raft_of(leader)), GROUP_LEADER);
     find_pinned(leader);
     trial_isolate(&t, leader, false);

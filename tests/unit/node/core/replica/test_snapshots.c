@@ -588,11 +588,13 @@ static void lead_with(struct sim_node *n)
 {
     for (unsigned i = 0; trial_elect(&t, 1) != n; i++) {
         struct sim_node *other = trial_elect(&t, 1);
+        struct shard *s = loop_of(other, 1)->shard;
+        struct replica *r = trial_replica(other, 1);
         assert_true(i < 20);
-        start_crash(&t.c, other);
-        trial_run(&t, 1500);
-        start_node(&t.c, other);
-        trial_run(&t, 1500);
+        if (!group_transfer(r->raft, s->now, trial_replica(n, 1)->id,
+                            &s->raft_fx))
+            cluster_carry(&t.c, other, r);
+        trial_run(&t, 300);
     }
 }
 

@@ -27,6 +27,9 @@ static struct told *begin_long_round(void)
     o = multi("%.*s incr %s", (int)lines.size, lines.data, Z);
     buf_release(&lines);
     sim.c.disk_max = 40;
+    /* Such a disk must not count as hung, or the coordinator would move. */
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        sim.c.nodes[i].loops[0].shard->o.election = MS(2000);
     return ask(leader_of(X), 1, o, 0);
 }
 
