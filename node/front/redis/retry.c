@@ -389,6 +389,7 @@ void redis_on_retry(uv_timer_t *t)
     TAILQ_FOREACH(cmd, &d->retrying, in_retrying)
         left++;
     d->looked = 0;
+    d->round++; /* a new client has `retried` 0 */
     /* Each client once: what it keeps waiting goes to the end. */
     while (left-- && d->looked < ROUND_KEYS_MAX &&
            (cmd = TAILQ_FIRST(&d->retrying))) {
@@ -399,7 +400,6 @@ void redis_on_retry(uv_timer_t *t)
             redis_retry_client(cmd->client);
         }
     }
-    d->round++;
     /* What was asked for is begun by the turn behind the next poll, which would
      * wait for whatever comes first. */
     turns_within(&d->l->turns, 0);

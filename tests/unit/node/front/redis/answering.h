@@ -87,7 +87,6 @@ static inline int answering_begin(void **state)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         staged.map.owner[slot] = 1 + slot * 3 / SLOT_COUNT;
     staged.node.transaction_bytes_max = 1 << 20;
-    staged.door->round = 1;
     client = staged_client();
     n_asked = 0;
     news[0] = 0;

@@ -1,6 +1,8 @@
 /* test_reread.c - pipelined reads of one key never go backwards. */
 #include "tests/unit/node/front/redis/answering.h"
 
+#include "node/front/doors.h"
+
 static void later_reads_of_its_key_are_read_again(void **state UNUSED)
 {
     assert_true(says("get a") && says("get a") && says("get b") &&
@@ -73,6 +75,17 @@ static void or_only_with_its_last_error(void **state UNUSED)
     staged_hears(client, "");
 }
 
+/* Broken: the read waits for the next periodic retry. */
+static void a_leader_change_retries_at_once(void **state UNUSED)
+{
+    assert_begins("get a");
+    refuse(0, STATUS_UNAVAILABLE);
+    assert_true(uv_timer_get_due_in(&staged.door->retry));
+    redis_door.leaders_changed(&staged.loop);
+    assert_false(uv_timer_get_due_in(&staged.door->retry));
+    assert_asks("GET:a GET:a");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -80,6 +93,7 @@ int main(void)
         ANSWERING(a_finished_read_of_several_keys_holds_them),
         ANSWERING(a_transaction_replies_with_its_last_answers),
         ANSWERING(or_only_with_its_last_error),
+        ANSWERING(a_leader_change_retries_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
