@@ -5,13 +5,14 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             bystanders|rest|latency|nodes|versus|all]
+#                             bystanders|rest|resume|latency|nodes|versus|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
 #   operations what operations cost, as ratios to a plain set
 #   data       load, scan, watchers, expiry: all, or those that are named
 #   failover   how long a group takes no writes after kill -9 of its leader
+#   resume     how soon each kind of request resumes after an election
 #   members    what clients feel while nodes are replaced, come, go and restart
 #   restart    how long a cluster takes to serve again with 1 GiB of log
 #   redis      redis-benchmark against the Redis door
@@ -40,7 +41,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    bystanders | \
+    bystanders | resume | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
@@ -71,7 +72,7 @@ list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
         large snapshot scale moves backup idle console secure transactions rest
-        bystanders latency nodes)
+        bystanders resume latency nodes)
 for one in "${list[@]}"; do
     python3 -B "$here/$one.py" --build "$build" "$@"
 done
