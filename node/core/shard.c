@@ -13,6 +13,7 @@
 #include "node/core/order/wait_script.h"
 #include "node/core/order/wait_slot.h"
 #include "node/core/peer/failover.h"
+#include "node/core/peer/fitness.h"
 #include "node/core/peer/inbox.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
@@ -314,6 +315,7 @@ static void slow_ticks(struct shard *s, struct effects *fx)
         s->gossip_now = false;
         if (instant_reached(s->now, s->next_gossip)) {
             s->next_gossip = instant_add(s->now, MS(GOSSIP_EVERY_MS));
+            fitness_report(s);
             leader_transfer_turn(s, fx);
             peers_forget(s);
             tenancy_turn(s, true);
@@ -472,11 +474,8 @@ static void on_log_read(struct shard *s, const struct event *e,
         replica_flush(s, r, fx);
 }
 
-/* A hanging disk must not keep leaderships: hand them over once, and while it
- * lasts send no more heartbeats (peers_send_raft looks at disk_hangs). */
 static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
 {
-    bool hangs = e->disk.write_age.ms > s->o.election.ms;
     bool short_of_space = e->disk.nearly_full || e->disk.short_of_space;
 
     s->gossip_now |= s->nearly_full != e->disk.nearly_full ||
@@ -487,21 +486,8 @@ static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
     s->free_bytes = e->disk.free_bytes ? e->disk.free_bytes : UINT64_MAX;
     if (short_of_space || e->disk.no_replicas)
         s->free_bytes = 0;
-    if (hangs && !s->disk_hangs) {
-        log_error("disk_hangs", "oldest_write_ms=%lu",
-                  (unsigned long)e->disk.write_age.ms);
-        for (unsigned i = 0; i < s->n_replicas; i++) {
-            struct replica *r = s->replicas[i];
-            if (!r->raft || r->role != GROUP_LEADER)
-                continue;
-            if (group_transfer(r->raft, s->now, 0, &s->raft_fx))
-                log_warn("transfer_refused", "group=%u", r->group);
-            replica_carry(s, r, fx);
-        }
-    }
-    if (!hangs && s->disk_hangs)
-        log_info("disk_recovered", "group=%s", "all");
-    s->disk_hangs = hangs;
+    fitness_on_disk(s, e);
+    leader_transfer_on_disk(s, e->disk.write_age, fx);
 }
 
 static void adopt_map(struct shard *s, const struct cluster_map *map)
