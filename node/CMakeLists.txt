@@ -93,6 +93,10 @@ add_library(coat_front STATIC
   front/redis/commands/scan_page.c front/redis/commands/script.c
   front/redis/commands/function.c
   front/redis/commands/string.c front/redis/commands/watch.c
+  front/redis/sentinel/commands.c front/redis/sentinel/events.c
+  front/redis/sentinel/names.c front/redis/sentinel/report.c
+  front/redis/sentinel/sentinel.c front/redis/sentinel/view.c
+  front/redis/sentinel/watcher.c
   front/redis/stats/arguments.c front/redis/stats/lookups.c
   front/redis/stats/monitor.c front/redis/stats/slowlog.c
   front/redis/stats/stats.c front/redis/stats/totals.c

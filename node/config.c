@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/front/redis/sentinel/names.h"
 #include "node/settings.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/peer/join.h"
@@ -120,6 +121,61 @@ static bool take_flag(const char *name, const char *text, bool *out)
             return true;
         }
     return !text || bad(name, "use true or false");
+}
+
+/* "a, b" becomes "a,b". */
+static bool take_master_names(const char *text, char *out, size_t size)
+{
+    static const char setting[] = "redis-sentinel-names";
+    size_t at = 0;
+
+    for (unsigned count = 0; text; count++) {
+        const char *name = text + strspn(text, " ");
+        size_t n = strcspn(name, " ,");
+        const char *end = name + n + strspn(name + n, " ");
+        if (!sentinel_name_is_valid(slice_of(name, n)) || (*end && *end != ','))
+            return bad(setting, "use names of 1 to 128 bytes without spaces, "
+                                "separated by commas");
+        if (at + n >= size || count == SENTINEL_NAMES_MAX)
+            return bad(setting, "use at most 256 names and 3999 bytes");
+        memcpy(out + at, name, n);
+        at += n;
+        out[at++] = *end;
+        text = *end ? end + 1 : NULL;
+    }
+    return true;
+}
+
+static bool take_redis_sentinel(const struct settings *f,
+                                struct node_options *o)
+{
+    static const char listen[] = "redis-sentinel-listen";
+    static const char advertise[] = "advertise-redis-sentinel";
+    static const char needs[] = "requires redis-sentinel-listen to be set";
+    const char *names = f->redis_sentinel_names;
+    char *address = o->redis_sentinel_advertise;
+
+    if (!take_flag("redis-sentinel-open", f->redis_sentinel_open,
+                   &o->redis_sentinel_open))
+        return false;
+    if (!f->redis_sentinel_listen)
+        return (!f->advertise_redis_sentinel || bad(advertise, needs)) &&
+               (!names || bad("redis-sentinel-names", needs)) &&
+               (!o->redis_sentinel_open || bad("redis-sentinel-open", needs));
+    if (!f->redis_listen)
+        return bad(listen, "requires redis-listen to be set");
+    if (!take_address(listen, f->redis_sentinel_listen,
+                      &o->redis_sentinel_listen) ||
+        !take_advertised(advertise, f->advertise_redis_sentinel,
+                         &o->redis_sentinel_listen, address))
+        return false;
+    if (!strcmp(address, o->redis_advertise) ||
+        !strcmp(address, o->redis_cluster_advertise))
+        return bad(f->advertise_redis_sentinel ? advertise : listen,
+                   "must differ from the addresses for other Redis clients");
+    return take_master_names(names ? names : "mymaster",
+                             o->redis_sentinel_names,
+                             sizeof o->redis_sentinel_names);
 }
 
 /* "a.example, B.example" becomes "a.example,b.example". */
@@ -418,6 +474,7 @@ static bool take(const struct settings *f, struct config *c)
                       &o->peer_listen) ||
         !take_redis(f, o) ||
         !take_redis_cluster(f, o) ||
+        !take_redis_sentinel(f, o) ||
         !take_http(f, o) ||
         !take_advertised("advertise-client", f->advertise_client,
                          &o->client_listen, o->client_advertise) ||

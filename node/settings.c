@@ -32,6 +32,13 @@ static const struct argp_option options[] = {
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},
+    {"redis-sentinel-listen", OPT_REDIS_SENTINEL_LISTEN, "HOST:PORT", 0,
+     "address at which Redis Sentinel clients find a serving node (default: "
+     "off)", 0},
+    {"redis-sentinel-names", OPT_REDIS_SENTINEL_NAMES, "NAME,...", 0,
+     "master names that SENTINEL MASTERS always lists (default: mymaster)", 0},
+    {"redis-sentinel-open", OPT_REDIS_SENTINEL_OPEN, NULL, 0,
+     "serve the Sentinel port without a login", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
      "address for the probes, /metrics, the HTTP API and the console (default: "
      "off)", 0},
@@ -53,6 +60,9 @@ static const struct argp_option options[] = {
     {"advertise-redis-cluster", OPT_ADVERTISE_REDIS_CLUSTER, "HOST:PORT", 0,
      "address advertised to Redis Cluster clients (default: "
      "--redis-cluster-listen)", 0},
+    {"advertise-redis-sentinel", OPT_ADVERTISE_REDIS_SENTINEL, "HOST:PORT", 0,
+     "address advertised to Redis Sentinel clients (default: "
+     "--redis-sentinel-listen)", 0},
     {"tls-cert", OPT_TLS_CERT, "FILE", 0,
      "this node's certificate (PEM); enables TLS on all ports", 0},
     {"tls-key", OPT_TLS_KEY, "FILE", 0, "private key of --tls-cert", 0},

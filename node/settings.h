@@ -16,6 +16,11 @@
     X(REDIS_LISTEN, redis_listen, "redis-listen", false)                       \
     X(REDIS_CLUSTER_LISTEN, redis_cluster_listen, "redis-cluster-listen",      \
       false)                                                                   \
+    X(REDIS_SENTINEL_LISTEN, redis_sentinel_listen, "redis-sentinel-listen",   \
+      false)                                                                   \
+    X(REDIS_SENTINEL_NAMES, redis_sentinel_names, "redis-sentinel-names",      \
+      true)                                                                    \
+    X(REDIS_SENTINEL_OPEN, redis_sentinel_open, "redis-sentinel-open", false)  \
     X(HTTP_LISTEN, http_listen, "http-listen", false)                          \
     X(ADMIN_SOCKET, admin_socket, "admin-socket", false)                       \
     X(HTTP_NAMES, http_names, "http-names", true)                              \
@@ -29,6 +34,8 @@
     X(ADVERTISE_REDIS, advertise_redis, "advertise-redis", false)              \
     X(ADVERTISE_REDIS_CLUSTER, advertise_redis_cluster,                        \
       "advertise-redis-cluster", false)                                        \
+    X(ADVERTISE_REDIS_SENTINEL, advertise_redis_sentinel,                      \
+      "advertise-redis-sentinel", false)                                       \
     X(TLS_CERT, tls_cert, "tls-cert", false)                                   \
     X(TLS_KEY, tls_key, "tls-key", false)                                      \
     X(TLS_CA, tls_ca, "tls-ca", false)                                         \

@@ -33,7 +33,7 @@ struct listener {
     unsigned conns_max;
     bool always_reads;
     unsigned count;
-    struct listener *partner; /* shares the limit; NULL: none does */
+    struct listener *partner; /* next in the ring that shares the limit */
     struct slice refusal;
     listener_on_accept *on_accept;
     void *user;
@@ -170,7 +170,11 @@ static void refuse(struct listener *l, struct stream *s)
 
 static void take(struct listener *l, struct stream *s)
 {
-    if (l->count + (l->partner ? l->partner->count : 0) >= l->conns_max) {
+    unsigned count = l->count;
+
+    for (const struct listener *p = l->partner; p && p != l; p = p->partner)
+        count += p->count;
+    if (count >= l->conns_max) {
         refuse(l, s);
         return;
     }
@@ -346,8 +350,11 @@ void listener_free(struct listener *l)
         return;
     assert(!l->freeing);
     l->freeing = true;
-    if (l->partner)
-        l->partner->partner = NULL;
+    for (struct listener *p = l->partner; p; p = p->partner)
+        if (p->partner == l) {
+            p->partner = l->partner;
+            break;
+        }
     accept_queue_free(l->handshakes);
     while (!TAILQ_EMPTY(&l->refused))
         dismiss(TAILQ_FIRST(&l->refused));
@@ -361,9 +368,9 @@ void listener_limit(struct listener *l, unsigned conns_max)
 
 void listener_share_limit(struct listener *a, struct listener *b)
 {
-    assert(!a->partner && !b->partner);
+    assert(!b->partner);
+    b->partner = a->partner ? a->partner : a;
     a->partner = b;
-    b->partner = a;
 }
 
 void listener_left(struct listener *l)

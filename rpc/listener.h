@@ -54,8 +54,8 @@ void listener_free(struct listener *l);
 /* Accept this many at once from now on; those that are there stay. */
 void listener_limit(struct listener *l, unsigned conns_max);
 
-/* From now on the connections of each count toward the other's limit too. Both
- * are of one loop, and neither has a partner yet. */
+/* From now on the connections of `b`, `a` and the partners of `a` count toward
+ * each other's limits. All are of one loop, and `b` has no partner yet. */
 void listener_share_limit(struct listener *a, struct listener *b);
 
 /* The owner's connection from on_accept is gone: its place is free again. */

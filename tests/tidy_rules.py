@@ -31,6 +31,8 @@ PURE = [
     "node/front/http/redis/commands.", "node/front/http/redis/reply.",
     "node/front/http/redis/request.", "node/front/http/json_text.",
     "node/front/redis/keys.", "node/front/redis/retry_order.",
+    "node/front/redis/sentinel/names.", "node/front/redis/sentinel/report.",
+    "node/front/redis/sentinel/view.", "node/front/redis/sentinel/watcher.",
     "node/front/redis/tracking/feed.", "node/front/redis/tracking/key_table.",
     "node/front/redis/tracking/prefixes.",
     "node/store/layout.", "node/store/write_set.", "node/store/memory/table",

@@ -64,6 +64,10 @@ struct node_options {
     char redis_advertise[ADDRESS_MAX + 1];
     struct address redis_cluster_listen; /* no host: no cluster port */
     char redis_cluster_advertise[ADDRESS_MAX + 1];
+    struct address redis_sentinel_listen; /* no host: no Sentinel port */
+    char redis_sentinel_advertise[ADDRESS_MAX + 1];
+    char redis_sentinel_names[4000]; /* at least one; with commas */
+    bool redis_sentinel_open;     /* that port needs no login */
     struct address http_listen;   /* no host: no HTTP door */
     char http_names[1024];        /* that requests may name as Host: in small
                                      letters, with commas */

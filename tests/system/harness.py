@@ -138,7 +138,7 @@ def _run_one(t):
     cluster.used.clear()
     cluster.release_ports(keep={
         port for c in _shared for n in c.nodes.values()
-        for port in range(n.port, n.cluster_port + 1)})
+        for port in range(n.port, n.sentinel_port + 1)})
 
     def tell(how, more=""):
         print(f"{how:7} {t.place:>7} {time.monotonic() - start:6.1f} s "

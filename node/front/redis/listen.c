@@ -9,6 +9,8 @@ const struct address *redis_listen_address(const struct loop *l,
 {
     const struct node_options *o = &l->node->o;
 
+    if (port == REDIS_PORT_SENTINEL)
+        return &o->redis_sentinel_listen;
     return port == REDIS_PORT_CLUSTER ? &o->redis_cluster_listen
                                       : &o->redis_listen;
 }
@@ -17,9 +19,9 @@ static void on_accept(struct listener *l, struct stream *stream, void *user)
 {
     struct redis *d = user;
 
-    redis_accept(d, stream, l == d->listeners[REDIS_PORT_CLUSTER]
-                                ? REDIS_PORT_CLUSTER
-                                : REDIS_PORT_ORDINARY);
+    for (enum redis_port port = 0; port < REDIS_PORTS; port++)
+        if (l == d->listeners[port])
+            redis_accept(d, stream, port);
 }
 
 static bool listen_at(struct loop *l, enum redis_port port, char *error)
@@ -44,12 +46,13 @@ bool redis_listen(struct loop *l, char *error)
     struct redis *d = redis_of(l);
 
     d->boot = l->node->dir.lineage.starts;
-    if (!listen_at(l, REDIS_PORT_ORDINARY, error) ||
-        !listen_at(l, REDIS_PORT_CLUSTER, error))
-        return false;
-    if (d->listeners[REDIS_PORT_CLUSTER]) /* it requires the other */
-        listener_share_limit(d->listeners[REDIS_PORT_ORDINARY],
-                             d->listeners[REDIS_PORT_CLUSTER]);
+    for (enum redis_port port = 0; port < REDIS_PORTS; port++) {
+        if (!listen_at(l, port, error))
+            return false;
+        if (port != REDIS_PORT_ORDINARY && d->listeners[port])
+            listener_share_limit(d->listeners[REDIS_PORT_ORDINARY],
+                                 d->listeners[port]);
+    }
     redis_listen_limit(l);
     return true;
 }

@@ -1,8 +1,9 @@
-/* listen.h - the two ports of the Redis frontend: the ordinary one
- * (redis-listen) and the cluster port (redis-cluster-listen).
+/* listen.h - the ports of the Redis frontend: the ordinary one (redis-listen),
+ * and the cluster port and the Sentinel port, which both require it.
  *
- * They accept the same commands and share TLS and one connection limit. They
- * differ in how much of the cluster they report: admin/cluster.h. */
+ * All share TLS and one connection limit. The first two accept the same
+ * commands, and differ in how much of the cluster they report: admin/cluster.h.
+ * The third has its own commands: sentinel/sentinel.h. */
 #ifndef NODE_FRONT_REDIS_LISTEN_H
 #define NODE_FRONT_REDIS_LISTEN_H
 

@@ -19,6 +19,7 @@
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/base/log.h"
 #include "proto/slot.h"
@@ -315,7 +316,8 @@ static bool waits_for_watch(const struct redis_client *c,
 
 bool redis_run(struct redis_client *c, const struct redis_args *a)
 {
-    const struct redis_command *what = redis_command_of(a);
+    const struct redis_command *what =
+        redis_is_sentinel(c) ? redis_sentinel_command(a) : redis_command_of(a);
     bool fits = what && redis_arity_fits(what, a->n);
     const char *refusal = NULL;
     char text[240];
@@ -328,6 +330,8 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     c->last = what;
     if (what && c->over_http)
         refusal = redis_gateway_refusal(c, what, a);
+    if (what && redis_is_sentinel(c))
+        refusal = redis_sentinel_refusal(c, what, a);
     if (refusal)
         return answer(c, NULL, a, refusal);
     if (what && what->flags & REDIS_ATTACK) {
@@ -581,6 +585,7 @@ static void *make(struct loop *l)
     d->publishing = redis_publishing_new();
     d->everywhere = redis_broadcast_new(rng_next(&d->rng));
     d->notifier = redis_notifier_new(rng_next(&d->rng));
+    d->sentinel = redis_sentinel_new(l);
     uv_timer_init(l->uv, &d->retry);
     d->retry.data = d;
     return d;
@@ -626,10 +631,12 @@ static void tick(struct loop *l)
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
     redis_stats_tick(d);
+    redis_sentinel_tick(d->sentinel);
 }
 
 static void stop(struct loop *l)
 {
+    redis_sentinel_stop(redis_of(l)->sentinel);
     redis_stops(redis_of(l));
     redis_listen_stop(redis_of(l));
 }
@@ -652,6 +659,7 @@ static void release(struct loop *l)
     buf_release(&redis_of(l)->words);
     buf_release(&redis_of(l)->value);
     redis_stats_release(&redis_of(l)->stats);
+    redis_sentinel_free(redis_of(l)->sentinel);
 }
 
 const struct door redis_door = {

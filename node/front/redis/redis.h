@@ -72,7 +72,9 @@ enum {
 };
 
 /* Where a client has connected: listen.h. */
-enum redis_port { REDIS_PORT_ORDINARY, REDIS_PORT_CLUSTER, REDIS_PORTS };
+enum redis_port {
+    REDIS_PORT_ORDINARY, REDIS_PORT_CLUSTER, REDIS_PORT_SENTINEL, REDIS_PORTS
+};
 
 /* The arguments of a command; [0] is its name. */
 struct redis_args {
@@ -441,6 +443,7 @@ struct redis {
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
     struct tracking *tracking; /* NULL: no client has tracked yet */
+    struct sentinel *sentinel; /* NULL: there is no Sentinel port */
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     bool yielded;           /* some client waits for the turn */
     unsigned hurry;         /* turns that are wanted at once */

@@ -180,6 +180,20 @@ bool links_mail(struct node *n, uint32_t node, unsigned door,
     return false;
 }
 
+void links_mail_urgent(struct node *n, uint32_t node, unsigned door,
+                       struct slice bytes)
+{
+    enum { PENDING_MAX = 128 << 10 };
+    const struct frame_header h = {.type = MESSAGE_MAIL, .kind = FRAME_ONEWAY,
+                                   .id = door};
+    const struct link *l = link_of(n->links, node);
+    struct conn *c = l ? l->lanes[CHANNEL_CONTROL].conn : NULL;
+
+    if (c && conn_pending(c) <= PENDING_MAX &&
+        conn_send(c, &h, &bytes, 1, CONN_NORMAL) != STATUS_OK)
+        log_debug("mail_dropped", "node=%u", node);
+}
+
 size_t links_mail_backlog(const struct node *n, uint32_t node)
 {
     return links_can_mail(n, node)

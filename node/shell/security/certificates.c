@@ -172,6 +172,8 @@ static void note_in_use(struct node *n, struct contexts c)
     warn_of_host(c.node, "advertise-redis", n->o.redis_advertise);
     warn_of_host(c.node, "advertise-redis-cluster",
                  n->o.redis_cluster_advertise);
+    warn_of_host(c.node, "advertise-redis-sentinel",
+                 n->o.redis_sentinel_advertise);
 }
 
 bool certificates_start(struct node *n, char *error)

@@ -57,6 +57,7 @@ static struct port exposed_port(const struct node_options *o)
         {"peer-listen", &o->peer_listen},
         {"redis-listen", &o->redis_listen},
         {"redis-cluster-listen", &o->redis_cluster_listen},
+        {"redis-sentinel-listen", &o->redis_sentinel_listen},
         {"http-listen", &o->http_listen},
     };
 

@@ -443,6 +443,33 @@ static void the_cluster_port_is_a_second_redis_address(void **state)
              "--data", *state, redis, "--advertise-redis-cluster=a:5", NULL);
 }
 
+/* Would break: Sentinel clients would get an address that is of no use, or
+ * settings would be ignored silently. */
+static void the_sentinel_port_is_a_third_redis_address(void **state)
+{
+    static const char redis[] = "--redis-listen=127.0.0.1:2";
+    static const char sentinel[] = "--redis-sentinel-listen=127.0.0.1:5";
+    struct config c = read_good("", "--data", *state, redis, sentinel, NULL);
+
+    assert_string_equal(c.node.redis_sentinel_advertise, "127.0.0.1:5");
+    assert_string_equal(c.node.redis_sentinel_names, "mymaster");
+    c = read_good("", "--data", *state, redis, sentinel,
+                  "--redis-sentinel-names=a, B",
+                  "--advertise-redis-sentinel=a.example:6", NULL);
+    assert_string_equal(c.node.redis_sentinel_advertise, "a.example:6");
+    assert_string_equal(c.node.redis_sentinel_names, "a,B");
+    read_bad("redis-sentinel-names", "without spaces", "--data", *state, redis,
+             sentinel, "--redis-sentinel-names=a b", NULL);
+    read_bad("advertise-redis-sentinel", "every address", "--data", *state,
+             redis, "--redis-sentinel-listen=[::]:5", NULL);
+    read_bad("redis-sentinel-listen", "must differ", "--data", *state, redis,
+             "--redis-sentinel-listen=127.0.0.1:2", NULL);
+    read_bad("redis-sentinel-listen", "requires redis-listen", "--data", *state,
+             sentinel, NULL);
+    read_bad("redis-sentinel-open", "requires redis-sentinel-listen", "--data",
+             *state, redis, "--redis-sentinel-open", NULL);
+}
+
 /* Would break: other nodes and clients would be told "any address", or a port
  * that the node does not have. */
 static void advertised_address_must_be_one_that_others_can_use(void **state)
@@ -655,6 +682,7 @@ int main(void)
         T(http_is_off_unless_it_is_given_an_address),
         T(advertised_address_must_be_one_that_others_can_use),
         T(the_cluster_port_is_a_second_redis_address),
+        T(the_sentinel_port_is_a_third_redis_address),
         T(settings_of_tls_are_whole_or_named),
         T(http_cert_is_used_or_named),
         T(bootstrap_settings_must_fit_together),

@@ -10,6 +10,7 @@
 
 #include "node/front/logins.h"
 #include "node/front/redis/admin/rights.h"
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/tracking/tracking.h"
 
 enum { STRANGER_WORDS_MAX = 10 };
@@ -35,7 +36,8 @@ static void on_news(struct pass *p, enum pass_news news)
         conn_close(c->conn, STATUS_BUSY,
                    "too many connections have not logged in");
     /* Who only listens would never be told that he hears nothing any more. */
-    else if (news == PASS_ENDED || (!p->who && c->subscriber.all))
+    else if (news == PASS_ENDED ||
+             (!p->who && c->subscriber.all && !redis_sentinel_is_open(c)))
         redis_farewell(c, NULL);
     else if (c->tracker && news == PASS_READS_LESS)
         redis_tracking_rights_changed(c);
@@ -120,6 +122,8 @@ const char *redis_refusal(struct redis_client *c,
     enum lack lack;
     uint32_t key;
 
+    if (h ? redis_is_sentinel(c) : redis_sentinel_is_open(c))
+        return NULL; /* discovery needs no right */
     if (!h)
         return stranger_refusal(c, what, text, size);
     if (has_keys(what) && (h->rights & RIGHTS_OF_KEYS) == RIGHTS_OF_KEYS)

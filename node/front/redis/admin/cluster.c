@@ -17,14 +17,16 @@
 
 #include "proto/slot.h"
 
-enum { REDIS_NODE_ID_SIZE = 41 };
-
-/* As Redis has them: 40 hexadecimal digits and a NUL. */
-static void redis_node_id(const struct map_node *m, char *text)
+void redis_format_node_id(const uint8_t *directory, uint32_t node, char *text)
 {
     for (unsigned i = 0; i < ID_BYTES; i++)
-        snprintf(text + 2 * i, 3, "%02x", m->directory[i]);
-    snprintf(text + 2 * ID_BYTES, 9, "%08x", m->id);
+        snprintf(text + 2 * i, 3, "%02x", directory[i]);
+    snprintf(text + 2 * ID_BYTES, 9, "%08x", node);
+}
+
+static void redis_node_id(const struct map_node *m, char *text)
+{
+    redis_format_node_id(m->directory, m->id, text);
 }
 
 /* One range of slots and the node that serves it. */

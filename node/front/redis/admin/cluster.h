@@ -29,4 +29,16 @@ static inline bool redis_claims_cluster(const struct redis_client *c)
     return c->database == 0;
 }
 
+/* The mode that INFO and HELLO report to it. */
+static inline const char *redis_mode(const struct redis_client *c)
+{
+    if (c->port == REDIS_PORT_SENTINEL)
+        return "sentinel";
+    return redis_claims_cluster(c) ? "cluster" : "standalone";
+}
+
+/* A node's ID as Redis has them: 40 hexadecimal digits and a NUL. */
+enum { REDIS_NODE_ID_SIZE = 41 };
+void redis_format_node_id(const uint8_t *directory, uint32_t node, char *text);
+
 #endif

@@ -34,20 +34,20 @@ static void line(struct buf *b, const char *fmt, ...)
     buf_append(b, "\r\n", 2);
 }
 
-static void info_server(struct redis_client *c, struct buf *b)
+void redis_info_server(struct redis_client *c, struct buf *b)
 {
+    static const char *const ports[REDIS_PORTS] = {"ordinary", "cluster",
+                                                   "sentinel"};
     const struct node *n = c->door->l->node;
     uint64_t up = (node_now().ms - n->started_ms) / 1000;
     struct utsname os = {0};
 
     uname(&os);
     line(b, "redis_version:%s", REDIS_VERSION);
-    line(b, "redis_mode:%s",
-         redis_claims_cluster(c) ? "cluster" : "standalone");
+    line(b, "redis_mode:%s", redis_mode(c));
     line(b, "server_name:coatcheck");
     line(b, "coatcheck_version:%s", COAT_VERSION);
-    line(b, "coatcheck_port:%s",
-         c->port == REDIS_PORT_CLUSTER ? "cluster" : "ordinary");
+    line(b, "coatcheck_port:%s", ports[c->port]);
     line(b, "os:%s %s %s", os.sysname, os.release, os.machine);
     line(b, "arch_bits:%u", (unsigned)sizeof(void *) * 8);
     line(b, "process_id:%ld", (long)getpid());
@@ -350,7 +350,7 @@ static const struct section {
     void (*write_totals)(const struct redis_totals *t, struct buf *b);
     bool per_command; /* it is not among the default sections */
 } sections[] = {
-    {"SERVER", "Server", info_server},
+    {"SERVER", "Server", redis_info_server},
     {"CLIENTS", "Clients", info_clients, total_clients},
     {"MEMORY", "Memory", info_memory, total_memory},
     {"PERSISTENCE", "Persistence", info_persistence, total_persistence},

@@ -9,4 +9,7 @@
  * the remaining groups that it leads: all that it leads, if `asker` is 0. */
 void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally);
 
+/* Append the lines of the section "Server". */
+void redis_info_server(struct redis_client *c, struct buf *b);
+
 #endif

@@ -14,6 +14,7 @@
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/slowlog.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/call/calls.h"
@@ -183,7 +184,7 @@ static bool name_fits(struct slice name)
 
 static void hello_reply(const struct redis_client *c, struct buf *out)
 {
-    resp_map(out, c->protocol, 7);
+    resp_map(out, c->protocol, redis_is_sentinel(c) ? 6 : 7);
     resp_bulk_text(out, "server");
     resp_bulk_text(out, "redis");
     resp_bulk_text(out, "version");
@@ -193,9 +194,11 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, "id");
     resp_integer(out, (int64_t)redis_client_id(c));
     resp_bulk_text(out, "mode");
-    resp_bulk_text(out, redis_claims_cluster(c) ? "cluster" : "standalone");
-    resp_bulk_text(out, "role");
-    resp_bulk_text(out, "master");
+    resp_bulk_text(out, redis_mode(c));
+    if (!redis_is_sentinel(c)) {
+        resp_bulk_text(out, "role");
+        resp_bulk_text(out, "master");
+    }
     resp_bulk_text(out, "modules");
     resp_array(out, 0);
 }
@@ -239,7 +242,7 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
         redis_error(out, text);
         return;
     }
-    if (!c->pass.who) {
+    if (!c->pass.who && !redis_sentinel_is_open(c)) {
         redis_error(out, "NOAUTH HELLO must be called with the client already "
                          "authenticated, otherwise the HELLO AUTH <user> "
                          "<pass> option can be used to authenticate the client "

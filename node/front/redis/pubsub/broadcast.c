@@ -23,6 +23,8 @@
 #include "node/front/redis/admin/info.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/slow_peers.h"
+#include "node/front/redis/sentinel/report.h"
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
@@ -404,6 +406,8 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
     struct broadcast_message q;
     struct broadcast_job *x;
 
+    if (bytes.size && bytes.data[0] == SENTINEL_REPORT_KIND)
+        return redis_sentinel_mail(redis_of(l)->sentinel, node, bytes);
     if (broadcast_message_decode(bytes, &q) != STATUS_OK)
         return false;
     if (broadcast_message_is_answer(q.kind))

@@ -6,6 +6,7 @@
 
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/sentinel/sentinel.h"
 
 enum { NAMES_BYTES_MAX = 8 << 20 }; /* that PUBSUB NUMSUB asks about */
 
@@ -76,10 +77,18 @@ bool redis_pubsub_first(struct redis_client *c,
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }
-    return !wants_keys(what, a) || redis_notify_first(c);
+    return redis_is_sentinel(c) || !wants_keys(what, a) ||
+           redis_notify_first(c);
 }
 
 /* ---- subscriptions ---- */
+
+/* The Sentinel port has its own, which PUBLISH does not reach. */
+static struct channels *channels_of(const struct redis_client *c)
+{
+    return redis_is_sentinel(c) ? redis_sentinel_channels(c->door->sentinel)
+                                : &c->door->channels;
+}
 
 static void confirm_begin(const struct redis_client *c, const char *what,
                           struct buf *out)
@@ -120,7 +129,7 @@ static const char *fault_of(const struct channels *t, enum space space,
 static void join(struct redis_client *c, const struct redis_args *a,
                  enum space space, const char *what, struct buf *out)
 {
-    struct channels *t = &c->door->channels;
+    struct channels *t = channels_of(c);
     enum status st = lacks_messages(c->door->l);
     const char *fault = fault_of(t, space, a);
 
@@ -145,7 +154,7 @@ static void leave_one(struct redis_client *c, struct slice name,
 {
     confirm_begin(c, what, out);
     resp_bulk(out, name);
-    channels_leave(&c->door->channels, &c->subscriber, space, name);
+    channels_leave(channels_of(c), &c->subscriber, space, name);
     confirm_end(c, space, out);
 }
 
@@ -205,7 +214,7 @@ void redis_sunsubscribe(struct redis_client *c, const struct redis_args *a,
 
 void redis_pubsub_forget(struct redis_client *c)
 {
-    channels_leave_all(&c->door->channels, &c->subscriber);
+    channels_leave_all(channels_of(c), &c->subscriber);
 }
 
 /* ---- PUBSUB ---- */

@@ -87,6 +87,10 @@ enum { REDIS_PUSHED_MAX = 32 << 20 }; /* wait for one, then it is cut off */
 
 /* The beginning of what a client did not ask for: `n` items follow. */
 void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
+/* Append `m` as a subscriber of the channel or pattern `by` receives it. */
+void redis_push_write(struct buf *out, unsigned protocol,
+                      const struct topic *by,
+                      const struct broadcast_message_row *m);
 /* Give it to all here who listen and may read `secret`, as a key of the row's
  * database; adds how many to `*count`. For the go_on() of `x`. False: not all
  * have it yet; call again with the same message. */

@@ -169,9 +169,9 @@ static bool waits_for_room(struct redis *d, struct delivery *x, size_t size)
     return !x->in_vain;
 }
 
-static void write_message(struct buf *out, unsigned protocol,
-                          const struct topic *by,
-                          const struct broadcast_message_row *m)
+void redis_push_write(struct buf *out, unsigned protocol,
+                      const struct topic *by,
+                      const struct broadcast_message_row *m)
 {
     static const char *const kinds[SPACES] = {"message", "pmessage",
                                               "smessage"};
@@ -204,7 +204,7 @@ static bool give(struct pushing *p, struct redis_client *c,
     if (!out)
         return false;
     size = out->size;
-    write_message(out, c->protocol, by, p->message);
+    redis_push_write(out, c->protocol, by, p->message);
     size = out->size - size;
     push_end(c, out, size);
     p->door->deliveries.steps -= (int64_t)(size / STEP_BYTES);

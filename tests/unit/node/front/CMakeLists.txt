@@ -27,6 +27,8 @@ coat_unit_tests(
   redis/commands/block_args redis/commands/cursor
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
   redis/pubsub/notify_positions redis/pubsub/slow_peers
+  redis/sentinel/names redis/sentinel/report redis/sentinel/view
+  redis/sentinel/watcher
   redis/tracking/feed redis/tracking/key_table redis/tracking/prefixes
   LIBS coat_front)
 coat_unit_tests(

@@ -1,31 +1,35 @@
-/* test_listen.c - the ordinary port and the cluster port of one node. */
+/* test_listen.c - the three Redis ports of one node. */
 #include "tests/unit/node/front/redis/listening.h"
 
 #include "tests/unit/rpc/own_port.h"
 
-static uint16_t cluster_port;
+static uint16_t cluster_port, sentinel_port;
 
 static int start(void **state UNUSED)
 {
-    static char option[60];
+    static char option[60], sentinel[60];
 
     cluster_port = own_port();
     snprintf(option, sizeof option, "--redis-cluster-listen=127.0.0.1:%u",
              cluster_port);
+    sentinel_port = own_port();
+    snprintf(sentinel, sizeof sentinel, "--redis-sentinel-listen=127.0.0.1:%u",
+             sentinel_port);
     redis_daemon = daemon_new();
     redis_daemon->args[0] = option;
     redis_daemon->args[1] = "--connections-max=8";
+    redis_daemon->args[2] = sentinel;
     daemon_start(redis_daemon);
     daemon_init(redis_daemon, "1");
     return 0;
 }
 
-static int open_cluster_port(void)
+static int open_port(uint16_t port)
 {
     uint16_t ordinary = redis_daemon->redis_port;
     int fd;
 
-    redis_daemon->redis_port = cluster_port;
+    redis_daemon->redis_port = port;
     fd = talk_open();
     redis_daemon->redis_port = ordinary;
     return fd;
@@ -46,7 +50,7 @@ static void must_name(int fd, const char *line, const char *before,
 /* Broken: cluster clients are sent to the port that reports everything. */
 static void both_ports_advertise_the_cluster_port(void **state UNUSED)
 {
-    int fd = talk_open(), other = open_cluster_port();
+    int fd = talk_open(), other = open_port(cluster_port);
 
     must_name(fd, "cluster nodes\r\n", " 127.0.0.1:", cluster_port);
     must_name(other, "cluster nodes\r\n", " 127.0.0.1:", cluster_port);
@@ -62,15 +66,17 @@ static void both_ports_advertise_the_cluster_port(void **state UNUSED)
 /* Broken: the second port takes descriptors that the stores count on. */
 static void the_ports_share_one_connection_limit(void **state UNUSED)
 {
+    const uint16_t ports[] = {redis_daemon->redis_port, cluster_port,
+                              sentinel_port};
     int fds[8] = {talk_open()}, more;
 
     until_it_says(fds[0], "info clients\r\n", "connected_clients:1\r");
     for (unsigned i = 1; i < ARRAY_LEN(fds); i++) {
-        fds[i] = i % 2 ? open_cluster_port() : talk_open();
+        fds[i] = open_port(ports[i % ARRAY_LEN(ports)]);
         talk(fds[i], "ping\r\n", "+PONG\r\n");
     }
-    for (unsigned i = 0; i < 2; i++) {
-        more = i ? open_cluster_port() : talk_open();
+    for (unsigned i = 0; i < ARRAY_LEN(ports); i++) {
+        more = open_port(ports[i]);
         talk_expect(more, "-ERR max number of clients reached\r\n");
         close(more);
     }

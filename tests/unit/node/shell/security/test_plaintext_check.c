@@ -51,6 +51,9 @@ static void only_loopback_is_served_plainly_unasked(void **state)
 static void each_port_counts_and_is_named(void **state)
 {
     begin(*state, "127.0.0.1");
+    o.redis_sentinel_listen = (struct address){.host = "0.0.0.0"};
+    assert_false(plaintext_check(&o, error));
+    must_say(error, "redis-sentinel-listen: 0.0.0.0 can be reached");
     o.redis_cluster_listen = (struct address){.host = "0.0.0.0"};
     assert_false(plaintext_check(&o, error));
     must_say(error, "redis-cluster-listen: 0.0.0.0 can be reached");

@@ -1,0 +1,113 @@
+/* events.c - moves clients to another node: +switch-master for subscribers,
+ * and a closed connection for clients that ask only when they connect. */
+#include "node/front/redis/sentinel/sentinel_private.h"
+
+#include <stdio.h>
+
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "proto/base/log.h"
+
+/* Each is a series of messages that end with a NUL. */
+struct events {
+    struct buf downs; /* node-redis reacts only to these */
+    struct buf switches;
+};
+
+/* The first view announces all names, because a client may have subscribed
+ * before this sentinel could answer. */
+static void list_events(const struct sentinel *s,
+                        const struct sentinel_view *view, struct events *out)
+{
+    char text[SENTINEL_NAME_BYTES_MAX + 2 * (ADDRESS_MAX + sizeof "  65535")];
+    const char *name;
+
+    for (unsigned at = 0; (name = sentinel_next_name(s, &at));) {
+        const struct sentinel_node *from =
+            sentinel_view_choose(&s->announced, slice_str(name));
+        const struct sentinel_node *to =
+            sentinel_view_choose(view, slice_str(name));
+        if (!from)
+            from = to;
+        else if (address_equal(&from->redis, &to->redis))
+            continue;
+        snprintf(text, sizeof text, "%s %s %u %s %u", name, from->redis.host,
+                 from->redis.port, to->redis.host, to->redis.port);
+        buf_append(&out->switches, text, strlen(text) + 1);
+        if (from == to)
+            continue;
+        snprintf(text, sizeof text, "master %s %s %u", name, from->redis.host,
+                 from->redis.port);
+        buf_append(&out->downs, text, strlen(text) + 1);
+    }
+}
+
+static void deliver(const struct subscription *to, const char *channel,
+                    struct slice events)
+{
+    struct redis_client *c =
+        CONTAINER_OF(to->subscriber, struct redis_client, subscriber);
+    struct broadcast_message_row row = {.name = slice_str(channel)};
+    struct buf messages = {0};
+
+    for (size_t at = 0; at < events.size; at += row.text.size + 1) {
+        row.text = slice_str((const char *)events.data + at);
+        redis_push_write(&messages, c->protocol, to->channel, &row);
+    }
+    redis_push_bytes(c, buf_slice(&messages));
+    buf_release(&messages);
+}
+
+static void publish(struct sentinel *s, const char *channel,
+                    struct slice events)
+{
+    const struct subscription *to;
+    int64_t steps = INT64_MAX;
+
+    if (!events.size)
+        return;
+    channels_walk_listeners(&s->channels, SPACE_CHANNELS, slice_str(channel));
+    while ((to = channels_listener(&s->channels, slice_str(channel), &steps))) {
+        deliver(to, channel, events);
+        channels_pass_listener(&s->channels);
+    }
+    redis_hurry(redis_of(s->l));
+}
+
+/* Commands in progress are answered first. */
+static void evict_clients(struct redis *d, bool subscribers_too)
+{
+    unsigned n = 0;
+
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        struct redis_client *c = d->clients[i];
+        if (!c->conn || c->over_http || c->port == REDIS_PORT_CLUSTER ||
+            (redis_is_sentinel(c) && !(subscribers_too && c->subscriber.all)))
+            continue;
+        redis_farewell(c, NULL);
+        n++;
+    }
+    if (n)
+        log_warn("redis_clients_disconnected", "clients=%u why=\"this node "
+                 "cannot serve; Sentinel clients will find another\"", n);
+}
+
+void sentinel_announce(struct sentinel *s)
+{
+    const struct sentinel_view *view = sentinel_lock(s);
+    bool has_master = sentinel_view_has_master(view);
+    bool evict = s->evictions != s->shared->evictions;
+    struct events events = {0};
+
+    s->evictions = s->shared->evictions;
+    if (has_master && !sentinel_view_equal(view, &s->announced)) {
+        list_events(s, view, &events);
+        sentinel_view_copy(&s->announced, view);
+    }
+    sentinel_unlock(s);
+    publish(s, "+sdown", buf_slice(&events.downs));
+    publish(s, "+switch-master", buf_slice(&events.switches));
+    buf_release(&events.downs);
+    buf_release(&events.switches);
+    if (evict)
+        evict_clients(redis_of(s->l), !has_master);
+}

@@ -1,0 +1,39 @@
+/* report.h - what a sentinel tells the others, twice a second and when it
+ * changes.
+ *
+ * It is a MAIL frame for the Redis frontend, from LEVEL_OF_SENTINEL on:
+ *
+ *   u8 SENTINEL_REPORT_KIND | u8 state | u8 size | address | u64 names digest |
+ *   u16 n | n x {u32 node, u8 state} | names (names.h)
+ *
+ * The names are left out if the receiver has the same digest. Pure. */
+#ifndef NODE_FRONT_REDIS_SENTINEL_REPORT_H
+#define NODE_FRONT_REDIS_SENTINEL_REPORT_H
+
+#include "node/front/redis/sentinel/view.h"
+
+enum {
+    LEVEL_OF_SENTINEL = 7,      /* limits.h */
+    SENTINEL_REPORT_KIND = 128, /* not an enum broadcast_message_kind */
+};
+
+struct sentinel_report {
+    enum sentinel_state state;
+    struct address address; /* of the sender's Sentinel port */
+    uint64_t names_digest;
+    /* The nodes whose own reports reach the sender. */
+    unsigned n_heard;
+    struct sentinel_heard {
+        uint32_t node;
+        enum sentinel_state state;
+    } heard[NODE_COUNT_MAX];
+};
+
+/* The caller may append names. */
+void sentinel_report_encode(const struct sentinel_report *r, struct buf *out);
+/* `*names` is checked, and borrows from `bytes`. BAD_MESSAGE */
+MUST_CHECK enum status sentinel_report_decode(struct slice bytes,
+                                              struct sentinel_report *out,
+                                              struct slice *names);
+
+#endif

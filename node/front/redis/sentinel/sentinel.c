@@ -1,0 +1,268 @@
+/* sentinel.c - runs the watcher on the main loop: gives it this node's health
+ * and the others' reports, and sends its reports. */
+#include "node/front/redis/sentinel/sentinel_private.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/core/peer/fitness.h"
+#include "node/front/health.h"
+#include "node/shell/peer/links.h"
+#include "node/shell/post.h"
+#include "proto/base/log.h"
+
+enum {
+    MINUTE_MS = 60000,
+    URGENT_REPORTS_MAX = 4, /* per loop and tick */
+};
+
+static struct sentinel_shared *shared_new(const struct node_options *o)
+{
+    struct sentinel_shared *shared = xcalloc(1, sizeof *shared);
+    char error[ADDRESS_ERROR_SIZE];
+
+    if (uv_mutex_init(&shared->lock))
+        node_die("sentinel", "cannot create a mutex");
+    if (address_parse(slice_str(o->redis_sentinel_advertise), 0,
+                      &shared->address, error) != STATUS_OK)
+        assert(!"the configuration was checked");
+    for (const char *at = o->redis_sentinel_names; *at; at += *at == ',') {
+        size_t size = strcspn(at, ",");
+        sentinel_names_use(&shared->configured, slice_of(at, size), 0);
+        at += size;
+    }
+    return shared;
+}
+
+struct sentinel *redis_sentinel_new(struct loop *l)
+{
+    struct sentinel *s;
+
+    if (!l->node->o.redis_sentinel_listen.host[0])
+        return NULL;
+    s = xcalloc(1, sizeof *s);
+    s->l = l;
+    s->shared = l->index ? redis_of(&l->node->loops[0])->sentinel->shared
+                         : shared_new(&l->node->o);
+    channels_init(&s->channels, node_now_us().us);
+    return s;
+}
+
+void redis_sentinel_free(struct sentinel *s)
+{
+    if (!s)
+        return;
+    if (!s->l->index) {
+        uv_mutex_destroy(&s->shared->lock);
+        sentinel_view_release(&s->shared->view);
+        free(s->shared);
+    }
+    hash_table_release(&s->channels.names);
+    hash_table_release(&s->channels.pairs);
+    sentinel_view_release(&s->announced);
+    sentinel_watcher_release(&s->watcher);
+    buf_release(&s->report);
+    free(s);
+}
+
+struct channels *redis_sentinel_channels(struct sentinel *s)
+{
+    return &s->channels;
+}
+
+static bool is_recent(instant then, unsigned ms)
+{
+    return instant_since(node_now(), then).ms < ms;
+}
+
+const struct sentinel_view *sentinel_lock(struct sentinel *s)
+{
+    static const struct sentinel_view empty;
+
+    uv_mutex_lock(&s->shared->lock);
+    return is_recent(s->shared->updated, SENTINEL_SILENT_MS) ? &s->shared->view
+                                                             : &empty;
+}
+
+void sentinel_unlock(struct sentinel *s)
+{
+    uv_mutex_unlock(&s->shared->lock);
+}
+
+/* ---- the main loop ---- */
+
+/* With the lock. */
+static void send_reports(struct sentinel *s)
+{
+    const struct sentinel_names *names = &s->shared->asked;
+    struct sentinel_report report = {.address = s->shared->address,
+                                     .names_digest = names->digest};
+    struct buf bytes = {0};
+
+    sentinel_watcher_report(&s->watcher, &report);
+    sentinel_report_encode(&report, &bytes);
+    if (is_recent(s->reported, SENTINEL_REPORT_MS) &&
+        slice_equal(buf_slice(&bytes), buf_slice(&s->report)))
+        goto out;
+    s->reported = node_now();
+    buf_clear(&s->report);
+    buf_append(&s->report, bytes.data, bytes.size);
+    sentinel_names_encode(names, &bytes);
+    for (unsigned i = 0; i < s->watcher.n_peers; i++) {
+        const struct sentinel_peer *p = &s->watcher.peers[i];
+        bool differs = p->heard.ms && p->report.names_digest != names->digest;
+        links_mail_urgent(s->l->node, p->node, DOOR_REDIS,
+                          buf_slice(differs ? &bytes : &s->report));
+    }
+    redis_hurry(redis_of(s->l));
+out:
+    buf_release(&bytes);
+}
+
+static void log_state(enum sentinel_state state)
+{
+    static const char *const names[] = {
+        [SENTINEL_DOWN] = "down",
+        [SENTINEL_AVOIDED] = "avoided",
+        [SENTINEL_RETURNING] = "returning",
+        [SENTINEL_NEW] = "new",
+        [SENTINEL_ESTABLISHED] = "established",
+    };
+
+    log_info("sentinel_state", "state=%s", names[state]);
+}
+
+static void step(struct sentinel *s)
+{
+    const struct loop *l = s->l;
+    enum sentinel_state before = s->watcher.state;
+    struct peer_vitals peers[NODE_COUNT_MAX];
+    struct sentinel_input in = {.now = node_now(), .self = l->node->id,
+                                .peers = peers};
+    bool evict;
+
+    if (!l->shard || s->stopped)
+        return;
+    in.map = shard_map(l->shard);
+    in.n_peers = vitals_peers(l->shard, peers);
+    in.slow = fitness_verdict(l->shard) != NULL;
+    /* Vitals stop arriving if any loop hangs. */
+    in.serving = s->serving && !l->node->stopping &&
+                 is_recent(s->gathered, SENTINEL_SILENT_MS);
+    evict = sentinel_watcher_step(&s->watcher, &in);
+    if (s->watcher.state != before)
+        log_state(s->watcher.state);
+    sentinel_lock(s);
+    sentinel_view_copy(&s->shared->view, &s->watcher.view);
+    s->shared->updated = in.now;
+    /* Without Sentinel clients, nobody would gain from it. A node that stops
+     * has a gentler way (stopping.c). */
+    s->shared->evictions += evict && s->shared->asked.n && !l->node->stopping;
+    if (in.map->level >= LEVEL_OF_SENTINEL)
+        send_reports(s);
+    sentinel_unlock(s);
+}
+
+static void on_vitals(struct loop *main, const struct vitals *v)
+{
+    struct sentinel *s = redis_of(main)->sentinel;
+    struct health health;
+
+    health_judge(v, &health);
+    s->serving = !health.not_serving[0];
+    s->gathered = node_now();
+    s->gathering = false;
+    step(s);
+}
+
+static void gather_vitals(struct sentinel *s)
+{
+    if (s->gathering || !s->l->shard ||
+        (s->serving && is_recent(s->gathered, SENTINEL_REPORT_MS)))
+        return;
+    s->gathering = true;
+    vitals_gather(s->l, VITALS_HEALTH, on_vitals);
+}
+
+bool redis_sentinel_mail(struct sentinel *s, uint32_t node, struct slice bytes)
+{
+    struct sentinel_report report = {0};
+    struct slice names;
+
+    if (sentinel_report_decode(bytes, &report, &names) != STATUS_OK)
+        return false;
+    if (!s)
+        return true;
+    sentinel_lock(s);
+    sentinel_names_merge(&s->shared->asked, names);
+    sentinel_unlock(s);
+    if (sentinel_watcher_receive(&s->watcher, node, &report, node_now())) {
+        step(s);
+        sentinel_announce(s);
+    }
+    return true;
+}
+
+/* ---- every loop ---- */
+
+void redis_sentinel_tick(struct sentinel *s)
+{
+    if (!s || s->stopped)
+        return;
+    s->urgent_reports = 0;
+    if (!s->l->index) {
+        gather_vitals(s);
+        step(s);
+    }
+    sentinel_announce(s);
+}
+
+void redis_sentinel_stop(struct sentinel *s)
+{
+    if (!s || s->stopped)
+        return;
+    s->serving = false;
+    if (!s->l->index)
+        step(s);
+    sentinel_announce(s);
+    s->stopped = true;
+}
+
+const char *sentinel_next_name(const struct sentinel *s, unsigned *at)
+{
+    const struct sentinel_names *configured = &s->shared->configured;
+    const struct sentinel_names *asked = &s->shared->asked;
+
+    if (*at < configured->n)
+        return configured->v[(*at)++].text;
+    while (*at - configured->n < asked->n) {
+        const char *name = asked->v[(*at)++ - configured->n].text;
+        if (!sentinel_names_has(configured, slice_str(name)))
+            return name;
+    }
+    return NULL;
+}
+
+static void run_step(struct loop *main, struct post *p)
+{
+    free(p);
+    step(redis_of(main)->sentinel);
+}
+
+void sentinel_remember(struct sentinel *s, struct slice name)
+{
+    struct post *p;
+    bool changed;
+
+    sentinel_lock(s);
+    changed = sentinel_names_use(&s->shared->asked, name,
+                                 (uint32_t)(node_wall_ms() / MINUTE_MS));
+    sentinel_unlock(s);
+    if (!changed || s->stopped || s->urgent_reports == URGENT_REPORTS_MAX)
+        return;
+    /* The client may subscribe elsewhere, and this node may fail soon. */
+    s->urgent_reports++;
+    p = xcalloc(1, sizeof *p);
+    p->run = run_step;
+    post_to(s->l, &s->l->node->loops[0], p);
+}

@@ -1,0 +1,80 @@
+/* view.c - see view.h. */
+#include "node/front/redis/sentinel/view.h"
+
+#include <stdlib.h>
+
+#include "proto/base/crc.h"
+#include "proto/base/rng.h"
+
+/* The lowest state in which a node is named. */
+static enum sentinel_state threshold(const struct sentinel_view *v)
+{
+    enum sentinel_state lowest = SENTINEL_AVOIDED;
+
+    for (unsigned i = 0; i < v->n; i++) {
+        if (v->nodes[i].state == SENTINEL_ESTABLISHED)
+            return SENTINEL_NEW;
+        if (v->nodes[i].state >= SENTINEL_RETURNING)
+            lowest = SENTINEL_RETURNING;
+    }
+    return lowest;
+}
+
+/* Sentinels of different releases must compute the same scores. */
+static uint64_t score(uint32_t name_hash, uint32_t node)
+{
+    struct rng mixer;
+
+    rng_init(&mixer, (uint64_t)name_hash << 32 | node);
+    return rng_next(&mixer);
+}
+
+const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
+                                                 struct slice name)
+{
+    enum sentinel_state lowest = threshold(v);
+    uint32_t hash = crc32c(0, name.data, name.size);
+    const struct sentinel_node *best = NULL;
+
+    for (unsigned i = 0; i < v->n; i++) {
+        const struct sentinel_node *node = &v->nodes[i];
+        if (node->state >= lowest &&
+            (!best || score(hash, node->id) > score(hash, best->id)))
+            best = node;
+    }
+    return best;
+}
+
+bool sentinel_view_has_master(const struct sentinel_view *v)
+{
+    return sentinel_view_choose(v, slice_str("")) != NULL;
+}
+
+void sentinel_view_copy(struct sentinel_view *to,
+                        const struct sentinel_view *from)
+{
+    to->nodes = xrealloc(to->nodes, (from->n + 1) * sizeof *to->nodes);
+    for (to->n = 0; to->n < from->n; to->n++)
+        to->nodes[to->n] = from->nodes[to->n];
+}
+
+bool sentinel_view_equal(const struct sentinel_view *a,
+                         const struct sentinel_view *b)
+{
+    if (a->n != b->n)
+        return false;
+    for (unsigned i = 0; i < a->n; i++) {
+        const struct sentinel_node *x = &a->nodes[i], *y = &b->nodes[i];
+        if (x->id != y->id || x->state != y->state ||
+            !address_equal(&x->redis, &y->redis) ||
+            !address_equal(&x->sentinel, &y->sentinel))
+            return false;
+    }
+    return true;
+}
+
+void sentinel_view_release(struct sentinel_view *v)
+{
+    free(v->nodes);
+    *v = (struct sentinel_view){0};
+}

@@ -1,0 +1,49 @@
+/* view.h - the nodes as one sentinel sees them, and the node that it names for
+ * a master name.
+ *
+ * The choice depends only on the name and the states of the nodes, so sentinels
+ * with the same view agree. It uses rendezvous hashing (Thaler and Ravishankar,
+ * 1998): when a node fails, only its own names move. Pure. */
+#ifndef NODE_FRONT_REDIS_SENTINEL_VIEW_H
+#define NODE_FRONT_REDIS_SENTINEL_VIEW_H
+
+#include "proto/map/map.h"
+#include "rpc/net/address.h"
+
+/* Each node decides its own state (watcher.h). The numbers are on the wire. */
+enum sentinel_state {
+    SENTINEL_UNREACHABLE = 0,
+    SENTINEL_DOWN = 1,        /* answers, but cannot serve: never named */
+    SENTINEL_AVOIDED = 2,     /* named only if no other node serves */
+    SENTINEL_RETURNING = 3,   /* named only if no node is established */
+    SENTINEL_NEW = 4,         /* named */
+    SENTINEL_ESTABLISHED = 5, /* named, and has been for a while */
+};
+
+struct sentinel_node {
+    uint32_t id;
+    uint8_t directory[ID_BYTES];
+    enum sentinel_state state;
+    struct address redis;
+    struct address sentinel; /* no host: unknown */
+};
+
+/* Empty while the sentinel cannot judge the others. */
+struct sentinel_view {
+    struct sentinel_node *nodes;
+    unsigned n;
+};
+
+/* Borrows from `v`. NULL: no node can serve. */
+const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
+                                                 struct slice name);
+bool sentinel_view_has_master(const struct sentinel_view *v);
+
+/* Replace the contents of `to`. */
+void sentinel_view_copy(struct sentinel_view *to,
+                        const struct sentinel_view *from);
+bool sentinel_view_equal(const struct sentinel_view *a,
+                         const struct sentinel_view *b);
+void sentinel_view_release(struct sentinel_view *v);
+
+#endif

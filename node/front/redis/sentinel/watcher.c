@@ -1,0 +1,221 @@
+/* watcher.c - see watcher.h. */
+#include "node/front/redis/sentinel/watcher.h"
+
+#include <stdlib.h>
+
+/* ---- other nodes ---- */
+
+static struct sentinel_peer *find(const struct sentinel_watcher *w,
+                                  uint32_t node)
+{
+    for (unsigned i = 0; i < w->n_peers; i++)
+        if (w->peers[i].node == node)
+            return &w->peers[i];
+    return NULL;
+}
+
+static struct sentinel_peer *find_or_add(struct sentinel_watcher *w,
+                                         uint32_t node)
+{
+    struct sentinel_peer *p = find(w, node);
+
+    if (p)
+        return p;
+    w->peers = xrealloc(w->peers, (w->n_peers + 1) * sizeof *p);
+    w->peers[w->n_peers] = (struct sentinel_peer){.node = node};
+    return &w->peers[w->n_peers++];
+}
+
+static bool has_passed(const struct sentinel_watcher *w, instant since,
+                       unsigned ms)
+{
+    return instant_reached(w->stepped, instant_add(since, MS(ms)));
+}
+
+static bool is_heard(const struct sentinel_watcher *w,
+                     const struct sentinel_peer *p)
+{
+    return p->heard.ms && !has_passed(w, p->heard, SENTINEL_SILENT_MS);
+}
+
+static bool is_drained(const struct cluster_map *map, uint32_t node)
+{
+    const struct map_node *m = map_node_find(map, node);
+
+    return !m || m->state != NODE_SERVING;
+}
+
+static void update_peers(struct sentinel_watcher *w,
+                         const struct sentinel_input *in)
+{
+    for (unsigned i = w->n_peers; i-- > 0;)
+        if (!map_node_find(in->map, w->peers[i].node))
+            w->peers[i] = w->peers[--w->n_peers];
+    for (unsigned i = 0; i < in->n_peers; i++) {
+        struct sentinel_peer *p = find_or_add(w, in->peers[i].node);
+        if (p->connected && !in->peers[i].up)
+            p->heard = (instant){0};
+        p->connected = in->peers[i].up;
+        if (!p->connected || in->map->level >= LEVEL_OF_SENTINEL)
+            continue;
+        /* When the level rises, this lasts until the first real report. */
+        p->heard = in->now;
+        p->report.state = is_drained(in->map, p->node) ? SENTINEL_AVOIDED
+                                                       : SENTINEL_ESTABLISHED;
+    }
+}
+
+static enum sentinel_state state_of(const struct sentinel_watcher *w,
+                                    const struct sentinel_peer *p)
+{
+    if (is_heard(w, p))
+        return p->report.state;
+    for (unsigned i = 0; i < w->n_peers; i++) {
+        const struct sentinel_report *r = &w->peers[i].report;
+        for (unsigned k = 0; k < r->n_heard; k++)
+            if (r->heard[k].node == p->node && is_heard(w, &w->peers[i]))
+                return r->heard[k].state;
+    }
+    return SENTINEL_UNREACHABLE;
+}
+
+static unsigned count_at_least(const struct sentinel_watcher *w,
+                               enum sentinel_state state)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < w->n_peers; i++)
+        n += state_of(w, &w->peers[i]) >= state;
+    return n;
+}
+
+/* A node without a Sentinel port sends no reports: its connection counts. */
+static bool reaches(const struct sentinel_watcher *w,
+                    const struct sentinel_peer *p)
+{
+    return state_of(w, p) != SENTINEL_UNREACHABLE ||
+           (p->connected && (!p->heard.ms || !p->report.address.host[0]));
+}
+
+/* A majority of the meta group also counts, because the map may list many dead
+ * nodes whose replicas have moved. */
+static bool has_quorum(const struct sentinel_watcher *w,
+                       const struct sentinel_input *in)
+{
+    const struct map_group *meta = &in->map->groups[0];
+    unsigned nodes = 1, replicas = map_replica_on(meta, in->self) != NULL;
+
+    for (unsigned i = 0; i < w->n_peers; i++)
+        if (reaches(w, &w->peers[i])) {
+            nodes++;
+            replicas += map_replica_on(meta, w->peers[i].node) != NULL;
+        }
+    return 2 * nodes > w->n_peers + 1 || 2 * replicas > meta->n_replicas;
+}
+
+bool sentinel_watcher_receive(struct sentinel_watcher *w, uint32_t node,
+                              const struct sentinel_report *r, instant now)
+{
+    struct sentinel_peer *p = find_or_add(w, node);
+    bool news = !is_heard(w, p) || p->report.state != r->state ||
+                p->report.n_heard != r->n_heard;
+
+    p->heard = now;
+    p->report = *r;
+    return news;
+}
+
+/* ---- this node ---- */
+
+static enum sentinel_state next_state(const struct sentinel_watcher *w,
+                                      const struct sentinel_input *in)
+{
+    if (!in->serving || !w->quorum_since.ms)
+        return SENTINEL_DOWN;
+    if (is_drained(in->map, in->self))
+        return SENTINEL_AVOIDED;
+    if (in->map->level < LEVEL_OF_SENTINEL)
+        return SENTINEL_ESTABLISHED;
+    if (in->slow)
+        return SENTINEL_AVOIDED;
+    if (w->state < SENTINEL_RETURNING)
+        return SENTINEL_RETURNING;
+    if (w->state == SENTINEL_RETURNING && w->informed &&
+        (has_passed(w, w->state_since, SENTINEL_HOLD_MS) ||
+         !count_at_least(w, SENTINEL_ESTABLISHED)))
+        return SENTINEL_NEW;
+    if (w->state == SENTINEL_NEW &&
+        has_passed(w, w->state_since, SENTINEL_SETTLE_MS))
+        return SENTINEL_ESTABLISHED;
+    return w->state;
+}
+
+static void update_view(struct sentinel_watcher *w,
+                        const struct sentinel_input *in)
+{
+    struct sentinel_view *v = &w->view;
+    char error[ADDRESS_ERROR_SIZE];
+
+    v->nodes = xrealloc(v->nodes, in->map->n_nodes * sizeof *v->nodes);
+    v->n = 0;
+    for (unsigned i = 0; w->informed && i < in->map->n_nodes; i++) {
+        const struct map_node *m = &in->map->nodes[i];
+        const struct sentinel_peer *p = find(w, m->id);
+        struct sentinel_node node = {.id = m->id,
+                                     .state = p ? state_of(w, p) : w->state};
+        memcpy(node.directory, m->directory, ID_BYTES);
+        if (p)
+            node.sentinel = p->report.address;
+        if (address_parse(slice_str(m->redis_address), 0, &node.redis, error) ==
+            STATUS_OK)
+            v->nodes[v->n++] = node;
+    }
+}
+
+bool sentinel_watcher_step(struct sentinel_watcher *w,
+                           const struct sentinel_input *in)
+{
+    /* After such a gap, the others may have given this node up. */
+    bool paused = w->stepped.ms && instant_since(in->now, w->stepped).ms >=
+                                       SENTINEL_SILENT_MS - SENTINEL_REPORT_MS;
+    enum sentinel_state next;
+    bool evict;
+
+    w->stepped = in->now;
+    update_peers(w, in);
+    if ((paused && w->n_peers) || !has_quorum(w, in))
+        w->quorum_since = (instant){0};
+    else if (!w->quorum_since.ms)
+        w->quorum_since = in->now;
+    w->informed = w->quorum_since.ms &&
+                  (w->informed ||
+                   count_at_least(w, SENTINEL_AVOIDED) == w->n_peers ||
+                   has_passed(w, w->quorum_since, SENTINEL_LISTEN_MS));
+    next = next_state(w, in);
+    if (next != w->state)
+        w->state_since = in->now;
+    w->state = next;
+    update_view(w, in);
+    evict = w->has_served && next == SENTINEL_DOWN &&
+            has_passed(w, w->state_since, SENTINEL_EVICT_MS);
+    w->has_served = !evict && (w->has_served || next != SENTINEL_DOWN);
+    return evict;
+}
+
+void sentinel_watcher_report(const struct sentinel_watcher *w,
+                             struct sentinel_report *out)
+{
+    out->state = w->state;
+    out->n_heard = 0;
+    for (unsigned i = 0; i < w->n_peers; i++)
+        if (is_heard(w, &w->peers[i]))
+            out->heard[out->n_heard++] = (struct sentinel_heard){
+                w->peers[i].node, w->peers[i].report.state};
+}
+
+void sentinel_watcher_release(struct sentinel_watcher *w)
+{
+    free(w->peers);
+    sentinel_view_release(&w->view);
+    *w = (struct sentinel_watcher){0};
+}

@@ -1,0 +1,77 @@
+/* watcher.h - decides this node's state, and builds its view of the others
+ * from their reports.
+ *
+ *   DOWN, AVOIDED --serves--> RETURNING --hold--> NEW --settle--> ESTABLISHED
+ *
+ * A node runs these timers itself, so all sentinels see a name move at the same
+ * moment. The hold keeps clients away from a node that fails repeatedly. It is
+ * skipped if no node is established, as when a cluster starts; NEW lets all
+ * nodes skip it before the first one is.
+ *
+ * A node is reachable if this node hears it, or hears a node that does. One
+ * broken link therefore moves no name.
+ *
+ * Below LEVEL_OF_SENTINEL there are no reports and no hold: the state of
+ * another node follows from its connection and the map.
+ *
+ * Pure: `now` is always an argument. Bounded by the nodes of the map. */
+#ifndef NODE_FRONT_REDIS_SENTINEL_WATCHER_H
+#define NODE_FRONT_REDIS_SENTINEL_WATCHER_H
+
+#include "node/core/vitals.h"
+#include "node/front/redis/sentinel/report.h"
+#include "proto/base/time.h"
+#include "proto/map/map.h"
+
+enum {
+    SENTINEL_REPORT_MS = 500,
+    SENTINEL_SILENT_MS = 2000, /* a report expires */
+    SENTINEL_LISTEN_MS = 1000, /* the longest wait for the first reports */
+    SENTINEL_SETTLE_MS = 3000,
+    SENTINEL_HOLD_MS = 60000,
+    SENTINEL_EVICT_MS = 1000,  /* by then the others name another node */
+};
+
+struct sentinel_peer {
+    uint32_t node;
+    bool connected;
+    instant heard; /* 0: no report on this connection */
+    struct sentinel_report report;
+};
+
+/* Zeroed, it is ready for use. */
+struct sentinel_watcher {
+    struct sentinel_peer *peers;
+    unsigned n_peers;
+    enum sentinel_state state;
+    instant state_since;
+    instant stepped;
+    instant quorum_since; /* 0: this node is cut off */
+    bool informed;        /* it has heard enough since then to name nodes */
+    bool has_served;      /* since it last evicted its clients */
+    struct sentinel_view view;
+};
+
+struct sentinel_input {
+    instant now;
+    const struct cluster_map *map;
+    uint32_t self;
+    bool serving; /* as /servingz reports it */
+    bool slow;    /* clients are better off at another node */
+    const struct peer_vitals *peers; /* all other nodes of the map */
+    unsigned n_peers;
+};
+
+/* Update `state` and `view`; call it several times a second. Returns true once
+ * per outage of this node, when its clients should be disconnected. */
+bool sentinel_watcher_step(struct sentinel_watcher *w,
+                           const struct sentinel_input *in);
+/* Copies `r`. True: it has news, so a step should follow. */
+bool sentinel_watcher_receive(struct sentinel_watcher *w, uint32_t node,
+                              const struct sentinel_report *r, instant now);
+/* Fill in the states of this node's report, as of the last step. */
+void sentinel_watcher_report(const struct sentinel_watcher *w,
+                             struct sentinel_report *out);
+void sentinel_watcher_release(struct sentinel_watcher *w);
+
+#endif

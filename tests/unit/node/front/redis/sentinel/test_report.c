@@ -1,0 +1,62 @@
+/* test_report.c - the message between sentinels. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/sentinel/report.h"
+
+static const struct sentinel_report sent = {
+    .state = SENTINEL_NEW, .address = {"fd00::1", 7415}, .names_digest = 99,
+    .n_heard = 2, .heard = {{2, SENTINEL_DOWN}, {70000, SENTINEL_AVOIDED}}};
+static struct sentinel_report got;
+static struct slice names;
+
+static enum status decode(const struct buf *b, size_t size)
+{
+    return sentinel_report_decode(slice_of(b->data, size), &got, &names);
+}
+
+/* Broken: sentinels misread each other. */
+static void a_report_survives_the_wire(void **state UNUSED)
+{
+    struct buf b = {0};
+
+    sentinel_report_encode(&sent, &b);
+    buf_append(&b, "\1\0\0\0\2hi", 7);
+    assert_int_equal(decode(&b, b.size), STATUS_OK);
+    assert_int_equal(got.state, sent.state);
+    assert_true(address_equal(&got.address, &sent.address));
+    assert_int_equal(got.names_digest, 99);
+    assert_int_equal(got.n_heard, 2);
+    assert_memory_equal(got.heard, sent.heard, 2 * sizeof *got.heard);
+    assert_int_equal(names.size, 7);
+    buf_release(&b);
+}
+
+/* Broken: a damaged message reaches an assertion or a table. */
+static void a_malformed_report_is_refused(void **state UNUSED)
+{
+    struct buf b = {0};
+
+    sentinel_report_encode(&sent, &b);
+    for (size_t size = 0; size < b.size; size++)
+        assert_int_equal(decode(&b, size), STATUS_BAD_MESSAGE);
+    b.data[1] = SENTINEL_ESTABLISHED + 1;
+    assert_int_equal(decode(&b, b.size), STATUS_BAD_MESSAGE);
+    b.data[1] = SENTINEL_ESTABLISHED;
+    buf_append(&b, "\1\0\0\0\2h ", 7);
+    for (size_t cut = 0; cut < 7; cut++)
+        assert_int_equal(decode(&b, b.size - cut), STATUS_BAD_MESSAGE);
+    buf_release(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_report_survives_the_wire),
+        cmocka_unit_test(a_malformed_report_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

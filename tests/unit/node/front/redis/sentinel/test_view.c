@@ -1,0 +1,83 @@
+/* test_view.c - which node a name gets. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdio.h>
+
+#include "node/front/redis/sentinel/view.h"
+
+enum { NAMES = 3000 };
+
+/* `states` has a digit for each node, from node 1 on. 0: none is named. */
+static uint32_t choose(const char *states, unsigned number)
+{
+    struct sentinel_node nodes[5];
+    struct sentinel_view v = {.nodes = nodes};
+    const struct sentinel_node *node;
+    char name[20];
+
+    for (; states[v.n]; v.n++)
+        nodes[v.n] = (struct sentinel_node){
+            .id = v.n + 1, .state = (enum sentinel_state)(states[v.n] - '0')};
+    snprintf(name, sizeof name, "app%u", number);
+    node = sentinel_view_choose(&v, slice_str(name));
+    assert_int_equal(sentinel_view_has_master(&v), node != NULL);
+    return node ? node->id : 0;
+}
+
+/* Broken: one node gets the clients of all applications. */
+static void names_spread_evenly(void **state UNUSED)
+{
+    unsigned counts[6] = {0};
+
+    for (unsigned i = 0; i < NAMES; i++)
+        counts[choose("55555", i)]++;
+    for (unsigned node = 1; node <= 5; node++)
+        assert_in_range(counts[node], NAMES / 6, NAMES / 4);
+}
+
+/* Broken: a failure also disconnects the clients of healthy nodes. */
+static void only_the_names_of_a_failed_node_move(void **state UNUSED)
+{
+    for (unsigned i = 0; i < NAMES; i++) {
+        uint32_t before = choose("5555", i), after = choose("5055", i);
+        assert_int_not_equal(after, 2);
+        assert_true(before == 2 || after == before);
+    }
+}
+
+/* Broken: clients go to a drained node, or nowhere although one serves. */
+static void a_worse_node_is_only_a_last_resort(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 100; i++) {
+        assert_int_equal(choose("01235", i), 5);
+        assert_int_equal(choose("0123", i), 4);
+        assert_int_equal(choose("012", i), 3);
+        assert_int_equal(choose("01", i), 0);
+        assert_int_equal(choose("", i), 0);
+    }
+}
+
+/* Broken: sentinels of two releases disagree during an upgrade. */
+static void the_choice_is_the_same_in_every_release(void **state UNUSED)
+{
+    char chosen[13] = "";
+
+    for (unsigned i = 0; i + 1 < sizeof chosen; i++)
+        chosen[i] = (char)('0' + choose("555", i));
+    assert_string_equal(chosen, "331221122132");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(names_spread_evenly),
+        cmocka_unit_test(only_the_names_of_a_failed_node_move),
+        cmocka_unit_test(a_worse_node_is_only_a_last_resort),
+        cmocka_unit_test(the_choice_is_the_same_in_every_release),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

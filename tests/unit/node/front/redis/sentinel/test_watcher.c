@@ -1,0 +1,259 @@
+/* test_watcher.c - three sentinels on a simulated network. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/sentinel/watcher.h"
+
+#include <stdio.h>
+
+enum { NODES = 3, TICK_MS = 100 };
+
+struct member {
+    struct sentinel_watcher w;
+    bool dead, paused, hung, slow, no_port;
+    bool cut[NODES];
+    instant contact[NODES];
+    char named[20]; /* each node that it has named, in order */
+    unsigned evictions;
+};
+
+static struct member members[NODES];
+static struct map_node rows[NODES];
+static struct map_group meta;
+static struct cluster_map map;
+static instant now;
+
+/* This name prefers node 1, then node 2. */
+static const struct sentinel_node *master_at(unsigned i)
+{
+    return sentinel_view_choose(&members[i].w.view, slice_str("app9"));
+}
+
+static void step(unsigned i)
+{
+    struct member *m = &members[i];
+    struct peer_vitals peers[NODES];
+    struct sentinel_input in = {.now = now, .map = &map, .self = i + 1,
+                                .serving = !m->hung, .slow = m->slow,
+                                .peers = peers};
+    size_t n = strlen(m->named);
+    char id;
+
+    for (unsigned k = 0; k < NODES; k++)
+        if (k != i)
+            peers[in.n_peers++] = (struct peer_vitals){
+                .node = k + 1,
+                .up = !members[k].dead &&
+                      instant_since(now, m->contact[k]).ms <= VITALS_SILENT_MS};
+    m->evictions += sentinel_watcher_step(&m->w, &in);
+    if (!master_at(i))
+        return;
+    id = (char)('0' + master_at(i)->id);
+    assert_true(n + 1 < sizeof m->named);
+    if (!n || m->named[n - 1] != id)
+        m->named[n] = id;
+}
+
+static bool runs(unsigned i)
+{
+    return !members[i].dead && !members[i].paused;
+}
+
+static void send_reports(unsigned i)
+{
+    struct sentinel_report r = {.address = {"sentinel", 5}};
+
+    sentinel_watcher_report(&members[i].w, &r);
+    for (unsigned k = 0; k < NODES; k++) {
+        if (k == i || !runs(k) || members[i].cut[k] || members[k].cut[i])
+            continue;
+        members[k].contact[i] = now;
+        if (map.level >= LEVEL_OF_SENTINEL && !members[i].no_port)
+            sentinel_watcher_receive(&members[k].w, i + 1, &r, now);
+    }
+}
+
+static void run(unsigned ms)
+{
+    for (; ms; ms -= TICK_MS) {
+        now = instant_add(now, MS(TICK_MS));
+        for (unsigned i = 0; i < NODES; i++)
+            if (runs(i)) {
+                step(i);
+                send_reports(i);
+            }
+    }
+}
+
+static void restart(unsigned i)
+{
+    sentinel_watcher_release(&members[i].w);
+    members[i] = (struct member){0};
+}
+
+static int release(void **state UNUSED)
+{
+    for (unsigned i = 0; i < NODES; i++)
+        restart(i);
+    return 0;
+}
+
+#define assert_named(first, second, third)                                     \
+    do {                                                                       \
+        assert_string_equal(members[0].named, first);                          \
+        assert_string_equal(members[1].named, second);                         \
+        assert_string_equal(members[2].named, third);                          \
+    } while (0)
+
+static void start(unsigned level)
+{
+    release(NULL);
+    for (unsigned i = 0; i < NODES; i++) {
+        rows[i] = (struct map_node){.id = i + 1};
+        snprintf(rows[i].redis_address, ADDRESS_MAX, "n%u:2", i + 1);
+        meta.replicas[i].node = i + 1;
+    }
+    meta.n_replicas = NODES;
+    map = (struct cluster_map){.level = level, .nodes = rows, .n_nodes = NODES,
+                               .groups = &meta, .n_groups = 1};
+    now = (instant){1000000};
+    run(10000);
+    assert_named("1", "1", "1");
+}
+
+/* Broken: a crash loop drags clients back and forth, or the restarted sentinel
+ * disagrees with the others. */
+static void a_name_returns_only_after_the_hold(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    for (unsigned i = 0; i < 3; i++) {
+        members[0].dead = true;
+        run(2 * TICK_MS);
+        assert_string_equal(members[1].named, "12");
+        restart(0);
+        run(SENTINEL_HOLD_MS - 1000);
+        assert_named("2", "12", "12");
+    }
+    run(2000);
+    assert_named("21", "121", "121");
+}
+
+/* Broken: a node wakes up and claims the names that it has lost. */
+static void a_paused_node_knows_that_it_was_away(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    members[0].paused = true;
+    run(1000);
+    members[0].paused = false;
+    run(1000);
+    assert_named("1", "1", "1");
+    members[0].paused = true;
+    run(SENTINEL_SILENT_MS + TICK_MS);
+    assert_named("1", "12", "12");
+    members[0].paused = false;
+    run(10000);
+    assert_named("12", "12", "12");
+    assert_int_equal(members[0].evictions, 0);
+}
+
+/* Broken: it takes the others for dead and names itself. */
+static void a_cut_off_sentinel_names_nobody(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    members[2].cut[0] = true;
+    run(400);
+    members[2].cut[1] = true;
+    run(SENTINEL_SILENT_MS);
+    assert_null(master_at(2));
+    run(20000);
+    assert_null(master_at(2));
+    members[2].cut[0] = members[2].cut[1] = false;
+    run(1000);
+    assert_non_null(master_at(2));
+    assert_named("1", "1", "1");
+    assert_int_equal(members[2].evictions, 1);
+    assert_int_equal(members[0].evictions, 0);
+}
+
+/* Broken: the two ends name different nodes. */
+static void one_broken_link_moves_no_name(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    members[0].cut[1] = true;
+    run(20000);
+    assert_named("1", "1", "1");
+    members[0].hung = true;
+    run(3 * TICK_MS);
+    assert_named("12", "12", "12");
+}
+
+/* Broken: clients stay at an unfit node, or lose one that still serves. */
+static void an_unfit_node_gives_up_its_names(void **state UNUSED)
+{
+    for (unsigned fault = 0; fault < 3; fault++) {
+        start(LEVEL_OF_SENTINEL);
+        members[0].hung = fault == 0;
+        members[0].slow = fault == 1;
+        rows[0].state = fault == 2 ? NODE_DRAINING : NODE_SERVING;
+        run(5000);
+        assert_named("12", "12", "12");
+        assert_int_equal(members[0].evictions, members[0].hung);
+    }
+}
+
+/* Broken: after a quick rolling restart, names follow each hold that ends. */
+static void a_rolling_restart_leaves_names_settled(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    for (unsigned i = NODES; i-- > 0;) {
+        members[i].dead = true;
+        run(5000);
+        restart(i);
+        run(5000);
+    }
+    run(2 * SENTINEL_HOLD_MS);
+    assert_named("21", "121", "121");
+}
+
+/* Broken: the first node to get a Sentinel port believes it is cut off. */
+static void nodes_without_the_port_count_as_reached(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    release(NULL);
+    members[0].no_port = members[1].no_port = true;
+    run(10000);
+    assert_string_equal(members[2].named, "3");
+}
+
+/* Broken: no failover in a mixed cluster, or `upgrade` moves clients. */
+static void below_level_7_connections_decide(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL - 1);
+    members[0].dead = true;
+    run(TICK_MS);
+    assert_named("1", "12", "12");
+    restart(0);
+    run(1000);
+    assert_named("1", "121", "121");
+    map.level = LEVEL_OF_SENTINEL;
+    run(10000);
+    assert_named("1", "121", "121");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_name_returns_only_after_the_hold),
+        cmocka_unit_test(a_paused_node_knows_that_it_was_away),
+        cmocka_unit_test(a_cut_off_sentinel_names_nobody),
+        cmocka_unit_test(one_broken_link_moves_no_name),
+        cmocka_unit_test(an_unfit_node_gives_up_its_names),
+        cmocka_unit_test(a_rolling_restart_leaves_names_settled),
+        cmocka_unit_test(nodes_without_the_port_count_as_reached),
+        cmocka_unit_test(below_level_7_connections_decide),
+    };
+    return cmocka_run_group_tests(tests, NULL, release);
+}
