@@ -28,6 +28,9 @@
     X(NODE_DOWN, node_down, warning,                                           \
       "this node cannot reach another node of the cluster",                    \
       "start that node, check the network, or run `coatcheck node replace`")   \
+    X(LINK_DOWN, link_down, warning,                                           \
+      "this node reaches another node only through a third one",               \
+      "repair the network between the two before you stop any node")           \
     X(DISK_LOW, disk_low, critical,                                            \
       "the disk is nearly full, and writes that add data are refused",         \
       "free some space, delete keys, or raise disk-quota-mib")                 \

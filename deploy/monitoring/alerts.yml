@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: this node cannot reach another node of the cluster"
           description: "start that node, check the network, or run `coatcheck node replace`"
+      - alert: CoatcheckLinkDown
+        expr: coatcheck_alarm{alarm="link_down"} == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node reaches another node only through a third one"
+          description: "repair the network between the two before you stop any node"
       - alert: CoatcheckDiskLow
         expr: coatcheck_alarm{alarm="disk_low"} == 1
         for: 1m
@@ -189,7 +196,7 @@ groups:
           description: "see `coatcheck plan`; if nothing is planned, add nodes in other zones"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

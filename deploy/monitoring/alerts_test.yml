@@ -12,6 +12,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="quarantined"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="lost"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="node_down"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="link_down"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="disk_low"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="log_damaged"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="clock_jump"}', values: '1+0x65 0+0x5'}
@@ -52,6 +53,7 @@ tests:
           - {labels: '{alertname="CoatcheckQuarantined", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLost", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckNodeDown", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLinkDown", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckDiskLow", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDamaged", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckClockJump", instance="bad"}', value: 1}

@@ -206,6 +206,22 @@ static void judge_peers(const struct vitals *v, struct health *h)
             v->map_level, FEATURE_LEVEL);
 }
 
+static void judge_links(const struct vitals *v, struct health *h)
+{
+    unsigned first = 0, count = 0;
+    char more[32] = "";
+
+    for (unsigned i = 0; i < v->n_peers; i++)
+        if (v->tunnels[i].count && !count++)
+            first = i;
+    if (count > 1)
+        snprintf(more, sizeof more, " (and %u more)", count - 1);
+    if (count)
+        say(h->alarms[ALARM_LINK_DOWN],
+            "the link to node %" PRIu32 " is down%s; node %" PRIu32 " relays",
+            v->peers[first].node, more, v->tunnels[first].via);
+}
+
 static void judge_machine(const struct vitals *v, struct health *h)
 {
     if (v->disk_low)
@@ -274,6 +290,7 @@ void health_judge(const struct vitals *v, struct health *out)
     judge_replicas(&v->shards, out);
     judge_locks(&v->shards, out);
     judge_peers(v, out);
+    judge_links(v, out);
     judge_clocks(v, out);
     judge_machine(v, out);
     judge_security(v, out);

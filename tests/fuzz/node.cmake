@@ -10,6 +10,8 @@ coat_fuzz(fuzz_hello SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_hello.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/hello)
 coat_fuzz(fuzz_discovery SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_discovery.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/discovery)
+coat_fuzz(fuzz_router SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_router.c
+  LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/router)
 
 coat_fuzz(fuzz_await SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_await.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/await)

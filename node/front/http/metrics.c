@@ -269,6 +269,15 @@ SOURCE(peer_up)
                s->v->peers[i].up);
 }
 
+SOURCE(peer_tunnels)
+{
+    char id[ID_SIZE];
+
+    for (unsigned i = 0; i < s->v->n_peers; i++)
+        expose(x, LABELS("node", id_text(s->v->peers[i].node, id)),
+               s->v->tunnels[i].count);
+}
+
 SOURCE(peer_round_trip)
 {
     char id[ID_SIZE];
@@ -475,6 +484,8 @@ static const struct metric metrics[] = {
      "Leader changes seen by the replicas on this node."},
     {"coatcheck_peer_up", "gauge", peer_up,
      "1 if the peer is connected and has sent a message within 5 s."},
+    {"coatcheck_peer_tunnels", "gauge", peer_tunnels,
+     "Connections to the peer that other nodes relay, from 0 to 2."},
     {"coatcheck_peer_round_trip_seconds", "gauge", peer_round_trip,
      "Round-trip time to the peer, as measured by TCP."},
 

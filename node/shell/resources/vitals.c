@@ -48,6 +48,19 @@ static void add_disk(const struct node *n, struct vitals *v)
         v->unsynced_ms = wal_oldest_age(wal, node_now_us()) / 1000;
 }
 
+static void add_tunnels(const struct node *n, struct vitals *v)
+{
+    for (unsigned i = 0; i < v->n_peers; i++) {
+        const struct link *link = link_of(n->links, v->peers[i].node);
+        for (unsigned c = 0; link && v->peers[i].up && c < 2; c++) {
+            if (!link->lanes[c].via)
+                continue;
+            v->tunnels[i].via = link->lanes[c].via;
+            v->tunnels[i].count++;
+        }
+    }
+}
+
 static void add_node(const struct loop *main, struct vitals *v)
 {
     const struct node *n = main->node;
@@ -73,6 +86,7 @@ static void add_node(const struct loop *main, struct vitals *v)
              links_address_problem(n));
     v->disputed_by = n->links->disputed_by;
     v->n_peers = vitals_peers(main->shard, v->peers);
+    add_tunnels(n, v);
     v->cut_off = !vitals_reaches_majority(main->shard);
     v->restoring = shard_map(main->shard)->restoring;
     v->users_unknown = main->rights_unknown;

@@ -45,6 +45,10 @@ struct vitals {
     unsigned map_level; /* 0: it has no map */
     struct shard_vitals shards;
     struct peer_vitals peers[NODE_COUNT_MAX];
+    struct {
+        uint32_t via;   /* the first node that relays; 0: none */
+        unsigned count; /* of the two connections */
+    } tunnels[NODE_COUNT_MAX]; /* of `peers` */
     unsigned n_peers;
     bool cut_off;       /* not vitals_reaches_majority() */
     bool restoring;     /* the cluster waits for a restore */

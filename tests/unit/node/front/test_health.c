@@ -72,6 +72,9 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     must_raise(ALARM_SLOTS_LOCKED,
                "group 2: round 4711 has locked 7 slots of keyspace carts for "
                "31 s; group 5 coordinates it (and 2 more)");
+    v.tunnels[1].via = 2;
+    v.tunnels[1].count = 1;
+    must_raise(ALARM_LINK_DOWN, "the link to node 3 is down; node 2 relays");
     v.peers[1] = (struct peer_vitals){.node = 3};
     must_raise(ALARM_NODE_DOWN, "node 3 is unreachable");
     v.peers[0].up = v.peers[1].up = false;
