@@ -196,6 +196,7 @@ start_node() { # N
         --redis-listen "127.0.0.1:$(port_of "$1" 2)" --threads "$threads" \
         --http-listen "127.0.0.1:$(port_of "$1" 3)" --http-api --http-console \
         --redis-cluster-listen "127.0.0.1:$(port_of "$1" 4)" \
+        --redis-sentinel-listen "127.0.0.1:$(port_of "$1" 5)" \
         ${join:+--join "$join"} "${tls[@]}" \
         >>"$dir/log" 2>&1 </dev/null 9>&- &
     echo $! >"$dir/pid"

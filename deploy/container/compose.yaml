@@ -35,6 +35,7 @@ services:
       - 127.0.0.1:7410:7410 # coatcheck and the C library
       - 127.0.0.1:7412:7412 # Redis clients
       - 127.0.0.1:7413:7413 # probes, metrics; with COAT_HTTP=true, the console
+      - 127.0.0.1:7415:7415 # Sentinel clients
   node2:
     <<: *node
     hostname: node2
@@ -43,6 +44,7 @@ services:
       - 127.0.0.1:7420:7410
       - 127.0.0.1:7422:7412
       - 127.0.0.1:7423:7413
+      - 127.0.0.1:7425:7415
   node3:
     <<: *node
     hostname: node3
@@ -51,6 +53,7 @@ services:
       - 127.0.0.1:7430:7410
       - 127.0.0.1:7432:7412
       - 127.0.0.1:7433:7413
+      - 127.0.0.1:7435:7415
 
 volumes:
   node1:

@@ -10,3 +10,7 @@ data: /var/lib/coatcheck
 # For Redis clients, and for Redis Cluster clients, which discover the second:
 #redis-listen: 127.0.0.1:7412
 #redis-cluster-listen: 127.0.0.1:7414
+
+# For Redis Sentinel clients, and the master names that they use:
+#redis-sentinel-listen: 127.0.0.1:7415
+#redis-sentinel-names: mymaster

@@ -10,10 +10,12 @@ peer-listen: "{{ include "coatcheck.any" . }}:7411"
 redis-listen: "{{ include "coatcheck.any" . }}:7412"
 http-listen: "{{ include "coatcheck.any" . }}:7413"
 redis-cluster-listen: "{{ include "coatcheck.any" . }}:7414"
+redis-sentinel-listen: "{{ include "coatcheck.any" . }}:7415"
 advertise-client: {{ $host }}:7410
 advertise-peer: {{ $host }}:7411
 advertise-redis: {{ $host }}:7412
 advertise-redis-cluster: {{ $host }}:7414
+advertise-redis-sentinel: {{ $host }}:7415
 {{- if not .Values.restore.claim }}
 founders: {{ include "coatcheck.founders" . }}
 join: {{ include "coatcheck.domain" . }}:7410

@@ -13,7 +13,8 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "coatcheck.nodeSelector" . | nindent 14 }}
-    - ports: [{port: 7410}, {port: 7412}, {port: 7413}, {port: 7414}]
+    - ports: [{port: 7410}, {port: 7412}, {port: 7413}, {port: 7414},
+              {port: 7415}]
       {{- with .Values.networkPolicy.clients }}
       from:
         - podSelector:

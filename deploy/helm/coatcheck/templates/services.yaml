@@ -13,6 +13,7 @@ spec:
   ports:
     - {name: client, port: 7410}
     - {name: redis, port: 7412}
+    - {name: redis-sentinel, port: 7415}
     {{- if (.Values.http).api }}
     - {name: http, port: 7413}
     {{- end }}
@@ -34,3 +35,4 @@ spec:
     - {name: redis, port: 7412}
     - {name: http, port: 7413}
     - {name: redis-cluster, port: 7414}
+    - {name: redis-sentinel, port: 7415}

@@ -53,6 +53,7 @@ spec:
             - {name: redis, containerPort: 7412}
             - {name: http, containerPort: 7413}
             - {name: redis-cluster, containerPort: 7414}
+            - {name: redis-sentinel, containerPort: 7415}
           env:
             - name: POD_NAME
               valueFrom:
