@@ -11,7 +11,7 @@
 #   figures    throughput, latency, server CPU per operation (default)
 #   operations what operations cost, as ratios to a plain set
 #   data       load, scan, watchers, expiry: all, or those that are named
-#   failover   how long a group takes no writes after kill -9 of its leader
+#   failover   how long a group takes no writes when its leader dies or hangs
 #   resume     how soon each kind of request resumes after an election
 #   members    what clients feel while nodes are replaced, come, go and restart
 #   restart    how long a cluster takes to serve again with 1 GiB of log

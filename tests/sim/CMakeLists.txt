@@ -70,7 +70,7 @@ planted_tests(
   node/core/jobs/members node/core/jobs/members_next node/core/jobs/recover
   node/core/jobs/spread node/core/jobs/tenancy node/core/jobs/verify
   node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce
-  node/core/peer/lease
+  node/core/peer/lease node/core/peer/failover
   node/core/placement node/core/replica/snapshots node/core/request/blocked
   node/core/request/forward_term
   node/core/request/readpath node/core/request/replies
