@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "tests/sim/faults_impl.h"
+#include "tests/sim/net/routing.h"
 
 struct ongoing {
     struct outage o;
@@ -112,6 +113,7 @@ void fault_one_link(struct happening *h)
     static const enum outage_kind kinds[] = {
         OUTAGE_LINK_CLOSED, OUTAGE_LINK_SILENT, OUTAGE_LINK_ONE_WAY};
 
+    network_route(h->c); /* until now, partial partitions have lasted */
     strike(h, kinds[draw(h, ARRAY_LEN(kinds) - 1)]);
 }
 
