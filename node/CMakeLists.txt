@@ -69,6 +69,7 @@ add_library(coat_front STATIC
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/relay.c front/native/relay_target.c front/native/replies.c
   front/native/status.c front/native/translate.c front/native/watch.c
+  front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c front/redis/answer.c
   front/redis/backpressure.c front/redis/call.c
   front/redis/cmd.c front/redis/database.c front/redis/dedup.c

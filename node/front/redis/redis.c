@@ -11,6 +11,7 @@
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/abandoned.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/multi.h"
@@ -438,6 +439,8 @@ static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
     struct redis_client *c = conn_user(conn);
     size_t size;
 
+    if (c->seen != c->taken + bytes.size && redis_abandoned_input(c))
+        return bytes.size;
     c->seen = c->taken + bytes.size;
     size = take(c, bytes, wanted);
     c->taken += size;
@@ -623,6 +626,7 @@ static void tick(struct loop *l)
 {
     struct redis *d = redis_of(l);
 
+    redis_abandoned_tick(d);
     redis_tick(l);
     redis_acl_tick(l);
     redis_admission_tick(d);

@@ -451,6 +451,7 @@ struct redis {
     size_t looked;          /* at so many keys in this round */
     uint64_t seed;          /* of hashes of keys */
     instant stopping;       /* since when the node stops; 0: it does not */
+    instant last_ran, stale_input_until; /* commands/abandoned.h */
     uv_timer_t retry;
     TAILQ_HEAD(, redis_client) holding;
     struct admission admission;

@@ -4,6 +4,7 @@
 coat_unit_tests(
   http/http
   redis/call redis/listen redis/pieces redis/redis redis/stopping
+  redis/commands/abandoned
   redis/admin/auth redis/admin/client_list redis/admin/ignored_config
   redis/admin/kill redis/admin/server
   redis/commands/bits redis/commands/block redis/commands/key

@@ -1,0 +1,25 @@
+/* abandoned.h - drops the commands of clients that left while the node was
+ * frozen.
+ *
+ * Such a client has timed out and continued at another node. Its old command
+ * still waits in our socket, and would overwrite its later, acknowledged
+ * writes. A closed connection looks the same as one that is only shut down for
+ * writing, so this applies only just after a freeze. It cannot recall a command
+ * that is already on its way to a log. */
+#ifndef NODE_FRONT_REDIS_COMMANDS_ABANDONED_H
+#define NODE_FRONT_REDIS_COMMANDS_ABANDONED_H
+
+#include "node/front/redis/redis.h"
+
+/* A loop that has not run for this long was frozen. For as long again, input
+ * may date from the freeze. */
+enum { REDIS_FREEZE_MS = 2000 };
+
+/* Call on each tick. After a freeze, closes the clients that have commands
+ * under way and have left, so that those are not retried. */
+void redis_abandoned_tick(struct redis *d);
+
+/* Call when input arrives. True: the connection was closed; execute nothing. */
+bool redis_abandoned_input(struct redis_client *c);
+
+#endif
