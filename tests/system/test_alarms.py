@@ -158,13 +158,14 @@ def an_alarm_names_the_round_whose_coordinator_has_no_majority():
 
 
 @contextlib.contextmanager
-def slow_syncs(node):
-    """Each fdatasync takes 150 ms longer; gives the tracer."""
+def slow_syncs(node, ms=150):
+    """Each fdatasync takes `ms` longer; gives the tracer."""
     if not shutil.which("strace"):
         raise Skipped("strace is not installed")
     strace = subprocess.Popen(
         ["strace", "-f", "-qq", "-o", os.devnull, "-p", str(node.process.pid),
-         "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_exit=150000"],
+         "-e", "trace=fdatasync",
+         "-e", f"inject=fdatasync:delay_exit={ms * 1000}"],
         stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         yield strace
@@ -193,6 +194,41 @@ def alarms_tell_of_a_disk_that_is_slow_or_full():
         wait_on(c, node, "disk_low", "MiB are left")
         os.remove(filler)
         wait_off(node, "disk_low", "sync_slow")
+
+
+def wait_not_leading(node, strace, reason):
+    def found():
+        if strace.poll() is not None:
+            raise Skipped("strace cannot attach")
+        return (metric(node, "coatcheck_not_leading", reason=reason) and
+                not metric(node, "coatcheck_groups", role="leader"))
+    wait_until(found, 60, f"node {node.number} leads nothing: {reason}")
+
+
+@test(full=True)
+def a_slow_disk_loses_its_leaders_and_a_hung_one_its_probes():
+    """Breaks if an idle node misses either, or nobody is told why."""
+    with Cluster(nodes=3, groups=3) as c:
+        c.wait_homes()
+        node = c.nodes[c.leader_of(0)]
+        with slow_syncs(node) as strace:
+            wait_not_leading(node, strace, "slow_disk")
+            expect(c.status()["nodes"][node.number - 1]["not_leading"] ==
+                   "slow_disk", "the JSON status has no reason")
+            expect("slow disk syncs" in c.cli("status").text,
+                   "the status has no reason")
+            expect(fetch(node, "/servingz")[0] == 200, "it does not serve")
+            done = c.cli("leader", "transfer", "0", str(node.number), "--wait")
+            expect(done.code and "slow" in done.err, f"transfer: {done.err}")
+        with slow_syncs(node, 600000) as strace:
+            wait_not_leading(node, strace, "disk_hung")
+            for path in "/readyz", "/servingz":
+                got = fetch(node, path)
+                expect(got == (503, "its disk hangs\n"), f"{path}: {got}")
+            done = c.cli("node", "drain", str(node.number % 3 + 1))
+            expect(done.code and "hung disk" in done.err, f"drain: {done.err}")
+        c.wait_healthy()
+        c.wait_homes()
 
 
 @test

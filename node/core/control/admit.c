@@ -247,7 +247,8 @@ static enum status admit(struct shard *s, const struct replica *r,
     if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value != NODE_LEAVING)
         st = admit_staying(s, r, &c);
     if (st == STATUS_OK &&
-        (c.kind == MAP_NODE_STATE || c.kind == MAP_REPLICA_LEAVE))
+        (c.kind == MAP_NODE_STATE || c.kind == MAP_REPLICA_LEAVE ||
+         c.kind == MAP_REPLICA_FIRST))
         st = admit_by_facts(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value == NODE_LEAVING)
         st = admit_leaving(s, map, c.node);

@@ -32,7 +32,7 @@ struct jobs {
     struct mover mover;
     struct users_job users;
     struct fitness_state *fitness; /* peer/fitness.h */
-    bool write_is_late;            /* leader_transfer_on_disk() */
+    duration write_age;            /* at the last leader_transfer_on_disk() */
 };
 
 /* As long as the group's replica is here. */

@@ -107,16 +107,20 @@ void leader_transfer_on_disk(struct shard *s, duration write_age,
                              struct effects *fx)
 {
     bool late = write_age.ms > s->o.election.ms;
+    bool was_late = s->jobs->write_age.ms > s->o.election.ms;
+    /* After a pause, the write's completion may only be waiting to be read. */
+    bool was_paused = s->jobs->write_age.ms < s->o.election.ms / 2;
 
-    if (late && !s->jobs->write_is_late)
+    if (late && !was_late)
         log_error("disk_hangs", "oldest_write_ms=%lu",
                   (unsigned long)write_age.ms);
-    if (!late && s->jobs->write_is_late)
+    if (!late && was_late)
         log_info("disk_recovered", "group=%s", "all");
-    s->jobs->write_is_late = late;
+    s->jobs->write_age = write_age;
     if (!late) {
         s->disk_hangs = false;
-    } else if (!s->disk_hangs && fitness_others_write_faster(s, write_age)) {
+    } else if (!s->disk_hangs && !was_paused &&
+               fitness_others_write_faster(s, write_age)) {
         give_up_all(s, fx);
         s->disk_hangs = true;
     }

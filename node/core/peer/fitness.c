@@ -22,6 +22,7 @@ struct node_report {
     uint32_t disk_wait_us;
     uint64_t sent_ms; /* by its clock */
     instant received;
+    uint64_t connection; /* after a new one, its clock may be another */
     uint32_t trip_us[2]; /* the last round trips; 0: none */
     uint32_t best_trip_us;
 };
@@ -151,7 +152,7 @@ void fitness_report(struct shard *s)
         struct peer *p = &s->peers[i];
         const struct node_report *r = p->shard ? NULL : report_of(s, p->node);
         uint64_t echo = 0;
-        if (is_fresh(s, r))
+        if (is_fresh(s, r) && r->connection == p->number[CHANNEL_CONTROL])
             echo = r->sent_ms + instant_since(s->now, r->received).ms;
         put_u64(body.data + body.size - 8, echo);
         if (p->level >= FITNESS_LEVEL)
@@ -178,6 +179,7 @@ bool fitness_on_report(struct shard *s, const struct peer *p, struct slice body)
 
     r.node = p->node;
     r.received = s->now;
+    r.connection = p->number[CHANNEL_CONTROL];
     r.fitness = reader_u8(&in);
     r.has_reference = reader_u8(&in);
     r.disk_wait_us = reader_u32(&in);
@@ -187,8 +189,7 @@ bool fitness_on_report(struct shard *s, const struct peer *p, struct slice body)
     echo = reader_u64(&in);
     if (in.failed || reader_left(&in) || r.fitness > FITNESS_HUNG)
         return false;
-    /* An echo from far ahead is of the clock before a reboot. */
-    if (echo && echo < s->now.ms + FRESH_MS)
+    if (echo)
         add_trip(&r, excess(s->now.ms, echo));
     if (known) {
         *known = r;
