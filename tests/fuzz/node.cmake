@@ -19,6 +19,12 @@ coat_fuzz(fuzz_question SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_question.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/pubsub/broadcast_message.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/pubsub/channels.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/question)
+coat_fuzz(fuzz_sentinel_report
+  SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_sentinel_report.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/sentinel/names.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/sentinel/report.c
+  ${CMAKE_SOURCE_DIR}/rpc/net/address.c
+  LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/sentinel_report)
 coat_fuzz(fuzz_pieces SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_pieces.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/answer.c
   LIBS coat_rpc coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/pieces)
