@@ -164,6 +164,12 @@ void reads_start(struct reads *r, instant now, uint64_t index, uint64_t term,
         read_list_move(&r->ready, &r->asking);
 }
 
+void reads_restart(struct reads *r)
+{
+    read_list_move(&r->asking, &r->next);
+    read_list_move(&r->next, &r->asking);
+}
+
 bool reads_confirm(struct reads *r, uint64_t seq, unsigned voter)
 {
     if (seq != r->asking_seq || !r->asking.n || voter >= 32)

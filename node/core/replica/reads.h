@@ -116,6 +116,9 @@ bool reads_all_confirmed(const struct reads *r);
 /* NEXT becomes ASKING (which is empty) at `index`. */
 void reads_start(struct reads *r, instant now, uint64_t index, uint64_t term,
                  unsigned needed);
+/* The member list has changed, and with it the majority and the voters'
+ * numbers: the ASKING set has to start again. */
+void reads_restart(struct reads *r);
 /* A voter said yes to set `seq`. True when that completes the majority: the
  * set is READY now. */
 bool reads_confirm(struct reads *r, uint64_t seq, unsigned voter);

@@ -387,6 +387,8 @@ static void carry_one(struct shard *s, struct replica *r,
         log_info("group_members", "group=%u members=%u index=%lu committed=%d",
                  r->group, e->members.members.n,
                  (unsigned long)e->members.index, e->members.committed);
+        reads_restart(&r->reads);
+        shard_mark(s, r);
         break;
     case GROUP_SNAPSHOT_WANTED:
         snapshots_wanted(s, r, e->snapshot_wanted.to,

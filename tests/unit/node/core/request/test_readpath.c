@@ -609,6 +609,56 @@ static void a_key_is_gone_after_an_outage(void **state UNUSED)
     }
 }
 
+/* A read has one voter's answer, and all other followers are paused. Then a
+ * voter is removed. Is the read answered? */
+static bool reads_after_removal(unsigned voters, bool removes_answerer)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader, *answerer, *paused = NULL;
+    struct members list;
+    struct member last;
+    struct replica *r;
+    size_t get;
+    bool answered;
+
+    o.nodes = o.replicas = voters;
+    trial_start(&t, &o);
+    trial_run(&t, 5000);
+    leader = trial_elect(&t, 1);
+    r = trial_replica(leader, 1);
+    list = *group_members(r->raft);
+    last = list.v[voters - (list.v[voters - 1].replica == r->id ? 2 : 1)];
+    answerer =
+        &t.c.nodes[shard_node_of(leader->loops[0].shard, 1, last.replica) - 1];
+    for (struct sim_node *n = t.c.nodes; n < t.c.nodes + voters; n++)
+        if (n != leader && n != answerer) {
+            n->paused_until = t.c.now + 1000;
+            paused = n;
+        }
+    get = trial_ask(&t, leader, OP_GET, 0);
+    trial_run(&t, 20);
+    assert_int_equal(trial_past(&t, get)->state, PAST_PENDING);
+    assert_true(members_remove(
+        &list, trial_replica(removes_answerer ? answerer : paused, 1)->id));
+    assert_int_equal(group_change(r->raft, cluster_clock(&t.c, leader), &list,
+                                  &leader->loops[0].shard->raft_fx),
+                     STATUS_OK);
+    cluster_carry(&t.c, leader, r);
+    trial_run(&t, 150);
+    answered = trial_past(&t, get)->state == PAST_ANSWERED;
+    trial_release(&t);
+    return answered;
+}
+
+/* Broken: a voter whose place in the list has changed counts twice; or all
+ * reads of the group wait for a majority of the former list. */
+static void a_round_counts_the_latest_members(void **state UNUSED)
+{
+    assert_false(reads_after_removal(5, false));
+    assert_true(reads_after_removal(4, false));
+    assert_false(reads_after_removal(4, true));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -629,6 +679,7 @@ int main(void)
         cmocka_unit_test(a_read_takes_one_round_trip_on_a_slow_network),
         cmocka_unit_test(the_cheapest_voter_is_asked_first),
         cmocka_unit_test(a_key_is_gone_after_an_outage),
+        cmocka_unit_test(a_round_counts_the_latest_members),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
