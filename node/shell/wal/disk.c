@@ -36,12 +36,9 @@
 enum { PATH_SIZE = 4300, LETTERS_MAX = 16 };
 
 /* Inline syncs are for disks that answer within this. */
-enum { INLINE_US_MAX = 1000, SLOW_US = 100000, SLOW_TOLD_MS = 60000 };
+enum { INLINE_US_MAX = 1000 };
 
 enum { OPEN_AGAIN_US = 10000 };
-
-/* The time of a larger write shows the load rather than the disk's health. */
-enum { SMALL_WRITE_BYTES = 64 * 1024 };
 
 enum {
     FILL_PIECE_BYTES = 256 * 1024,
@@ -73,9 +70,6 @@ struct disk {
     double sync_us; /* how long syncs take, smoothed */
     uint64_t syncs;
     struct group_commit gather;
-    instant slow_told;   /* 0: never */
-    unsigned slow;       /* slow syncs since then, */
-    uint64_t slowest_us; /* ... and the worst of them */
     unsigned told[2];    /* failures of making and of removing files, a bit for
                             each kind: they are tried again and again */
     uv_thread_t thread;
@@ -186,24 +180,6 @@ static void answer_resets(struct node *n)
     }
 }
 
-/* A disk that is slow is slow many times a second. */
-static void tell_slow(struct disk *d, const struct write_job *j)
-{
-    instant now = node_now();
-
-    if (j->took_us <= SLOW_US)
-        return;
-    d->slow++;
-    d->slowest_us = MAX_OF(d->slowest_us, j->took_us);
-    if (d->slow_told.ms && instant_since(now, d->slow_told).ms < SLOW_TOLD_MS)
-        return;
-    log_warn("slow_sync", "ms=%" PRIu64 " bytes=%u times=%u",
-             d->slowest_us / 1000, j->size, d->slow);
-    d->slow_told = now;
-    d->slow = 0;
-    d->slowest_us = 0;
-}
-
 /* Tell the log, and hand durable persists to the shard. */
 static void written(struct node *n, const struct write_job *j)
 {
@@ -211,9 +187,7 @@ static void written(struct node *n, const struct write_job *j)
     struct event e = {.type = EVENT_PERSISTED};
 
     d->syncs++;
-    tell_slow(d, j);
-    if (j->size <= SMALL_WRITE_BYTES)
-        disk_probe_record(d->probe, j->took_us);
+    disk_probe_record(d->probe, j->took_us, j->size);
     latency_buckets_add(&n->loops[0].meter.sync, (uint32_t)j->took_us);
     e.now = node_now();
     meter_synced(&n->recent_syncs, e.now, j->took_us);
@@ -287,7 +261,7 @@ uint64_t disk_sync_age_ms(const struct disk *d)
 {
     uint64_t ms = disk_probe_age_us(d->probe) / 1000;
 
-    if (!d->writing || d->job.size > SMALL_WRITE_BYTES)
+    if (!d->writing || d->job.size > DISK_PROBE_SMALL_BYTES)
         return ms;
     return MAX_OF(ms, instant_since(node_now(), d->writing_since).ms);
 }

@@ -2,6 +2,7 @@
 #include "node/shell/wal/disk_probe.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,8 +10,10 @@
 
 #include "node/shell/node.h"
 #include "node/shell/wal/walfiles.h"
+#include "proto/base/log.h"
 
 enum { PERIOD_NS = 1000 * 1000 * 1000, PATH_SIZE = 4200 };
+enum { SLOW_US = 100000, SLOW_TOLD_MS = 60000 };
 
 struct disk_probe {
     const char *dir;
@@ -22,6 +25,9 @@ struct disk_probe {
     atomic_bool log_synced;
     _Atomic uint32_t last_us;
     _Atomic uint64_t began_ns; /* 0: no probe is in flight */
+    instant slow_told;   /* 0: never */
+    unsigned slow;       /* slow syncs since then, */
+    uint64_t slowest_us; /* ... and the worst of them */
 };
 
 static void set_last(struct disk_probe *p, uint64_t us)
@@ -107,8 +113,29 @@ void disk_probe_free(struct disk_probe *p)
     free(p);
 }
 
-void disk_probe_record(struct disk_probe *p, uint64_t us)
+/* A disk that is slow is slow many times a second. */
+static void tell_slow(struct disk_probe *p, uint64_t us, uint32_t bytes)
 {
+    instant now = node_now();
+
+    if (us <= SLOW_US)
+        return;
+    p->slow++;
+    p->slowest_us = MAX_OF(p->slowest_us, us);
+    if (p->slow_told.ms && instant_since(now, p->slow_told).ms < SLOW_TOLD_MS)
+        return;
+    log_warn("slow_sync", "ms=%" PRIu64 " bytes=%u times=%u",
+             p->slowest_us / 1000, bytes, p->slow);
+    p->slow_told = now;
+    p->slow = 0;
+    p->slowest_us = 0;
+}
+
+void disk_probe_record(struct disk_probe *p, uint64_t us, uint32_t bytes)
+{
+    tell_slow(p, us, bytes);
+    if (bytes > DISK_PROBE_SMALL_BYTES)
+        return;
     set_last(p, us);
     atomic_store_explicit(&p->log_synced, true, memory_order_relaxed);
 }

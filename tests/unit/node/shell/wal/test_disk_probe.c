@@ -30,7 +30,8 @@ static void an_idle_disk_is_probed(void **state)
     uv_sem_wait(&entered);
     uv_sleep(2);
     assert_true(disk_probe_age_us(p) >= 2000);
-    disk_probe_record(p, 500);
+    disk_probe_record(p, 500, DISK_PROBE_SMALL_BYTES);
+    disk_probe_record(p, 9000, DISK_PROBE_SMALL_BYTES + 1);
     assert_in_range(disk_probe_last_us(p), 500, 501);
     uv_sem_post(&released);
     while (disk_probe_age_us(p))

@@ -1,0 +1,277 @@
+/* test_fitness.c - simulated clusters with slow nodes and hung disks. */
+#include "node/core/peer/fitness.h"
+
+#include <stdio.h>
+
+#include "proto/map/map_change.h"
+#include "tests/unit/node/core/asking.h"
+
+enum { GROUPS = 3 };
+
+static struct trial t;
+static struct sim_node *const first = &t.c.nodes[0];
+static unsigned pause_ms[3]; /* of each second */
+
+static void start(unsigned loops, unsigned level)
+{
+    struct cluster_options o = trial_three();
+
+    o.groups = GROUPS;
+    o.loops = loops;
+    o.level = level;
+    memset(pause_ms, 0, sizeof pause_ms);
+    trial_start(&t, &o);
+}
+
+static void settle(unsigned loops, unsigned level)
+{
+    start(loops, level);
+    trial_run(&t, 8000);
+}
+
+/* With a write every 250 ms. */
+static void run(unsigned seconds)
+{
+    for (unsigned i = 0; i < 4 * seconds; i++) {
+        trial_ask(&t, &t.c.nodes[1], OP_SET, i % GROUPS * KEYS_PER_GROUP);
+        if (i % 4 < 3 && pause_ms[i % 4])
+            t.c.nodes[i % 4].paused_until = t.c.now + pause_ms[i % 4];
+        trial_run(&t, 250);
+    }
+}
+
+static unsigned led_by(const struct sim_node *n)
+{
+    unsigned count = 0;
+
+    for (uint32_t g = 0; g <= GROUPS; g++)
+        count += trial_leader(&t, g) == n;
+    return count;
+}
+
+static uint64_t terms(void)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t g = 0; g <= GROUPS; g++)
+        sum += trial_replica(first, g)->term;
+    return sum;
+}
+
+static enum not_leading reason(const struct sim_node *n)
+{
+    struct shard_vitals v = {0};
+
+    vitals_add(n->loops[0].shard, &v);
+    return v.leading.reason;
+}
+
+static void impair(unsigned place, enum not_leading how, unsigned ms)
+{
+    if (how == NOT_LEADING_SLOW_DISK)
+        t.c.nodes[place].disk.lag_ms = ms;
+    if (how == NOT_LEADING_PAUSES)
+        pause_ms[place] = ms;
+    for (unsigned i = 1; how == NOT_LEADING_SLOW_NETWORK && i < 3; i++)
+        network_lag(&t.c, place, (place + i) % 3, ms);
+}
+
+static const struct fault_case {
+    enum not_leading how;
+    unsigned ms;
+} cases[] = {
+    {NOT_LEADING_SLOW_DISK, 20},    {NOT_LEADING_SLOW_DISK, 150},
+    {NOT_LEADING_SLOW_DISK, 300},   {NOT_LEADING_SLOW_DISK, 1000},
+    {NOT_LEADING_SLOW_NETWORK, 50}, {NOT_LEADING_PAUSES, 200},
+};
+
+static void leaders_leave_a_slow_node_and_return(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+        const struct fault_case *c = &cases[i / 2];
+        unsigned led;
+        uint64_t before;
+        settle(i % 2 ? 3 : 1, 0);
+        assert_ptr_equal(trial_leader(&t, 0), first);
+        led = led_by(first);
+        impair(0, c->how, c->ms);
+        run(10);
+        assert_int_equal(reason(first), c->how);
+        assert_int_equal(led_by(first), 0);
+        before = terms();
+        run(20);
+        impair(0, c->how, 0);
+        run(10);
+        assert_int_equal(terms(), before);
+        run(10);
+        assert_int_equal(led_by(first), led);
+        trial_release(&t);
+    }
+}
+
+static void nothing_moves_if_all_are_slow(void **state UNUSED)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        uint64_t before;
+        settle(1, 0);
+        before = terms();
+        for (unsigned k = 0; k < 6; k++) {
+            impair(k % 3, cases[i].how, k < 3 ? cases[i].ms : 0);
+            run(k % 3 == 2 ? 20 : 0);
+        }
+        if (terms() != before)
+            fail_msg("case %u: %u elections", i, (unsigned)(terms() - before));
+        trial_release(&t);
+    }
+}
+
+static void a_distant_zone_leads_until_it_gets_slower(void **state UNUSED)
+{
+    settle(1, 0);
+    start_crash(&t.c, first);
+    impair(0, NOT_LEADING_SLOW_NETWORK, 60);
+    start_node(&t.c, first);
+    run(4); /* the start changes the map */
+    snprintf(first->loops[0].shard->map->nodes[0].zone, ZONE_NAME_MAX, "far");
+    run(30);
+    assert_int_not_equal(led_by(first), 0);
+    impair(0, NOT_LEADING_SLOW_NETWORK, 180);
+    run(10);
+    assert_int_equal(reason(first), NOT_LEADING_SLOW_NETWORK);
+    trial_release(&t);
+}
+
+static void a_busy_loop_is_not_paused(void **state UNUSED)
+{
+    settle(1, 0);
+    first->tick_cpu_ms = 100;
+    impair(0, NOT_LEADING_PAUSES, 200);
+    run(20);
+    assert_int_equal(reason(first), NOT_LEADING_NONE);
+    trial_release(&t);
+}
+
+static void one_long_pause_is_no_verdict(void **state UNUSED)
+{
+    settle(1, 0);
+    first->paused_until = t.c.now + 10000;
+    run(15);
+    assert_int_equal(reason(first), NOT_LEADING_NONE);
+    trial_release(&t);
+}
+
+static void a_write_that_aged_in_a_pause_moves_nothing(void **state UNUSED)
+{
+    struct event e = {.type = EVENT_DISK, .disk.write_age = {600}};
+
+    settle(1, 0);
+    loop_step(&t.c, &first->loops[0], &e);
+    assert_false(first->loops[0].shard->disk_hangs);
+    loop_step(&t.c, &first->loops[0], &e);
+    assert_true(first->loops[0].shard->disk_hangs);
+    trial_release(&t);
+}
+
+static enum status change(struct map_change c)
+{
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+    enum status status;
+
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    status = ask_op(&t.c.nodes[1], "", o, NULL)->status;
+    buf_release(&value);
+    return status;
+}
+
+static enum status drain(uint32_t node)
+{
+    return change((struct map_change){.kind = MAP_NODE_STATE, .node = node,
+                                      .value = NODE_DRAINING});
+}
+
+static void a_slow_node_leads_only_as_the_last_resort(void **state UNUSED)
+{
+    struct map_change transfer = {.kind = MAP_REPLICA_FIRST, .group = 2};
+
+    settle(1, 0);
+    impair(0, NOT_LEADING_SLOW_DISK, 50);
+    trial_run(&t, 12000);
+    asking_begin(&t);
+    transfer.replica = trial_replica(first, 2)->id;
+    assert_int_equal(change(transfer), STATUS_DENIED);
+    assert_int_equal(drain(2), STATUS_OK);
+    trial_run(&t, 4000);
+    assert_int_equal(reason(&t.c.nodes[1]), NOT_LEADING_DRAINED);
+    assert_int_equal(led_by(&t.c.nodes[2]), GROUPS + 1);
+    assert_int_equal(drain(3), STATUS_OK);
+    trial_run(&t, 4000);
+    assert_int_equal(led_by(first), GROUPS + 1);
+    trial_release(&t);
+    asking_end();
+}
+
+static void an_idle_hung_disk_blocks_other_drains(void **state UNUSED)
+{
+    settle(1, 0);
+    first->slow_disk_until = t.c.now + 15000;
+    trial_run(&t, 12000);
+    assert_int_equal(reason(first), NOT_LEADING_DISK_HUNG);
+    assert_int_equal(led_by(first), 0);
+    asking_begin(&t);
+    assert_int_equal(drain(2), STATUS_DENIED);
+    trial_run(&t, 5000);
+    assert_int_equal(drain(2), STATUS_OK);
+    trial_release(&t);
+    asking_end();
+}
+
+static void below_level_7_only_hung_disks_count(void **state UNUSED)
+{
+    settle(1, 6);
+    impair(0, NOT_LEADING_SLOW_DISK, 50);
+    run(15);
+    assert_int_equal(reason(first), NOT_LEADING_NONE);
+    first->slow_disk_until = t.c.now + 15000;
+    run(7);
+    assert_int_equal(reason(first), NOT_LEADING_DISK_HUNG);
+    assert_int_equal(led_by(first), 0);
+    assert_int_equal(fitness_of(t.c.nodes[1].loops[0].shard, 1), FITNESS_GOOD);
+    trial_release(&t);
+}
+
+static void a_malformed_report_is_refused(void **state UNUSED)
+{
+    enum { SIZE = 38 };
+    uint8_t body[SIZE + 1] = {0};
+    const struct peer from = {.node = 2};
+    struct shard *s;
+
+    start(1, 0);
+    s = first->loops[0].shard;
+    for (size_t n = 0; n <= sizeof body; n++)
+        assert_true(fitness_on_report(s, &from, slice_of(body, n)) ==
+                    (n == SIZE));
+    body[0] = FITNESS_HUNG + 1;
+    assert_false(fitness_on_report(s, &from, slice_of(body, SIZE)));
+    trial_release(&t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(leaders_leave_a_slow_node_and_return),
+        cmocka_unit_test(nothing_moves_if_all_are_slow),
+        cmocka_unit_test(a_distant_zone_leads_until_it_gets_slower),
+        cmocka_unit_test(a_busy_loop_is_not_paused),
+        cmocka_unit_test(one_long_pause_is_no_verdict),
+        cmocka_unit_test(a_write_that_aged_in_a_pause_moves_nothing),
+        cmocka_unit_test(a_slow_node_leads_only_as_the_last_resort),
+        cmocka_unit_test(an_idle_hung_disk_blocks_other_drains),
+        cmocka_unit_test(below_level_7_only_hung_disks_count),
+        cmocka_unit_test(a_malformed_report_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
