@@ -2,6 +2,7 @@
 #include "node/core/peer/detector.h"
 
 #include "node/core/shard_state.h"
+#include "proto/base/log.h"
 
 /* ---- questions ---- */
 
@@ -33,6 +34,11 @@ bool detector_is_erratic(const struct shard *s, const struct peer *p)
     return !instant_reached(s->now, p->liveness.erratic_until);
 }
 
+bool detector_expects_stalls(const struct shard *s)
+{
+    return !instant_reached(s->now, s->detector.stalls_until);
+}
+
 static duration base_threshold(const struct shard *s)
 {
     return MS(MAX_OF(s->o.election.ms * 3 / 5, 3 * s->o.heartbeat.ms));
@@ -56,6 +62,17 @@ static bool sends_pulses(const struct shard *s, const struct peer *p)
 }
 
 /* ---- events ---- */
+
+static void expect_stalls(struct shard *s)
+{
+    s->detector.stalls_until = instant_add(s->now, MS(DETECTOR_STALLS_MS));
+}
+
+void detector_on_work(struct shard *s, size_t bytes)
+{
+    if (bytes >= DETECTOR_LARGE_BYTES)
+        expect_stalls(s);
+}
 
 void detector_watch(struct shard *s, struct peer *p)
 {
@@ -95,6 +112,8 @@ static void node_resumes(struct shard *s, uint32_t node)
                                       ? DETECTOR_NEAR_MISS_MS
                                       : DETECTOR_ERRATIC_MS);
 
+    if (ms >= near_miss(s).ms && node != s->o.node)
+        expect_stalls(s);
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct liveness *l = &s->peers[i].liveness;
         if (s->peers[i].node != node)
@@ -142,9 +161,12 @@ static bool has_come(struct shard *s, instant at)
 static void discount_stall(struct shard *s)
 {
     duration gap = instant_since(s->now, s->detector.checked);
+    duration late = instant_since(s->now, s->detector.due);
 
-    if (instant_since(s->now, s->detector.due).ms <= s->o.heartbeat.ms / 2)
+    if (late.ms <= s->o.heartbeat.ms / 2)
         return;
+    if (late.ms > s->o.heartbeat.ms && s->detector.checked.ms)
+        expect_stalls(s);
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct liveness *l = &s->peers[i].liveness;
         l->heard = instant_min(instant_add(l->heard, gap), s->now);
@@ -184,8 +206,11 @@ static void check_silence(struct shard *s, struct peer *p)
     s->detector.changed |= !l->silent;
     l->silent = true;
     heard.ms = s->now.ms - node_silence(s, p->node).ms;
-    if (!l->node_silent && has_come(s, instant_add(heard, limit)))
+    if (!l->node_silent && has_come(s, instant_add(heard, limit))) {
+        log_info("peer_suspected", "node=%u loop=%u silent_ms=%lu", p->node,
+                 s->o.shard, (unsigned long)limit.ms);
         mark_node_silent(s, p->node);
+    }
 }
 
 static void probe(struct shard *s, struct peer *p)

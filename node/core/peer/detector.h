@@ -12,6 +12,9 @@
  * A node that resumes after a short silence is ERRATIC for a while, and its
  * threshold is doubled.
  *
+ * Work that stalls one loop tends to stall all replicas in turn. So STALLS ARE
+ * EXPECTED for a few seconds after a large message, and after any stall.
+ *
  * Suspicion is a hint and may be wrong. Safety must never depend on it. */
 #ifndef NODE_CORE_PEER_DETECTOR_H
 #define NODE_CORE_PEER_DETECTOR_H
@@ -25,6 +28,8 @@ enum {
     DETECTOR_WATCH_MS = 3000,
     DETECTOR_ERRATIC_MS = 10 * 60 * 1000, /* after a false suspicion */
     DETECTOR_NEAR_MISS_MS = 60 * 1000,    /* after almost suspecting it */
+    DETECTOR_STALLS_MS = 5000,
+    DETECTOR_LARGE_BYTES = 200 << 10, /* below one part of a large command */
 };
 
 /* Of one peer. */
@@ -39,6 +44,7 @@ struct liveness {
 /* Of a shard. */
 struct detector {
     instant checked, due;
+    instant stalls_until;
     bool changed;
 };
 
@@ -54,6 +60,7 @@ bool detector_suspects_node(const struct shard *s, uint32_t node);
  * For a healthy peer that is up to one heartbeat. */
 duration detector_silence(const struct shard *s, const struct peer *p);
 bool detector_is_erratic(const struct shard *s, const struct peer *p);
+bool detector_expects_stalls(const struct shard *s);
 
 /* Watch `p` for DETECTOR_WATCH_MS. Forwarding a request to it does that. */
 void detector_watch(struct shard *s, struct peer *p);
@@ -62,6 +69,8 @@ void detector_watch(struct shard *s, struct peer *p);
 
 /* A frame has come from `p`. */
 void detector_heard(struct shard *s, struct peer *p);
+/* Entries or requests of this size have arrived or are being sent. */
+void detector_on_work(struct shard *s, size_t bytes);
 /* The control connection with `node` has ended, or is a new one. */
 void detector_on_link(struct shard *s, uint32_t node);
 /* Call when a turn begins; one is needed at s->detector.due. True if a

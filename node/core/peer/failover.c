@@ -7,7 +7,8 @@
 static bool has_failed(const struct shard *s, const struct peer *p)
 {
     return !p->up[CHANNEL_CONTROL] ||
-           (detector_suspects_node(s, p->node) && !detector_is_erratic(s, p));
+           (detector_suspects_node(s, p->node) && !detector_is_erratic(s, p) &&
+            !detector_expects_stalls(s));
 }
 
 void failover_review(struct shard *s)

@@ -1,8 +1,8 @@
 /* failover.h - starts elections when the failure detector suspects a leader.
  *
  * The evidence is a closed control connection, or a node that is silent as a
- * whole. A single stalled loop, and the silence of an erratic node, are left to
- * Raft's election timers. Lease promises hold either way. */
+ * whole. Raft's election timers deal with a single stalled loop, an erratic
+ * node, and silence while stalls are expected. Lease promises always hold. */
 #ifndef NODE_CORE_PEER_FAILOVER_H
 #define NODE_CORE_PEER_FAILOVER_H
 

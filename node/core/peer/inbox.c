@@ -190,6 +190,8 @@ void inbox_on_frame(struct shard *s, const struct event *e,
         return;
     prefetch_messages(s, e->frame.items);
     while (item_next(&in, &type, &body)) {
+        if (type == ITEM_RAFT || type == ITEM_FORWARD)
+            detector_on_work(s, body.size);
         if (on_item(s, p, type, body, fx))
             continue;
         log_warn("item_refused", "node=%u type=%d size=%zu", p->node,

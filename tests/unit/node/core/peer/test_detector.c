@@ -141,6 +141,21 @@ static void a_near_miss_doubles_it_briefly(void **state UNUSED)
     end();
 }
 
+static void one_stall_announces_more(void **state UNUSED)
+{
+    start(500);
+    assert_false(detector_expects_stalls(s));
+    s->now.ms += 400;
+    calm(100);
+    assert_true(detector_expects_stalls(s));
+    calm(DETECTOR_STALLS_MS);
+    run(2000, OUR_MAIN);
+    assert_false(detector_expects_stalls(s));
+    calm(100);
+    assert_true(detector_expects_stalls(s));
+    end();
+}
+
 static void a_peer_without_pulses_is_probed_if_watched(void **state UNUSED)
 {
     start(500);
@@ -166,6 +181,7 @@ int main(void)
         cmocka_unit_test(one_stalled_loop_is_not_a_failed_node),
         cmocka_unit_test(a_false_suspicion_doubles_the_threshold),
         cmocka_unit_test(a_near_miss_doubles_it_briefly),
+        cmocka_unit_test(one_stall_announces_more),
         cmocka_unit_test(a_peer_without_pulses_is_probed_if_watched),
     };
 
