@@ -60,7 +60,7 @@ enum frame_kind {
     X(MAIL, 0x0111, ONEWAY) /* from a door to those of its kind, which  \
                                       the id names; feature level 5 */         \
     X(DISCOVERY, 0x0112, ONEWAY) /* node/core/peer/discovery_message.h */      \
-    X(ROUTED, 0x0113, ONEWAY) /* node/core/peer/router.h; feature level 7 */
+    X(ROUTED, 0x0113, ONEWAY) /* node/core/peer/route/router.h; level 7 */
 
 enum frame_type {
 #define X(name, number, kind) MESSAGE_##name = number,

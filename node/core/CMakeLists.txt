@@ -18,7 +18,7 @@ add_library(coat_core STATIC
   peer/detector.c peer/discovery.c peer/discovery_message.c peer/failover.c
   peer/fitness.c peer/slowness.c
   peer/hello.c peer/inbox.c peer/lineage.c peer/peer_item.c peer/peers.c
-  peer/lease.c peer/quiesce.c peer/rejoin.c peer/router.c peer/trust.c
+  peer/lease.c peer/quiesce.c peer/rejoin.c peer/route/router.c peer/trust.c
   replica/apply.c replica/clock.c replica/inspect.c replica/journal.c
   replica/prefetch.c replica/proposals.c replica/reads.c replica/replica.c
   replica/snapshots_receive.c replica/snapshots_send.c replica/term_table.c

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/core/peer/router.h"
+#include "node/core/peer/route/router.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

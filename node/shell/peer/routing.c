@@ -1,4 +1,4 @@
-/* routing.c - carries out the effects of node/core/peer/router.h. */
+/* routing.c - carries out the effects of node/core/peer/route/router.h. */
 #include "node/shell/peer/lanes.h"
 
 #include <stdlib.h>

@@ -3,11 +3,11 @@
  * It behaves like a socket, so TLS and HELLO run over it from end to end. Bytes
  * arrive in order or the stream ends: a gap in the offsets shows that a
  * connection on the path has lost a message. At most TUNNEL_WINDOW bytes are in
- * transit in each direction. node/core/peer/router.h finds the path. */
+ * transit in each direction. node/core/peer/route/router.h finds the path. */
 #ifndef NODE_SHELL_PEER_TUNNEL_H
 #define NODE_SHELL_PEER_TUNNEL_H
 
-#include "node/core/peer/router.h"
+#include "node/core/peer/route/router.h"
 #include "rpc/net/memory.h"
 
 enum { TUNNEL_WINDOW = 2 << 20 };

@@ -1,4 +1,4 @@
-/* routing.h - the nodes' routers (node/core/peer/router.h) in the simulator.
+/* routing.h - the routers (node/core/peer/route/router.h) in the simulator.
  *
  * Their keepalives and searches travel on the lanes. A tunnel is a lane with a
  * path: it has the delays and faults of each hop, and breaks with any of them.
@@ -6,7 +6,7 @@
 #ifndef TESTS_SIM_NET_ROUTING_H
 #define TESTS_SIM_NET_ROUTING_H
 
-#include "node/core/peer/router.h"
+#include "node/core/peer/route/router.h"
 #include "tests/sim/cluster.h"
 
 /* ---- routing.c ---- */

@@ -12,7 +12,7 @@ coat_unit_tests(
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot
   peer/detector peer/failover
-  peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin
+  peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin peer/route/router
   peer/fitness peer/slowness
   replica/apply replica/damaged_sender replica/inspect replica/replica
   replica/snapshots replica/switch

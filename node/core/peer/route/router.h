@@ -12,8 +12,8 @@
  *
  * Safety does not depend on this: a tunnel is one more connection, with the
  * usual HELLO. Pure. Nothing is sent below ROUTER_LEVEL. */
-#ifndef NODE_CORE_PEER_ROUTER_H
-#define NODE_CORE_PEER_ROUTER_H
+#ifndef NODE_CORE_PEER_ROUTE_ROUTER_H
+#define NODE_CORE_PEER_ROUTE_ROUTER_H
 
 #include "proto/base/bytes.h"
 #include "proto/base/time.h"

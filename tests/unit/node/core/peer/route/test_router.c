@@ -1,5 +1,5 @@
 /* test_router.c - routers on a network whose links can be cut. */
-#include "node/core/peer/router.h"
+#include "node/core/peer/route/router.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

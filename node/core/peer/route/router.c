@@ -1,5 +1,5 @@
 /* router.c - see router.h. */
-#include "node/core/peer/router.h"
+#include "node/core/peer/route/router.h"
 
 #include <stdlib.h>
 
