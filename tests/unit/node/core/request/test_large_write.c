@@ -442,6 +442,12 @@ static void it_follows_its_slot(void **state)
     trial_wait(&t, 5000, small_answered, NULL, "an answer");
     assert_int_equal(large_status, STATUS_OK);
     is_there(n, "k");
+    /* Parts may have reached the former group before the map reached `n`. */
+    trial_run(&t, PARTS_IDLE_MS);
+    for (char key[] = "a"; key[0] < 'k'; key[0]++) {
+        struct operation small = {.op = OP_SET, .key = slice_str(key)};
+        assert_int_equal(ask_op(n, "", small, NULL)->status, STATUS_OK);
+    }
     end();
 }
 
