@@ -116,6 +116,7 @@ struct node {
     unsigned n_loops;
     struct redis_cursors *redis_cursors; /* front/redis/commands/cursor.c */
     atomic_uint redis_blocked;    /* clients; front/redis/commands/block.c */
+    atomic_bool redis_has_workers; /* a blocking command has been used */
     struct store_env *env;        /* of all stores; any thread */
     struct password_worker *secrets;      /* hashes passwords; any thread */
     struct scripts *scripts;      /* runs them; any thread */

@@ -188,6 +188,10 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
                                   "executed");
     if (!may_start(c, what, plan))
         return false;
+    if (c->door->stopping.ms && plan.alone && what->flags & REDIS_BLOCKING) {
+        redis_farewell(c, NULL); /* stopping.c */
+        return true;
+    }
     cmd = redis_cmd_new(c, what);
     if (!cmd)
         return refuse_busy(c) && refused(c, what);
@@ -653,7 +657,7 @@ static bool owes(const struct loop *l)
         if (d->clients[i]->conn && d->clients[i]->count &&
             !conn_closing(d->clients[i]->conn))
             return true;
-    return false;
+    return redis_lingers(d);
 }
 
 static void release(struct loop *l)

@@ -659,6 +659,8 @@ void redis_acl_tick(struct loop *l);
 void redis_stops(struct redis *d);
 /* It has for so long that nothing new is begun. */
 bool redis_refuses(const struct redis *d);
+/* It stops, but still keeps idle connections open. */
+bool redis_lingers(const struct redis *d);
 /* If it stops: end the connections of those who have all answers. */
 void redis_take_leave(struct redis *d);
 

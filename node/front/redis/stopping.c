@@ -4,10 +4,14 @@
  * connection ends, and it goes on at another node. So who sends one command
  * after the other, or one pipeline, sees no error, only the end. One that never
  * pauses is refused after GRACE_MS: a stop cannot wait for it. Nor for one
- * that is blocked: its connection ends with nothing taken. */
+ * that is blocked: its connection ends with nothing taken.
+ *
+ * A worker such as Celery's drops the job that it is receiving if any of its
+ * connections ends. So a node that has served blocking commands first stops
+ * starting those, and keeps the other connections for LINGER_MS. */
 #include "node/front/redis/commands/block.h"
 
-enum { GRACE_MS = 1000 };
+enum { GRACE_MS = 1000, LINGER_MS = 700 };
 
 void redis_stops(struct redis *d)
 {
@@ -21,14 +25,22 @@ bool redis_refuses(const struct redis *d)
            instant_since(node_now(), d->stopping).ms >= GRACE_MS;
 }
 
+bool redis_lingers(const struct redis *d)
+{
+    return d->stopping.ms && d->open &&
+           atomic_load(&d->l->node->redis_has_workers) &&
+           instant_since(node_now(), d->stopping).ms < LINGER_MS;
+}
+
 void redis_take_leave(struct redis *d)
 {
+    bool lingers = redis_lingers(d);
     struct redis_client *c;
 
     for (uint32_t i = 0; d->stopping.ms && i < d->n_clients; i++) {
         c = d->clients[i];
-        if (c->conn &&
-            ((!c->count && c->seen == c->taken) || redis_is_blocked(c)))
+        if (c->conn && (redis_is_blocked(c) ||
+                        (!lingers && !c->count && c->seen == c->taken)))
             redis_farewell(c, NULL);
     }
 }

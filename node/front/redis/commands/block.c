@@ -656,6 +656,8 @@ void redis_block(struct redis_cmd *cmd, const struct redis_args *a)
                    "ERR not executed: a command can wait for at most 256 keys");
         return;
     }
+    if (!atomic_load(&cmd->client->door->l->node->redis_has_workers))
+        atomic_store(&cmd->client->door->l->node->redis_has_workers, true);
     redis_keep(cmd, a);
     cmd->state = cmd->client->block = b = block_new(cmd, &plan);
     cmd->release = release;

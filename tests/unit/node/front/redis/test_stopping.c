@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <uv.h>
 
 enum { PIPELINE = 1000 };
 
@@ -66,11 +67,37 @@ static void who_goes_on_sending_is_not_told_of_no_cluster(void **state)
     daemon_start(redis_daemon); /* for its teardown */
 }
 
+/* Would break: Celery would lose the job that it is receiving, because its
+ * other connections end before it has recorded that job. */
+static void pops_end_before_other_connections(void **state)
+{
+    int waiting = talk_open(), worker = talk_open(), other = talk_open();
+    uint64_t signalled_ns;
+
+    (void)state;
+    talk(other, "rpush q a b\r\n", ":2\r\n");
+    talk(worker, "blpop q 0\r\n", "*2\r\n$1\r\nq\r\n$1\r\na\r\n");
+    talk(waiting, "ping\r\nblpop empty 0\r\n", "+PONG\r\n");
+    signalled_ns = uv_hrtime();
+    assert_int_equal(kill(redis_daemon->pid, SIGTERM), 0);
+    talk_expect_end(waiting);
+    talk_send(worker, "blpop q 0\r\n");
+    talk_expect_end(worker);
+    talk_expect_end(other);
+    assert_true(uv_hrtime() - signalled_ns > 600000000); /* load only adds */
+    talk_close(waiting);
+    talk_close(worker);
+    talk_close(other);
+    assert_int_equal(daemon_ended(redis_daemon), 0);
+    daemon_start(redis_daemon); /* for its teardown */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_has_all_answers_sees_the_end_and_no_error),
         cmocka_unit_test(who_goes_on_sending_is_not_told_of_no_cluster),
+        cmocka_unit_test(pops_end_before_other_connections),
     };
     return cmocka_run_group_tests(tests, redis_daemon_start,
                                   redis_daemon_stop);
