@@ -6,6 +6,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/control/controller.h"
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/leader_transfer.h"
 #include "node/core/jobs/recover.h"
@@ -13,7 +14,6 @@
 #include "node/core/order/wait_script.h"
 #include "node/core/order/wait_slot.h"
 #include "node/core/peer/failover.h"
-#include "node/core/peer/fitness.h"
 #include "node/core/peer/inbox.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"

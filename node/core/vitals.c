@@ -5,10 +5,10 @@
 
 #include "node/core/control/balance.h"
 #include "node/core/control/succession.h"
+#include "node/core/jobs/fitness/fitness.h"
+#include "node/core/jobs/fitness/slowness.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
-#include "node/core/peer/fitness.h"
-#include "node/core/peer/slowness.h"
 #include "node/core/shard_state.h"
 #include "proto/base/sorted.h"
 #include "proto/map/map_zones.h"

@@ -47,7 +47,7 @@ struct node_facts {
                             them: a replica there would wait for the others */
     bool alone;          /* nobody else hears it: it is down, or cut off */
     unsigned loops;      /* its event loops; 0: unknown */
-    bool slow, hung;     /* peer/fitness.h */
+    bool slow, hung;     /* jobs/fitness/fitness.h */
 };
 
 /* What the leader of a group says of one of its replicas. */

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/leader_transfer.h"
-#include "node/core/peer/fitness.h"
 #include "node/core/shard_state.h"
 #include "proto/base/planted.h"
 

@@ -31,7 +31,7 @@ struct jobs {
     struct verify_jobs verify;
     struct mover mover;
     struct users_job users;
-    struct fitness_state *fitness; /* peer/fitness.h */
+    struct fitness_state *fitness; /* fitness.h */
     duration write_age;            /* at the last leader_transfer_on_disk() */
 };
 

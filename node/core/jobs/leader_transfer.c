@@ -1,8 +1,8 @@
 /* leader_transfer.c - see leader_transfer.h. */
 #include "node/core/jobs/leader_transfer.h"
 
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/jobs.h"
-#include "node/core/peer/fitness.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"

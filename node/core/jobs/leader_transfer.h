@@ -6,7 +6,7 @@
  * such a node (snapshots.h). Every other leader, even one that is leaving,
  * first finishes sending the snapshot that it has started.
  *
- * A slow node (peer/fitness.h) transfers at once to any replica on a fit node.
+ * A slow node (fitness.h) transfers at once to any replica on a fit node.
  * It receives a leadership only from a leader that must go and has no choice.
  */
 #ifndef NODE_CORE_JOBS_LEADER_TRANSFER_H

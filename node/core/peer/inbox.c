@@ -2,12 +2,12 @@
 #include "node/core/peer/inbox.h"
 
 #include "node/core/control/controller.h"
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/move/mover.h"
-#include "node/core/peer/fitness.h"
 #include "node/core/peer/lease.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/core/peer/fitness.h"
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/front/health.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"

@@ -3,9 +3,9 @@
  * Linked without the shard: what the jobs ask of it comes to the test. */
 #include "tests/unit/node/core/core_test.h"
 
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/leader_transfer.h"
-#include "node/core/peer/fitness.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"

@@ -1,5 +1,5 @@
 /* slowness.c - see slowness.h. */
-#include "node/core/peer/slowness.h"
+#include "node/core/jobs/fitness/slowness.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* test_slowness.c - verdicts from samples, and their delays. */
-#include "node/core/peer/slowness.h"
+#include "node/core/jobs/fitness/slowness.h"
 
 #include "tests/unit/node/core/core_test.h"
 

@@ -1,8 +1,8 @@
 /* fitness.c - see fitness.h. */
-#include "node/core/peer/fitness.h"
+#include "node/core/jobs/fitness/fitness.h"
 
+#include "node/core/jobs/fitness/slowness.h"
 #include "node/core/jobs/jobs.h"
-#include "node/core/peer/slowness.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 

@@ -9,8 +9,8 @@
  * us | SLOW_SIGNALS x u32 reference us | u64 send time ms | u64 echo: the send
  * time of the receiving node's last report plus the time since its receipt, or
  * 0. */
-#ifndef NODE_CORE_PEER_FITNESS_H
-#define NODE_CORE_PEER_FITNESS_H
+#ifndef NODE_CORE_JOBS_FITNESS_FITNESS_H
+#define NODE_CORE_JOBS_FITNESS_FITNESS_H
 
 #include "node/core/event.h"
 

@@ -6,8 +6,8 @@
  * so noise and load count in its favor.
  *
  * A verdict outlasts its cause by a delay that doubles with each relapse. */
-#ifndef NODE_CORE_PEER_SLOWNESS_H
-#define NODE_CORE_PEER_SLOWNESS_H
+#ifndef NODE_CORE_JOBS_FITNESS_SLOWNESS_H
+#define NODE_CORE_JOBS_FITNESS_SLOWNESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* test_fitness.c - simulated clusters with slow nodes and hung disks. */
-#include "node/core/peer/fitness.h"
+#include "node/core/jobs/fitness/fitness.h"
 
 #include <stdio.h>
 
