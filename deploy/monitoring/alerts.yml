@@ -229,6 +229,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the node has restarted {{ $value }} times within 2 hours"
           description: "read the end of its previous log, and look for out-of-memory kills and failed liveness probes"
+      - alert: CoatcheckNodeSlow
+        expr: coatcheck_not_leading{reason=~"slow_disk|slow_network|pauses|disk_hung"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the node has given up its leaders ({{ $labels.reason }})"
+          description: "see `coatcheck status`, and check the node's disk, network and CPU"
       - alert: CoatcheckMemoryHigh
         expr: avg_over_time(process_resident_memory_bytes[5m]) / coatcheck_memory_limit_bytes > 0.9
         for: 5m

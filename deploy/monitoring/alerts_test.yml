@@ -208,3 +208,14 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="CoatcheckMemoryHigh", instance="bad"}', value: 1}
+
+  - name: a slow node, beside a drained one
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_not_leading{instance="bad", reason="slow_disk"}', values: '1+0x15'}
+      - {series: 'coatcheck_not_leading{instance="good", reason="drained"}', values: '1+0x15'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckNodeSlow", instance="bad"}', value: 1}
