@@ -1,0 +1,29 @@
+"""failover.py [work] - redis-py's and Celery's side of ../applications.py."""
+import functools
+import os
+import sys
+
+TARGET = os.environ["TARGET"]
+
+
+def record(number):
+    with open(TARGET, "a") as f:
+        f.write(f"{number}\n")
+
+
+example = {}
+exec(os.environ["SETUP"], example)
+if "app" in example:
+    send = example["app"].task(record, name="record").delay
+else:
+    send = functools.partial(example["client"].rpush, TARGET)
+
+if sys.argv[1:] == ["work"]:
+    example["app"].worker_main(["-q", "worker", "--concurrency", "1"])
+for line in sys.stdin:
+    try:
+        send(int(line))
+        print("ok", flush=True)
+    except Exception as error:
+        print(repr(error), file=sys.stderr)
+        print("failed", flush=True)
