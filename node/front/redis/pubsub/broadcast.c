@@ -442,6 +442,9 @@ void redis_broadcast_tick(struct redis *d)
     for (unsigned i = l->n; i-- > 0;)
         if (!links_can_mail(n, l->v[i].node))
             slow_peers_forget(l, l->v[i].node);
+        else if (l->v[i].excused_bytes &&
+                 slow_peers_owes(l, l->v[i].node, e->last_id, now, now))
+            log_warn("messages_not_answered", "node=%u", l->v[i].node);
     for (struct broadcast_job *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
         next = TAILQ_NEXT(x, in_open);
         for (unsigned i = x->n_owing; i-- > 0;) {
