@@ -210,6 +210,13 @@
     X(LEASE_CAMPAIGNS, "a follower campaigns despite its promise")             \
     X(LEASE_OLD_SUPPORT, "a binding outlives the support that it names")       \
     X(SUSPICION_ENDS_PROMISE, "suspecting a leader ends a lease promise")      \
+    /* service under a single fault */                                         \
+    X(ELECTION_WAITS, "a suspected leader is given the full timeout")          \
+    X(FORWARD_STAYS, "a forward waits for a leader that was replaced")         \
+    X(LOCKS_LINGER, "a failed coordinator's locks are resolved late")          \
+    X(NO_TUNNEL, "no path around a broken link is sought")                     \
+    X(SLOW_NODE_LEADS, "a slow node keeps its leaders")                        \
+    X(DISK_NOT_COMPARED, "leaders move although all disks are slow")           \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

@@ -8,6 +8,7 @@
 #include "node/core/control/planner.h"
 #include "node/core/peer/lease.h"
 #include "tests/sim/net/routing.h"
+#include "node/core/peer/route/router.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/steward.h"
 
@@ -16,6 +17,7 @@ enum {
     CRASH_MS = 100,
     SILENCE_MS = 400,
     LINK_MS = 4000,
+    HUNG_MS = 4000,
     HANDOVER_MS = 100, /* of a leader that returns */
     /* By when a slow node leads nothing, and a healed one leads again. */
     DEMOTED_MS = 10000,
@@ -29,6 +31,7 @@ enum {
     SETTLED_MS = 40000,
     BEFORE_MS = 1000,
     ADAPTED_MS = 4000,
+    LONG_MS = SILENT_AFTER_MS + 5000, /* added in some trials */
 };
 
 enum scope {
@@ -55,9 +58,9 @@ static const struct service_row {
     {"slow_disk", OUTAGE_SLOW_DISK, ONE_NODE, 0, DEMOTED_MS, 40, 200},
     {"slow_network", OUTAGE_SLOW_NETWORK, ONE_NODE, 0, DEMOTED_MS, 40, 200},
     {"pauses", OUTAGE_PAUSES, ONE_NODE, 0, DEMOTED_MS, 100, 400},
-    {"hung_disk", OUTAGE_HUNG_DISK, ONE_NODE, DEMOTED_MS, DEMOTED_MS, 0, 0},
-    {"all_disks", OUTAGE_SLOW_DISK, ALL_NODES, 0, 3 * DEMOTED_MS, 40, 200},
-    {"all_links", OUTAGE_SLOW_NETWORK, ALL_NODES, 0, 3 * DEMOTED_MS, 50, 50},
+    {"hung_disk", OUTAGE_HUNG_DISK, ONE_NODE, HUNG_MS, HUNG_MS, 0, 0},
+    {"all_disks", OUTAGE_SLOW_DISK, ALL_NODES, 0, 2 * DEMOTED_MS, 40, 200},
+    {"all_links", OUTAGE_SLOW_NETWORK, ALL_NODES, 0, 2 * DEMOTED_MS, 50, 50},
 };
 
 const struct service_row *service_find(const char *name, uint64_t seed)
@@ -162,7 +165,7 @@ static void settle(struct trial *t)
     const struct map_change leases = {.kind = MAP_READ_LEASES, .value = true};
     uint64_t end = t->c.now + SETTLED_MS, epoch;
 
-    t->c.delay_max = 0;
+    t->c.delay_max = t->c.mail_max = 0;
     t->c.disk_max = 1;
     do {
         if (t->c.now >= end)
@@ -221,6 +224,8 @@ static void run_outage(struct trial *t, const struct course *x, struct outage o)
                                                    : 0;
 
     o.until = c->now + row->adapt_ms + ADAPTED_MS + request_ms(x, lasting_ms);
+    if (!cluster_random(c, 5))
+        o.until += LONG_MS;
     waits_enter(w, c, PHASE_FAILING, stall_ms(x) + request_ms(x, o.delay_ms));
     for (unsigned i = 0; i < c->o.nodes; i++) {
         struct outage each = o;
@@ -231,14 +236,18 @@ static void run_outage(struct trial *t, const struct course *x, struct outage o)
     trial_run(t, row->adapt_ms);
 
     waits_enter(w, c, PHASE_ADAPTED, request_ms(x, lasting_ms));
-    if (row->scope == ONE_NODE)
-        must_lead_nothing(t, o.node);
-    cluster_run(c, o.until - 1);
+    while (c->now < o.until - 1) {
+        if (row->scope == ONE_NODE)
+            must_lead_nothing(t, o.node);
+        cluster_run(c, MIN_OF(c->now + 100, o.until - 1));
+    }
     if (network_tunnels(c) != (row->scope == ONE_LINK ? 2 : 0))
         cluster_fail(c, "there are %u tunnels", network_tunnels(c));
     rows_none_waits(&t->rows, w->phase[PHASE_ADAPTED].bound_ms);
-    if (row->scope == ALL_NODES && o.delay_ms)
+    if (row->scope == ALL_NODES && o.delay_ms) {
+        trial_run(t, o.delay_ms); /* the last slow syncs and frames end */
         return; /* too few requests to be sure of every kind */
+    }
     for (enum wait_kind k = 0; k < WAIT_KINDS; k++)
         if (k != WAIT_TRANSACTION || x->o.across)
             waits_require(w, c, k);
@@ -279,7 +288,8 @@ void service_run(struct trial *t, const struct course *x)
     run_outage(t, x, o);
 
     waits_enter(w, c, PHASE_HEALED, HANDOVER_MS + request_ms(x, 0));
-    trial_run(t, BEFORE_MS);
+    /* The return from a tunnel to the direct link is bounded too. */
+    trial_run(t, row->scope == ONE_LINK ? 2 * ROUTER_RETURN_MS : BEFORE_MS);
     trial_wait(t, RETURNED_MS, links_are_direct, NULL, "direct links");
     trial_wait(t, RETURNED_MS, leaders_are_preferred, NULL,
                "the return of the leaders");

@@ -6,6 +6,7 @@
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 #include "proto/map/map_change.h"
 
 enum { BALANCE_AFTER_MS = 2000 }; /* of leading, or of a try that failed */
@@ -23,7 +24,7 @@ static bool is_meant_to_lead(const struct shard *s, const struct map_replica *m)
 
 static bool is_fit(const struct shard *s, uint32_t node)
 {
-    return fitness_of(s, node) == FITNESS_GOOD;
+    return fitness_of(s, node) == FITNESS_GOOD || PLANTED(SLOW_NODE_LEADS);
 }
 
 /* May replica `m` of another node take over now? */

@@ -3,6 +3,7 @@
 
 #include "node/core/peer/lease.h"
 #include "node/core/shard_state.h"
+#include "proto/base/planted.h"
 
 static bool has_failed(const struct shard *s, const struct peer *p)
 {
@@ -21,7 +22,7 @@ void failover_review(struct shard *s)
             !r->leader)
             continue;
         p = peers_with(s, shard_node_of(s, r->group, r->leader), r->group);
-        if (!p || !has_failed(s, p)) {
+        if (!p || !has_failed(s, p) || PLANTED(ELECTION_WAITS)) {
             group_trust(r->raft);
             continue;
         }

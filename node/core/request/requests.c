@@ -553,6 +553,8 @@ static bool may_still_reply(const struct shard *s, uint32_t node,
     const struct peer *p = peers_with(s, node, group);
     uint64_t silent_ms = 2 * s->o.heartbeat.ms;
 
+    if (PLANTED(FORWARD_STAYS))
+        return true;
     if (detector_suspects(p) ||
         shard_leader_age(s, group).ms >= 2 * s->o.election.ms)
         return false;

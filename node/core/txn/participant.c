@@ -11,6 +11,7 @@
 #include "node/core/shard_state.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
+#include "proto/base/planted.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/pieces.h"
 #include "proto/op/absence.h"
@@ -380,6 +381,8 @@ static duration resolve_delay(const struct shard *s, const struct lock *k,
 {
     uint32_t group = slot_hints_group(s, round_slot(k->keyspace));
 
+    if (PLANTED(LOCKS_LINGER))
+        return MS(usual_ms);
     return MS(shard_leader_age(s, group).ms < RESOLVE_AFTER_MS ? RESOLVE_SOON_MS
                                                                : usual_ms);
 }

@@ -5,6 +5,7 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 
 enum {
     TICK_MS = 100, /* between EVENT_DISKs */
@@ -119,7 +120,7 @@ bool fitness_others_write_faster(const struct shard *s, duration age)
         if (s->replicas[i]->raft &&
             has_faster_majority(s, s->replicas[i], limit_us))
             return true;
-    return s->map->level < FITNESS_LEVEL;
+    return s->map->level < FITNESS_LEVEL || PLANTED(DISK_NOT_COMPARED);
 }
 
 /* ---- reports ---- */
