@@ -9,6 +9,7 @@ from cluster import BUSY, Cluster, Failure, expect, program, wait_until
 from harness import test
 from http_client import API
 from resp import Resp
+from test_alarms import slow_syncs, wait_not_leading
 from test_releases import PASSWORD, USER, Released
 
 LOG_ALL = ("--slow-ms", "0", "--slow-keys")
@@ -85,6 +86,14 @@ def console_reports_failing_nodes():
     majority, and of the node that serves it."""
     with console_cluster() as c:
         browse("failures.mjs", c)
+
+
+@test(full=True)
+def console_says_why_a_node_leads_nothing():
+    """The card of a node with a slow disk gives the reason, also at 360 px."""
+    with console_cluster() as c, slow_syncs(c.nodes[3]) as strace:
+        wait_not_leading(c.nodes[3], strace, "slow_disk")
+        browse("slow_node.mjs", c)
 
 
 @test(full=True)

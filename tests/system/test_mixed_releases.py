@@ -8,6 +8,7 @@ from cluster import Cluster, Hammer, expect
 from harness import skip, test
 from redis_grammar import dump_payload
 from resp import Error, Resp
+from test_alarms import slow_syncs, wait_not_leading
 
 BUILD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases",
                      "build")
@@ -298,6 +299,24 @@ def a_cluster_of_the_third_release_is_upgraded_under_load():
         transfer_through_each(c, count)
         hammer.interrupt()
         hammer.verify()
+
+
+@test(full=True)
+def a_hung_disk_is_noticed_beside_the_third_release():
+    """Breaks if a node needs its peers' reports to give up its leaders, or if
+    the disk probe leaves something that the earlier release rejects."""
+    build_release(3)
+    with Cluster(groups=3, start=False) as c:
+        c.nodes[1].daemon = c.nodes[2].daemon = THIRD
+        c.start()
+        c.wait_homes()
+        node = c.nodes[3]
+        with slow_syncs(node, 600000) as strace:
+            wait_not_leading(node, strace, "disk_hung")
+        node.kill()
+        node.daemon = THIRD
+        node.start().wait_ready()
+        through_each(c, "back")
 
 
 @test(slow=True, plain="it makes its own users")
