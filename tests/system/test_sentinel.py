@@ -1,14 +1,20 @@
 """test_sentinel.py - the Sentinel port, at the level of the protocol."""
 import contextlib
+import os
+import subprocess
 
 from cluster import Cluster, expect, wait_until
 from harness import test
+from kubernetes import ROOT
 from namespaces import NetCluster
 from resp import Error, Resp
+from test_alarms import slow_syncs, wait_not_leading
 from test_mixed_releases import THIRD, build_release
 
 NAMES = [f"app{i}" for i in range(12)]
 LOOK_UP = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
+DISCOVERY = """auth client echo hello info ping psubscribe punsubscribe quit
+    reset role sentinel subscribe unsubscribe""".split()
 
 
 def connect(c, n, port="sentinel_port"):
@@ -162,7 +168,22 @@ def sentinel_discovery_needs_a_login_unless_it_is_open():
         wait_until(lambda: r.ask(*LOOK_UP, "a") == address, 30, "an answer")
         subscribe(c, 1)
         expect("WRONGPASS" in r.ask("AUTH", "app", "wrong"), "still checked")
-        expect("Sentinel port" in r.ask("GET", "k"), "no data")
+        data = connect(c, 1, "redis_port")
+        wait_until(lambda: data.ask("AUTH", "root", password) == "OK", 30,
+                   "a login")
+        commands = {name.decode() for name in data.ask("COMMAND", "LIST")}
+        expect("get" in commands, f"{commands}")
+        for name in commands:
+            if name.split("|")[0] not in DISCOVERY:
+                got = r.ask(*name.split("|"), "k")
+                expect("unknown command" in got, f"{name}: {got}")
+        for words in (("LIST",), ("KILL", "USER", "root"), ("UNBLOCK", 1)):
+            expect("Sentinel port" in r.ask("CLIENT", *words), f"{words}")
+        r.ask("PSUBSCRIBE", "*")
+        got = data.ask("CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT",
+                       r.ask("CLIENT", "ID"))
+        expect(isinstance(got, Error), "key names go to the Sentinel port")
+        expect(data.ask("PUBLISH", "news", "x") == 0, "messages go there")
         expect("NOAUTH" in connect(c, 1, "redis_port").ask("GET", "k"),
                "the Redis port still needs a login")
 
@@ -209,6 +230,33 @@ def a_cut_off_sentinel_sends_its_clients_away():
         expect(bystander.ask("PING") == "PONG", "other nodes keep clients")
         c.heal()
         agree(c, (1, 2, 3), on=(2, 3))
+
+
+@test(full=True)
+def sentinel_clients_leave_a_hung_disk():
+    """Breaks if a node that still answers keeps its names or its clients."""
+    with Cluster(groups=1, sentinel=True) as c:
+        named, r = established(c), subscribe(c, 1)
+        idle, bystander = (connect(c, n, "redis_port") for n in (1, 2))
+        with slow_syncs(c.nodes[1], 600000) as strace:
+            wait_not_leading(c.nodes[1], strace, "disk_hung")
+            wait_switch(c, r, NAMES[named.index(1)], 1)
+            agree(c, (1, 2, 3), on=(2, 3))
+            expect(idle.file.read() == b"", "disconnected")
+            expect(bystander.ask("SET", "k", "v") == "OK", "the others serve")
+
+
+@test
+def the_image_opens_the_sentinel_port_only_on_request():
+    """Breaks if containers that share a network collide after an upgrade."""
+    def settings(**given):
+        return subprocess.check_output(
+            [f"{ROOT}/deploy/container/entrypoint", "env"], text=True,
+            env={"PATH": os.defpath, "ADVERTISE_HOST": "db", **given})
+
+    expect("SENTINEL" not in settings(), settings())
+    got = settings(COATCHECKD_REDIS_SENTINEL_LISTEN="0.0.0.0:26379")
+    expect("COATCHECKD_ADVERTISE_REDIS_SENTINEL=db:26379\n" in got, got)
 
 
 @test(full=True, plain="it runs an earlier release")

@@ -192,7 +192,9 @@ bool sentinel_watcher_step(struct sentinel_watcher *w,
                    count_at_least(w, SENTINEL_AVOIDED) == w->n_peers ||
                    has_passed(w, w->quorum_since, SENTINEL_LISTEN_MS));
     next = next_state(w, in);
-    if (next != w->state)
+    /* Eviction waits while clients are known to have nowhere to go. */
+    if (next != w->state || (next == SENTINEL_DOWN && w->quorum_since.ms &&
+                             !count_at_least(w, SENTINEL_AVOIDED)))
         w->state_since = in->now;
     w->state = next;
     update_view(w, in);

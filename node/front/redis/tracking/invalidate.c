@@ -139,7 +139,7 @@ static void run_search(struct loop *l, struct post *p)
 
     x->to.loop = l;
     for (x->to.place = 0; x->to.place < redis_of(l)->n_clients; x->to.place++)
-        if (client_at(x->to))
+        if (client_at(x->to) && client_at(x->to)->port != REDIS_PORT_SENTINEL)
             break;
     if (x->to.place == redis_of(l)->n_clients) {
         x->to.loop = NULL;

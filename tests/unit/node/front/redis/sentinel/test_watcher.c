@@ -204,6 +204,21 @@ static void an_unfit_node_gives_up_its_names(void **state UNUSED)
     }
 }
 
+/* Broken: a stall of shared storage disconnects every client for nothing. */
+static void clients_stay_while_no_node_serves(void **state UNUSED)
+{
+    start(LEVEL_OF_SENTINEL);
+    members[0].hung = members[1].hung = members[2].hung = true;
+    run(10000);
+    members[2].hung = false;
+    run(SENTINEL_REPORT_MS);
+    members[1].hung = false;
+    run(5000);
+    assert_int_equal(members[0].evictions, 1);
+    assert_int_equal(members[1].evictions, 0);
+    assert_int_equal(members[2].evictions, 0);
+}
+
 /* Broken: after a quick rolling restart, names follow each hold that ends. */
 static void a_rolling_restart_leaves_names_settled(void **state UNUSED)
 {
@@ -251,6 +266,7 @@ int main(void)
         cmocka_unit_test(a_cut_off_sentinel_names_nobody),
         cmocka_unit_test(one_broken_link_moves_no_name),
         cmocka_unit_test(an_unfit_node_gives_up_its_names),
+        cmocka_unit_test(clients_stay_while_no_node_serves),
         cmocka_unit_test(a_rolling_restart_leaves_names_settled),
         cmocka_unit_test(nodes_without_the_port_count_as_reached),
         cmocka_unit_test(below_level_7_connections_decide),
