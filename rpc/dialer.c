@@ -31,6 +31,7 @@ struct dialer {
     struct lookup_found known; /* the name's last addresses */
     duration lookup_time;      /* of the latest try */
     struct lookup_found found; /* CONNECTING; from `next` on still to try */
+    union lookup_address tried; /* last, without its port */
     unsigned address_count;
     unsigned next;
     instant begun;         /* of the latest try */
@@ -275,6 +276,8 @@ static void try_next(struct dialer *d, const char *why)
     while (d->next < d->found.n) {
         union lookup_address *at =
             &d->found.at[(d->next++ + d->options.rotate) % d->found.n];
+        d->tried = *at;
+        lookup_set_port(&d->tried, 0);
         lookup_set_port(at, d->options.address.port);
         why = try_at(d, &at->any);
         if (!why)
@@ -316,16 +319,21 @@ static void use_known(struct dialer *d, const char *why)
         fail(d, why);
 }
 
+static bool has_address(const struct lookup_found *found,
+                        const union lookup_address *at)
+{
+    for (unsigned i = 0; i < found->n; i++)
+        if (!compare_addresses(at, &found->at[i]))
+            return true;
+    return false;
+}
+
 static bool has_new_address(const struct lookup_found *found,
                             const struct lookup_found *known)
 {
-    for (unsigned i = 0; i < found->n; i++) {
-        unsigned k = 0;
-        while (k < known->n && compare_addresses(&found->at[i], &known->at[k]))
-            k++;
-        if (k == known->n)
+    for (unsigned i = 0; i < found->n; i++)
+        if (!has_address(known, &found->at[i]))
             return true;
-    }
     return false;
 }
 
@@ -333,13 +341,19 @@ static void on_found(const struct lookup_found *found, void *user)
 {
     struct dialer *d = user;
     bool moved = has_new_address(found, &d->known);
+    bool stale = found->n && !has_address(found, &d->tried);
 
     d->lookup = NULL;
     if (found->n || lookup_is_denial(found))
         d->known = *found;
     if (d->state == DIALER_RESOLVING) {
         use_known(d, found->why);
-    } else if (d->state == DIALER_CONNECTING && moved) {
+    } else if (d->state == DIALER_UP && stale) {
+        /* Another host may have that address now. The next try needs no lookup,
+         * so a name whose answers keep changing causes no loop. */
+        d->found = *found;
+        conn_close(d->conn, STATUS_CONNECTION, "its name has a new address");
+    } else if (d->state == DIALER_CONNECTING && (moved || stale)) {
         struct stream *outdated = end_try(d);
         outdated->ops->close(outdated);
         forget_found(d);

@@ -9,7 +9,8 @@
  * try is used once it is there.
  *
  * If the name's previous addresses are known, a try waits only 50 ms for the
- * lookup and then uses them. It starts over if the lookup finds other ones.
+ * lookup and then uses them. It starts over if the lookup finds other ones, and
+ * closes its connection if the name no longer has that address.
  *
  *   STOPPED --> WAITING --> RESOLVING --> CONNECTING --> UP
  *                  ^            |              |          |

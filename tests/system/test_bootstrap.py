@@ -3,9 +3,10 @@ import json
 import os
 import shutil
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Cluster, authority_of, expect, wait_until
+from cluster import Cluster, Skipped, authority_of, expect, wait_until
 from harness import test
 
 PASSWORD = "the first password"
@@ -146,6 +147,25 @@ def a_single_founder_finds_itself_under_another_spelling():
         c.run(2, 1)
         c.wait_members(1, 2)
         c.set("key", b"value")
+
+
+@test(full=True, plain="the leak checker does not work under strace")
+def founders_listen_longer_when_lookups_are_slow():
+    """Breaks if they form a cluster before a survivor could have found them.
+    The bound is a minimum, so a busy machine cannot break it."""
+    lookup, listen = 3, 3  # seconds
+    strace = ["strace", "-Dfqq", "-o", os.devnull, "-P", "/etc/hosts",
+              "-e", f"inject=openat:delay_exit={lookup}s"]
+    if not shutil.which("strace") or subprocess.call([*strace, "true"]):
+        raise Skipped("strace is missing or cannot attach")
+    with Declared(1, founders=1) as c:
+        node, began = c.nodes[1], time.monotonic()
+        node.prefix = [*node.prefix, *strace]
+        node.extra += ["--founders", f"localhost:{node.port}"]
+        c.run(1)
+        c.wait_members(1)
+        took = time.monotonic() - began
+        expect(took >= lookup + listen + 2 * lookup, f"formed in {took:.1f} s")
 
 
 @test(full=True)

@@ -363,8 +363,15 @@ static void a_name_that_takes_longer_than_a_try_is_used(void **state)
     wire_close(&w);
 }
 
-static void a_redial_does_not_wait_for_the_name(void **state)
+static void on_found(const struct lookup_found *found, void *user)
 {
+    *(bool *)user = found->n > 0;
+}
+
+static void a_redial_checks_its_address_afterwards(void **state)
+{
+    const char *why = NULL;
+    bool found = false;
     struct wire w;
 
     (void)state;
@@ -375,8 +382,21 @@ static void a_redial_does_not_wait_for_the_name(void **state)
     resolver_hold();
     hang_up(&w);
     until_up(&w, 2);
-    wire_close(&w);
+    /* Shares the dialer's lookup, which confirms the address. */
+    assert_non_null(lookup_new(&w.loop, "late-redial", on_found, &found, &why));
     resolver_let_go();
+    WIRE_UNTIL(&w, found);
+    uv_run(&w.loop, UV_RUN_NOWAIT);
+    assert_non_null(dialer_conn(w.d));
+    assert_int_equal(w.downs, 1);
+    resolver_hold();
+    hang_up(&w);
+    until_up(&w, 3);
+    resolver_late = "127.0.0.2"; /* another host has the old address */
+    resolver_let_go();
+    WIRE_UNTIL(&w, w.downs == 3);
+    wire_close(&w);
+    resolver_late = "127.0.0.1";
 }
 
 static void a_late_answer_replaces_the_known_address(void **state)
@@ -662,7 +682,7 @@ int main(void)
         cmocka_unit_test(a_name_that_is_none_fails_and_is_tried_again),
         cmocka_unit_test(freeing_during_a_lookup_is_clean),
         cmocka_unit_test(a_name_that_takes_longer_than_a_try_is_used),
-        cmocka_unit_test(a_redial_does_not_wait_for_the_name),
+        cmocka_unit_test(a_redial_checks_its_address_afterwards),
         cmocka_unit_test(a_late_answer_replaces_the_known_address),
         cmocka_unit_test(a_deleted_name_is_forgotten),
         cmocka_unit_test(stop_and_start_keep_their_order),
