@@ -231,6 +231,20 @@ def a_slow_disk_loses_its_leaders_and_a_hung_one_its_probes():
         c.wait_homes()
 
 
+@test(full=True)
+def status_does_not_wait_for_a_node_that_is_reported_down():
+    """Breaks if a paused node costs the whole timeout."""
+    with Cluster(nodes=3, groups=1) as c:
+        c.nodes[3].pause()
+        wait_until(lambda: metric(c.nodes[1], "coatcheck_alarm",
+                                  alarm="node_down"), 60, "node_down")
+        began = time.monotonic()
+        done = c.cli("status", "--timeout", "40000", endpoint=1)
+        expect(time.monotonic() - began < 40, "it waited for the timeout")
+        expect(done.code == 0 and "node 3: " in done.text, done.text)
+        c.nodes[3].resume()
+
+
 @test
 def an_alarm_tells_of_a_clock_that_has_jumped():
     """Breaks if keys expire early and nobody is told."""

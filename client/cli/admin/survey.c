@@ -12,6 +12,7 @@
 enum {
     LEADERS_BYTES_MAX = 64 * 1024,
     GRACE_PARTS = 10, /* of the timeout: for newer maps, once there is one */
+    STATUS_GRACE_MIN_MS = 1000,
 };
 
 /* ---- the map ---- */
@@ -325,8 +326,32 @@ bool survey_await_callers(uint64_t uptime_ms)
     return uptime_ms < CALLED_MS;
 }
 
-void survey_nodes(struct cli *cli, struct survey *s)
+bool survey_has_alarm(const struct survey_node *n, enum alarm alarm)
 {
+    const struct node_health *h = &n->status.health;
+
+    for (unsigned i = 0; n->answered && i < h->n_alarms; i++)
+        if (slice_equal(h->alarms[i].name, slice_str(alarm_kinds[alarm].name)))
+            return true;
+    return false;
+}
+
+static bool reports_node_down(const struct ask *a)
+{
+    struct survey s = {0};
+    struct survey_node n = {0};
+    bool down;
+
+    arena_init(&s.arena, NULL, 0, SIZE_MAX);
+    survey_read(&s, &n, buf_slice(&a->reply));
+    down = survey_has_alarm(&n, ALARM_NODE_DOWN);
+    survey_release(&s);
+    return down;
+}
+
+static void ask_nodes(struct cli *cli, struct survey *s, ask_suffices *suffices)
+{
+    uint64_t grace = cli->timeout / GRACE_PARTS;
     struct ask *asks = xcalloc(s->n_nodes, sizeof *asks);
     struct buf question = {0};
 
@@ -336,7 +361,8 @@ void survey_nodes(struct cli *cli, struct survey *s)
         asks[i] = survey_ask(s, &s->nodes[i], MESSAGE_STATUS);
         asks[i].payload = buf_slice(&question);
     }
-    ask_all(asks, s->n_nodes, MS(cli->timeout));
+    ask_any(asks, s->n_nodes, MS(cli->timeout), suffices,
+            MS(MAX_OF(grace, (uint64_t)STATUS_GRACE_MIN_MS)));
     for (unsigned i = 0; i < s->n_nodes; i++)
         read_node(s, &s->nodes[i], &asks[i]);
     for (unsigned i = 0; i < s->n_nodes && !cli->denied; i++) {
@@ -349,4 +375,14 @@ void survey_nodes(struct cli *cli, struct survey *s)
     ask_release(asks, s->n_nodes);
     buf_release(&question);
     free(asks);
+}
+
+void survey_nodes(struct cli *cli, struct survey *s)
+{
+    ask_nodes(cli, s, NULL);
+}
+
+void survey_nodes_promptly(struct cli *cli, struct survey *s)
+{
+    ask_nodes(cli, s, reports_node_down);
 }

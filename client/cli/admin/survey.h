@@ -8,6 +8,7 @@
 #include "client/cli/admin/ask.h"
 #include "client/cli/cli.h"
 #include "client/view/survey.h"
+#include "proto/alarm.h"
 
 /* 0, or the exit code when no endpoint answered; the error has been printed.
  * Endpoints of different clusters are an error, too.
@@ -27,6 +28,10 @@ MUST_CHECK int survey_endpoints(struct cli *cli, struct survey *s);
 /* After one of them: ask every node. If that is denied it is said, once, and
  * cli->denied is set. */
 void survey_nodes(struct cli *cli, struct survey *s);
+/* The same, for display only: once a node reports that another is down, the
+ * rest have a tenth of the timeout, but at least a second. */
+void survey_nodes_promptly(struct cli *cli, struct survey *s);
+bool survey_has_alarm(const struct survey_node *n, enum alarm alarm);
 /* Append the addresses of up to `max` nodes, separated by commas. */
 void survey_addresses(const struct survey *s, unsigned max, struct buf *out);
 /* A question to this node, with an endpoint to fall back to. Borrows `s`. */

@@ -110,7 +110,7 @@ int group_list(struct cli *cli, const struct group_args *a)
     if (!code && !s.map)
         code = cli_fail(cli, "group list", COAT_NOT_INITIALISED, "");
     if (!code) {
-        survey_nodes(cli, &s);
+        survey_nodes_promptly(cli, &s);
         if (cli->output == OUTPUT_JSON)
             print_json(cli, &s);
         else

@@ -99,7 +99,7 @@ int node_list(struct cli *cli)
     if (!code && !s.map)
         code = cli_fail(cli, "node list", COAT_NOT_INITIALISED, "");
     if (!code) {
-        survey_nodes(cli, &s);
+        survey_nodes_promptly(cli, &s);
         if (cli->output == OUTPUT_JSON)
             print_json(cli, &s);
         else

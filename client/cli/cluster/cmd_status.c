@@ -249,13 +249,9 @@ static void print_troubles(struct cli *cli, const struct survey *s)
 
 static bool has_alarm(const struct survey *s, enum alarm alarm)
 {
-    for (unsigned i = 0; i < s->n_nodes; i++) {
-        const struct node_health *h = &s->nodes[i].status.health;
-        for (unsigned k = 0; s->nodes[i].answered && k < h->n_alarms; k++)
-            if (slice_equal(h->alarms[k].name,
-                            slice_str(alarm_kinds[alarm].name)))
-                return true;
-    }
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        if (survey_has_alarm(&s->nodes[i], alarm))
+            return true;
     return false;
 }
 
@@ -318,7 +314,7 @@ int cmd_status(struct cli *cli, int argc, char **argv)
         survey_release(&s);
         return code;
     }
-    survey_nodes(cli, &s);
+    survey_nodes_promptly(cli, &s);
     for (unsigned i = 0; !s.map && i < s.n_nodes; i++)
         if (s.nodes[i].answered && /* before it advises `cluster init` */
             survey_await_callers(s.nodes[i].status.uptime_ms))
