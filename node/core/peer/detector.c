@@ -102,17 +102,28 @@ static duration near_miss(const struct shard *s)
     return MS(base_threshold(s).ms * 5 / 6);
 }
 
+/* False for a node that has only just connected, and may still be starting. */
+static bool was_heard_steadily(const struct shard *s, uint32_t node)
+{
+    for (unsigned i = 0; node != s->o.node && i < s->n_peers; i++) {
+        const struct peer *p = &s->peers[i];
+        if (p->node == node && p->up[CHANNEL_CONTROL] && !p->liveness.grace.ms)
+            return true;
+    }
+    return false;
+}
+
 /* After two election timeouts its groups would have elected anyway: suspecting
  * it was no mistake. */
 static void node_resumes(struct shard *s, uint32_t node)
 {
-    uint64_t ms = node_silence(s, node).ms;
+    uint64_t ms = was_heard_steadily(s, node) ? node_silence(s, node).ms : 0;
     bool erratic = ms >= near_miss(s).ms && ms < 2 * s->o.election.ms;
     uint64_t until = s->now.ms + (ms < base_threshold(s).ms
                                       ? DETECTOR_NEAR_MISS_MS
                                       : DETECTOR_ERRATIC_MS);
 
-    if (ms >= near_miss(s).ms && node != s->o.node)
+    if (ms >= near_miss(s).ms)
         expect_stalls(s);
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct liveness *l = &s->peers[i].liveness;
@@ -143,6 +154,7 @@ void detector_on_link(struct shard *s, uint32_t node)
         if (s->peers[i].node == node)
             s->peers[i].liveness = (struct liveness){
                 .heard = s->now, .grace = MS(GOSSIP_EVERY_MS)};
+    shard_wake_by(&s->detector.due, s->now);
     s->detector.changed = true;
 }
 

@@ -156,6 +156,22 @@ static void one_stall_announces_more(void **state UNUSED)
     end();
 }
 
+static void a_slow_start_is_no_stall(void **state UNUSED)
+{
+    start(500);
+    partner->up[CHANNEL_CONTROL] = their_main->up[CHANNEL_CONTROL] = false;
+    detector_on_link(s, OTHER_NODE);
+    run(2000, OUR_MAIN);
+    detector_heard(s, partner); /* the bulk connection is first */
+    partner->up[CHANNEL_CONTROL] = their_main->up[CHANNEL_CONTROL] = true;
+    detector_on_link(s, OTHER_NODE);
+    run(800, OUR_MAIN);
+    calm(100);
+    assert_false(detector_expects_stalls(s));
+    must_suspect_after(300);
+    end();
+}
+
 static void a_peer_without_pulses_is_probed_if_watched(void **state UNUSED)
 {
     start(500);
@@ -182,6 +198,7 @@ int main(void)
         cmocka_unit_test(a_false_suspicion_doubles_the_threshold),
         cmocka_unit_test(a_near_miss_doubles_it_briefly),
         cmocka_unit_test(one_stall_announces_more),
+        cmocka_unit_test(a_slow_start_is_no_stall),
         cmocka_unit_test(a_peer_without_pulses_is_probed_if_watched),
     };
 
