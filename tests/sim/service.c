@@ -7,8 +7,9 @@
 
 #include "node/core/control/planner.h"
 #include "node/core/peer/lease.h"
-#include "tests/sim/net/routing.h"
 #include "node/core/peer/route/router.h"
+#include "proto/op/round.h"
+#include "tests/sim/net/routing.h"
 #include "tests/sim/outage.h"
 #include "tests/sim/steward.h"
 
@@ -140,6 +141,16 @@ static bool groups_rest(struct trial *t, void *arg UNUSED)
     return true;
 }
 
+static bool round_has_locks(struct trial *t, void *arg UNUSED)
+{
+    for (uint32_t g = 1; g <= t->c.o.groups; g++) {
+        struct sim_node *n = trial_leader(t, g);
+        if (n && locks_meet(&trial_replica(n, g)->machine.locks, NULL))
+            return true;
+    }
+    return false;
+}
+
 /* Grows with every election and transfer. */
 static uint64_t sum_of_terms(struct trial *t)
 {
@@ -179,13 +190,16 @@ static void settle(struct trial *t)
              !leaders_are_preferred(t, NULL));
 }
 
-/* It strikes the leader of a data group, or a link of that leader. */
+/* It strikes the leader of a data group, or a link of that leader. With
+ * transactions, that is mostly their coordinator. */
 static struct outage choose_outage(struct trial *t,
                                    const struct service_row *row)
 {
     struct cluster *c = &t->c;
-    struct sim_node *leader =
-        trial_elect(t, 1 + (uint32_t)cluster_random(c, c->o.groups - 1));
+    uint32_t group = c->o.across && cluster_random(c, 1)
+                         ? steward_map(c)->owner[round_slot(0)]
+                         : 1 + (uint32_t)cluster_random(c, c->o.groups - 1);
+    struct sim_node *leader = trial_elect(t, group);
     uint64_t other = leader->place + 1 + cluster_random(c, c->o.nodes - 2);
     struct outage o = {.kind = row->kind, .node = leader,
                        .peer = &c->nodes[other % c->o.nodes]};
@@ -241,9 +255,9 @@ static void run_outage(struct trial *t, const struct course *x, struct outage o)
             must_lead_nothing(t, o.node);
         cluster_run(c, MIN_OF(c->now + 100, o.until - 1));
     }
+    rows_none_waits(&t->rows, w->phase[PHASE_ADAPTED].bound_ms);
     if (network_tunnels(c) != (row->scope == ONE_LINK ? 2 : 0))
         cluster_fail(c, "there are %u tunnels", network_tunnels(c));
-    rows_none_waits(&t->rows, w->phase[PHASE_ADAPTED].bound_ms);
     if (row->scope == ALL_NODES && o.delay_ms) {
         trial_run(t, o.delay_ms); /* the last slow syncs and frames end */
         return; /* too few requests to be sure of every kind */
@@ -284,6 +298,9 @@ void service_run(struct trial *t, const struct course *x)
     if (x->quiesced) {
         w->resumed = c->now;
         rows_run(&t->rows);
+    } else if (x->o.across) {
+        trial_wait(t, SETTLED_MS, round_has_locks, NULL, "a transaction");
+        trial_run(t, cluster_random(c, 8)); /* before or after its decision */
     }
     run_outage(t, x, o);
 
