@@ -23,12 +23,16 @@ enum {
 
 enum route_state { ROUTE_DOWN, ROUTE_DIRECT, ROUTE_TUNNELED };
 
+/* What the searches have shown since a connection fell silent. */
+enum evidence { EVIDENCE_NONE, EVIDENCE_ALIVE, EVIDENCE_STILL_SILENT };
+
 struct route {
     uint32_t node;
     enum route_state state;
     instant heard;     /* while it is down: since when */
     instant steady_at, keepalive_at, search_at, open_at;
     unsigned searches; /* without success */
+    enum evidence evidence;
     bool was_direct;   /* since the last tunnel */
     unsigned relapses;
     instant forgiven_at;
@@ -175,6 +179,7 @@ void router_up(struct router *r, uint32_t node, bool tunneled, instant now)
     to->was_direct = !tunneled;
     to->state = tunneled ? ROUTE_TUNNELED : ROUTE_DIRECT;
     to->heard = to->failed = now;
+    to->evidence = EVIDENCE_NONE;
     to->works_for = MS(0);
     resume(r, to, now);
 }
@@ -199,6 +204,7 @@ void router_heard(struct router *r, uint32_t node, instant now)
         resume(r, to, now);
     to->heard = now;
     to->searches = 0;
+    to->evidence = EVIDENCE_NONE;
 }
 
 void router_sent(struct router *r, uint32_t node, instant now)
@@ -297,6 +303,8 @@ static void search(struct router *r, struct route *to, instant now)
     to->search_at =
         instant_add(now, MS(SEARCH_MS << MIN_OF(to->searches / 8, 4u)));
     to->searches++;
+    if (to->evidence == EVIDENCE_ALIVE)
+        to->evidence = EVIDENCE_STILL_SILENT;
     spread(r, &m, SEARCH_FANOUT, now);
 }
 
@@ -341,6 +349,23 @@ static void forward(struct router *r, const struct routed *m, instant now)
     }
 }
 
+/* After a stall of either end, FOUND can overtake the news that the connection
+ * works. So an open connection is replaced only if it stays silent until the
+ * next search. */
+static bool confirm_broken(struct route *to, instant now)
+{
+    if (!is_broken(to, now))
+        return false;
+    if (to->state == ROUTE_DOWN)
+        return true;
+    if (to->evidence == EVIDENCE_NONE) {
+        to->evidence = EVIDENCE_ALIVE;
+        to->searches = MIN_OF(to->searches, (unsigned)SHORT_SEARCHES);
+        to->search_at = instant_add(now, MS(ROUTER_CONFIRM_MS));
+    }
+    return to->evidence == EVIDENCE_STILL_SILENT;
+}
+
 /* An INVITE is followed even if the link seems to work: it may be broken in one
  * direction only. */
 static void on_path(struct router *r, struct route *to, const struct routed *m,
@@ -348,7 +373,7 @@ static void on_path(struct router *r, struct route *to, const struct routed *m,
 {
     const struct router_path path = router_path_reverse(&m->path);
 
-    if (m->kind == ROUTED_FOUND ? !is_broken(to, now) : r->self < to->node)
+    if (m->kind == ROUTED_FOUND ? !confirm_broken(to, now) : r->self < to->node)
         return;
     if (r->self < to->node) {
         answer(r, m, ROUTED_INVITE);

@@ -24,6 +24,7 @@ enum {
     ROUTER_PATH_MAX = 6,     /* nodes, including both ends */
     ROUTER_DOWN_MS = 600,    /* outlasts the pause between two dials */
     ROUTER_SILENT_MS = 1200,
+    ROUTER_CONFIRM_MS = 300, /* more silence, once the peer is known to run */
     ROUTER_RETURN_MS = 4000, /* after the first failure */
 };
 

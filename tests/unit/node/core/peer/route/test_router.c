@@ -127,11 +127,27 @@ static void a_link_that_is_silent_either_way_is_bypassed(void **state UNUSED)
         start(3, ROUTER_LEVEL);
         nodes[1].cut[3] = ways & 1;
         nodes[3].cut[1] = ways & 2;
-        run(ROUTER_SILENT_MS);
+        run(ROUTER_SILENT_MS + ROUTER_CONFIRM_MS);
         assert_int_equal(nodes[1].tunnel[3].nodes[1], 2);
         run(60000);
         assert_int_equal(opened, 1);
     }
+}
+
+/* Would break: a stall would cost a working connection and its messages. */
+static void a_link_that_is_heard_just_after_a_search_stays(void **state UNUSED)
+{
+    start(5, ROUTER_LEVEL);
+    for (unsigned i = 0; i < 4; i++) {
+        uint32_t from = i % 2 ? 1 : 3, to = 4 - from;
+        nodes[from].cut[to] = true;
+        for (searches = 0; !searches;)
+            run(100);
+        nodes[from].cut[to] = false;
+        router_heard(nodes[to].router, from, now);
+        run(3000);
+    }
+    assert_int_equal(opened, 0);
 }
 
 /* Would break: every reset connection would become a tunnel. */
@@ -203,7 +219,7 @@ static void a_silent_relay_is_replaced(void **state UNUSED)
     relay = nodes[1].tunnel[3].nodes[1];
     for (uint32_t i = 1; i <= n_nodes; i++)
         cut(relay, i, true);
-    run(ROUTER_SILENT_MS);
+    run(ROUTER_SILENT_MS + ROUTER_CONFIRM_MS);
     assert_int_equal(opened, 2);
     assert_int_not_equal(nodes[1].tunnel[3].nodes[1], relay);
 }
@@ -277,6 +293,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_link_that_is_silent_either_way_is_bypassed),
+        cmocka_unit_test(a_link_that_is_heard_just_after_a_search_stays),
         cmocka_unit_test(a_closed_link_is_left_time_for_a_dial),
         cmocka_unit_test(a_node_that_was_away_gets_no_tunnel),
         cmocka_unit_test(a_flapping_link_is_avoided_for_longer),
