@@ -544,12 +544,12 @@ static void on_link(struct shard *s, const struct event *e, struct effects *fx)
         requests_publish_self(s, fx);
         return;
     }
-    if (e->type != EVENT_PEER_TRIED && e->peer.channel == CHANNEL_CONTROL)
-        detector_on_link(s, e->peer.node);
     if (e->type == EVENT_PEER_UP)
         on_peer_up(s, e);
     else if (e->type == EVENT_PEER_DOWN)
         on_peer_down(s, e, fx);
+    if (e->type != EVENT_PEER_TRIED && e->peer.channel == CHANNEL_CONTROL)
+        detector_on_link(s, e->peer.node);
     rejoin_review(s);
 }
 

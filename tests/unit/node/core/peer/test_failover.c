@@ -83,6 +83,19 @@ static void a_silent_leader_is_replaced_before_the_timeout(void **state UNUSED)
         must_replace(start(seed, 0, 0), false, SILENCE_MS);
 }
 
+static void a_restarted_node_takes_nobody_for_stalled(void **state UNUSED)
+{
+    struct sim_node *n = trial_other(&t, start(3, 0, 1));
+
+    for (unsigned i = 0; i < 8; i++) {
+        start_crash(&t.c, n);
+        start_node(&t.c, n);
+        trial_run(&t, 1000);
+        assert_false(detector_expects_stalls(n->loops[0].shard));
+    }
+    end();
+}
+
 /* The last pulse, then round trips for pre-vote, vote and barrier. */
 static void distant_candidates_do_not_collide(void **state UNUSED)
 {
@@ -207,6 +220,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_crashed_leader_is_replaced_at_once),
         cmocka_unit_test(a_silent_leader_is_replaced_before_the_timeout),
+        cmocka_unit_test(a_restarted_node_takes_nobody_for_stalled),
         cmocka_unit_test(distant_candidates_do_not_collide),
         cmocka_unit_test(a_short_log_of_any_rank_delays_nothing),
         cmocka_unit_test(one_broken_connection_deposes_nobody),
