@@ -181,6 +181,8 @@ static const char *why_unready(const struct shard *s, const struct replica *r)
         return by_role[VITAL_CANDIDATE];
     if (recover_waits(s, r))
         return "is being recovered";
+    if (fitness_store_stalls(s, r, MS(FITNESS_HUNG_MS)))
+        return "cannot write to its store";
     return own_lag(r) > VITALS_LAG_ENTRIES ? "is behind its leader" : NULL;
 }
 

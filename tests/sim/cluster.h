@@ -127,6 +127,7 @@ struct sim_replica {
     struct install *install;
     struct checkpoint *checkpoints;
     bool flushing, restart_wanted, reopen_wanted;
+    bool store_hangs;  /* every write is STALLED */
     bool unwritable;   /* until its store is opened anew, */
     unsigned failures; /* ... for this time in this process */
     bool applying, fetching; /* asked for and not answered */

@@ -512,6 +512,8 @@ enum status write_status(struct cluster *c, struct sim_replica *r)
     enum { FAILURES_MAX = 4 }; /* after more a replica may stay out */
     bool stalls = cluster_odds(c, STREAM_STORE, c->stall);
 
+    if (r->store_hangs)
+        return STATUS_STALLED;
     if (stalls && c->o.writes_fail && r->failures < FAILURES_MAX &&
         cluster_odds(c, STREAM_STORE, 50)) {
         r->unwritable = true;

@@ -118,12 +118,14 @@ void leader_transfer_on_disk(struct shard *s, duration write_age,
     if (!late && was_late)
         log_info("disk_recovered", "group=%s", "all");
     s->jobs->write_age = write_age;
-    if (!late) {
+    if (!late && s->disk_hangs) {
         s->disk_hangs = false;
-    } else if (!s->disk_hangs && !was_paused &&
+        fitness_report(s);
+    } else if (late && !s->disk_hangs && !was_paused &&
                fitness_others_write_faster(s, write_age)) {
         give_up_all(s, fx);
         s->disk_hangs = true;
+        fitness_report(s);
     }
 }
 

@@ -1,13 +1,14 @@
 /* failover.c - see failover.h. */
 #include "node/core/peer/failover.h"
 
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/peer/lease.h"
 #include "node/core/shard_state.h"
 #include "proto/base/planted.h"
 
 static bool has_failed(const struct shard *s, const struct peer *p)
 {
-    return !p->up[CHANNEL_CONTROL] ||
+    return !p->up[CHANNEL_CONTROL] || fitness_has_resigned(s, p->node) ||
            (detector_suspects_node(s, p->node) && !detector_is_erratic(s, p) &&
             !detector_expects_stalls(s));
 }

@@ -2,7 +2,9 @@
  *
  * The evidence is a closed control connection, or a node that is silent as a
  * whole. Raft's election timers deal with a single stalled loop, an erratic
- * node, and silence while stalls are expected. Lease promises always hold. */
+ * node, and silence while stalls are expected. Lease promises always hold.
+ *
+ * A node whose log hangs reports that itself (fitness.h). */
 #ifndef NODE_CORE_PEER_FAILOVER_H
 #define NODE_CORE_PEER_FAILOVER_H
 

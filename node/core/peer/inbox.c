@@ -8,6 +8,7 @@
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/move/mover.h"
+#include "node/core/peer/failover.h"
 #include "node/core/peer/lease.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
@@ -76,6 +77,17 @@ static bool on_map_data(struct shard *s, struct peer *p, struct slice body,
         return true;
     }
     map_free(map);
+    return true;
+}
+
+static bool on_fitness(struct shard *s, const struct peer *p, struct slice body)
+{
+    bool had_resigned = fitness_has_resigned(s, p->node);
+
+    if (!fitness_on_report(s, p, body))
+        return false;
+    if (fitness_has_resigned(s, p->node) != had_resigned)
+        failover_review(s);
     return true;
 }
 
@@ -159,7 +171,7 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
     case ITEM_PROGRESS:
         return progress_on_report(s, body);
     case ITEM_FITNESS:
-        return fitness_on_report(s, p, body);
+        return on_fitness(s, p, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

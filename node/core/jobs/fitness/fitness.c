@@ -11,6 +11,7 @@ enum {
     TICK_MS = 100, /* between EVENT_DISKs */
     SAMPLE_MS = 1000,
     FRESH_MS = 2000,
+    STORE_STALL_MS = 500,
     /* On a crowded machine, work takes this many times its CPU time. */
     CPU_STRETCH = 4,
 };
@@ -18,11 +19,12 @@ enum {
 struct node_report {
     uint32_t node;
     enum fitness fitness;
-    bool has_reference;
+    bool resigned, has_reference;
     struct slow_figures reference;
     uint32_t disk_wait_us;
     uint64_t sent_ms; /* by its clock */
     instant received;
+    instant store_stalls_until;
     uint64_t connection; /* after a new one, its clock may be another */
     uint32_t trip_us[2]; /* the last round trips; 0: none */
     uint32_t best_trip_us;
@@ -90,11 +92,29 @@ enum fitness fitness_of(const struct shard *s, uint32_t node)
 
     if (node != s->o.node || s->o.shard) {
         const struct node_report *r = report_of(s, node);
+        if (r && r->fitness == FITNESS_GOOD &&
+            !instant_reached(s->now, r->store_stalls_until))
+            return FITNESS_SLOW;
         return r ? r->fitness : FITNESS_GOOD;
     }
     if (stalled_ms >= FITNESS_HUNG_MS && stalled_ms >= 2 * s->o.election.ms)
         return FITNESS_HUNG;
     return fitness_verdict(s) || s->disk_hangs ? FITNESS_SLOW : FITNESS_GOOD;
+}
+
+bool fitness_store_stalls(const struct shard *s, const struct replica *r,
+                          duration at_least)
+{
+    return r->apply.state != APPLY_IDLE && !s->nearly_full &&
+           instant_reached(s->now, r->apply.stalled_at) &&
+           instant_since(s->now, r->apply.stalled_at).ms >= at_least.ms;
+}
+
+bool fitness_has_resigned(const struct shard *s, uint32_t node)
+{
+    const struct node_report *r = report_of(s, node);
+
+    return is_fresh(s, r) && r->resigned;
 }
 
 static bool has_faster_majority(const struct shard *s, const struct replica *r,
@@ -134,15 +154,34 @@ static void forget_removed(struct shard *s)
             f->reports[i] = f->reports[--f->n_reports];
 }
 
+/* Its log is up to date, so the leader would otherwise hand over to it. */
+static void report_stalled_stores(struct shard *s)
+{
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct replica *r = s->replicas[i];
+        struct peer *p;
+        if (r->role != GROUP_FOLLOWER || !r->leader ||
+            !fitness_store_stalls(s, r, MS(STORE_STALL_MS)))
+            continue;
+        p = peers_with(s, shard_node_of(s, r->group, r->leader), r->group);
+        if (p && p->level >= FITNESS_LEVEL)
+            peers_tell(p, ITEM_FITNESS, slice_str(""));
+    }
+}
+
 void fitness_report(struct shard *s)
 {
     const struct fitness_state *f = s->jobs->fitness;
     struct slow_figures reference;
     struct buf body = {0};
 
-    if (s->o.shard || s->map->level < FITNESS_LEVEL)
+    if (s->map->level < FITNESS_LEVEL)
+        return;
+    report_stalled_stores(s);
+    if (s->o.shard)
         return;
     buf_u8(&body, (uint8_t)fitness_of(s, s->o.node));
+    buf_u8(&body, s->disk_hangs);
     buf_u8(&body, slowness_reference(&f->slowness, &reference));
     buf_u32(&body, MAX_OF(f->current.disk_wait_us, f->previous.disk_wait_us));
     for (unsigned i = 0; i < SLOW_SIGNALS; i++)
@@ -178,10 +217,16 @@ bool fitness_on_report(struct shard *s, const struct peer *p, struct slice body)
     struct reader in = reader_of(body);
     uint64_t echo;
 
+    if (!body.size) {
+        if (known)
+            known->store_stalls_until = instant_add(s->now, MS(FRESH_MS));
+        return true;
+    }
     r.node = p->node;
     r.received = s->now;
     r.connection = p->number[CHANNEL_CONTROL];
     r.fitness = reader_u8(&in);
+    r.resigned = reader_u8(&in);
     r.has_reference = reader_u8(&in);
     r.disk_wait_us = reader_u32(&in);
     for (unsigned i = 0; i < SLOW_SIGNALS; i++)

@@ -5,10 +5,13 @@
  * 7 it reports to all shards twice a second, and on every tick while its disk
  * is late. Safety does not depend on any of this.
  *
- * FITNESS: u8 enum fitness | u8 has a reference | u32 longest recent disk wait
- * us | SLOW_SIGNALS x u32 reference us | u64 send time ms | u64 echo: the send
- * time of the receiving node's last report plus the time since its receipt, or
- * 0. */
+ * FITNESS: u8 enum fitness | u8 has resigned | u8 has a reference | u32 longest
+ * recent disk wait us | SLOW_SIGNALS x u32 reference us | u64 send time ms |
+ * u64 echo: the send time of the receiving node's last report plus the time
+ * since its receipt, or 0.
+ *
+ * Any shard sends an empty FITNESS to the leader of a replica whose store
+ * rejects writes. The receiving shard then treats that node as slow. */
 #ifndef NODE_CORE_JOBS_FITNESS_FITNESS_H
 #define NODE_CORE_JOBS_FITNESS_FITNESS_H
 
@@ -16,6 +19,7 @@
 
 struct fitness_state;
 struct peer;
+struct replica;
 struct shard;
 struct slowness;
 
@@ -34,7 +38,7 @@ enum {
 struct fitness_state *fitness_new(void);
 
 void fitness_on_disk(struct shard *s, const struct event *e);
-/* Twice a second. */
+/* Twice a second, and when s->disk_hangs changes. */
 void fitness_report(struct shard *s);
 /* ITEM_FITNESS. False: it is malformed. */
 bool fitness_on_report(struct shard *s, const struct peer *p,
@@ -42,6 +46,11 @@ bool fitness_on_report(struct shard *s, const struct peer *p,
 
 /* Of any node, on any shard. A silent node keeps its last reported fitness. */
 enum fitness fitness_of(const struct shard *s, uint32_t node);
+/* Has the store rejected a write for so long, although the disk has space? */
+bool fitness_store_stalls(const struct shard *s, const struct replica *r,
+                          duration at_least);
+/* Has another node stopped its heartbeats because its log is late? */
+bool fitness_has_resigned(const struct shard *s, uint32_t node);
 /* On the first shard: the verdict on this node, or NULL if none is in force. */
 const struct slowness *fitness_verdict(const struct shard *s);
 

@@ -172,6 +172,54 @@ static void a_write_that_aged_in_a_pause_moves_nothing(void **state UNUSED)
     trial_release(&t);
 }
 
+static void a_hung_leader_costs_one_election_timeout(void **state UNUSED)
+{
+    for (unsigned loops = 1; loops <= 3; loops++) {
+        uint64_t began;
+        settle(loops, 0);
+        assert_ptr_equal(trial_leader(&t, 1), first);
+        began = t.c.now;
+        first->slow_disk_until = began + 15000;
+        t.clients.deadline_ms = 5000;
+        trial_answer(&t, &t.c.nodes[1], OP_SET, 0);
+        assert_in_range(t.c.now - began, 500, 800);
+        assert_ptr_not_equal(trial_leader(&t, 1), first);
+        trial_release(&t);
+    }
+}
+
+static bool is_ready(const struct sim_node *n)
+{
+    struct shard_vitals v = {0};
+
+    for (unsigned i = 0; i < n->n_loops; i++)
+        vitals_add(n->loops[i].shard, &v);
+    return !v.unready.n;
+}
+
+static void a_hung_store_gets_no_leadership_back(void **state UNUSED)
+{
+    for (unsigned loops = 1; loops <= 3; loops++) {
+        uint64_t before;
+        settle(loops, 0);
+        cluster_replica(first, 1)->store_hangs = true;
+        run(2);
+        before = terms();
+        run(10);
+        assert_int_equal(terms(), before);
+        assert_ptr_not_equal(trial_leader(&t, 1), first);
+        for (unsigned ms = 0; ms < 100; ms++) { /* also during a retry */
+            trial_run(&t, 1);
+            assert_false(is_ready(first));
+        }
+        cluster_replica(first, 1)->store_hangs = false;
+        run(5);
+        assert_ptr_equal(trial_leader(&t, 1), first);
+        assert_true(is_ready(first));
+        trial_release(&t);
+    }
+}
+
 static enum status change(struct map_change c)
 {
     struct operation o = {.op = OP_MAP, .key = slice_str("-")};
@@ -243,7 +291,7 @@ static void below_level_7_only_hung_disks_count(void **state UNUSED)
 
 static void a_malformed_report_is_refused(void **state UNUSED)
 {
-    enum { SIZE = 38 };
+    enum { SIZE = 39 };
     uint8_t body[SIZE + 1] = {0};
     const struct peer from = {.node = 2};
     struct shard *s;
@@ -252,7 +300,7 @@ static void a_malformed_report_is_refused(void **state UNUSED)
     s = first->loops[0].shard;
     for (size_t n = 0; n <= sizeof body; n++)
         assert_true(fitness_on_report(s, &from, slice_of(body, n)) ==
-                    (n == SIZE));
+                    (!n || n == SIZE));
     body[0] = FITNESS_HUNG + 1;
     assert_false(fitness_on_report(s, &from, slice_of(body, SIZE)));
     trial_release(&t);
@@ -267,6 +315,8 @@ int main(void)
         cmocka_unit_test(a_busy_loop_is_not_paused),
         cmocka_unit_test(one_long_pause_is_no_verdict),
         cmocka_unit_test(a_write_that_aged_in_a_pause_moves_nothing),
+        cmocka_unit_test(a_hung_leader_costs_one_election_timeout),
+        cmocka_unit_test(a_hung_store_gets_no_leadership_back),
         cmocka_unit_test(a_slow_node_leads_only_as_the_last_resort),
         cmocka_unit_test(an_idle_hung_disk_blocks_other_drains),
         cmocka_unit_test(below_level_7_only_hung_disks_count),
