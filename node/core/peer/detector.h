@@ -13,7 +13,7 @@
  * threshold is doubled.
  *
  * Work that stalls one loop tends to stall all replicas in turn. So STALLS ARE
- * EXPECTED for a few seconds after a large message, and after any stall.
+ * EXPECTED for a few seconds after a large write, and after any stall.
  *
  * Suspicion is a hint and may be wrong. Safety must never depend on it. */
 #ifndef NODE_CORE_PEER_DETECTOR_H
