@@ -43,6 +43,7 @@ coat_unit_tests(
   LIBS coat_daemon_test coat_front)
 coat_unit_tests(
   redis/across redis/commands/admission redis/reread
+  doors
   redis/admin/cluster
   redis/commands/several
   redis/pubsub/deliveries
@@ -77,3 +78,7 @@ foreach(t backpressure pubsub_deliveries database admin_cluster across reread
   endforeach()
 endforeach()
 target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=authorize_own)
+get_target_property(answering unit_node_front_redis_across LINK_OPTIONS)
+target_link_options(unit_node_front_doors PRIVATE ${answering}
+  -Wl,--wrap=shard_leader_changes,--wrap=conn_peer_has_ended
+  -Wl,--wrap=post_to,--wrap=admin_error)

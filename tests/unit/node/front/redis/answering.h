@@ -22,6 +22,7 @@ static struct redis_client *client;
 static struct map_keyspace keyspace;
 static struct request asked[ASKED_MAX]; /* their slices are not valid */
 static unsigned n_asked;
+static uint32_t leader_shift; /* node g + leader_shift leads group g */
 static char news[512];
 
 /* ---- what the linker puts in ---- */
@@ -58,7 +59,7 @@ enum status request(struct pass *p UNUSED, const struct request *q,
 
 uint32_t leader_of(const void *shard UNUSED, uint32_t group)
 {
-    return group;
+    return group + leader_shift;
 }
 
 uint64_t clock_of(const void *shard UNUSED)
@@ -88,7 +89,7 @@ static inline int answering_begin(void **state)
         staged.map.owner[slot] = 1 + slot * 3 / SLOT_COUNT;
     staged.node.transaction_bytes_max = 1 << 20;
     client = staged_client();
-    n_asked = 0;
+    n_asked = leader_shift = 0;
     news[0] = 0;
     return 0;
 }
