@@ -216,9 +216,14 @@ def measure(c: Cluster, kinds: list[str], fault: str,
 
 def column(o: argparse.Namespace, fault: str, role: str) -> dict[str, float]:
     options = ["--threads", str(o.threads), "--http-api"]
-    with Cluster(o.nodes, o.groups, options=options) as c:
-        return measure(c, [k for k in PROBES if re.search(o.only, k)], fault,
-                       role)
+    chosen = [k for k in PROBES if re.search(o.only, k)]
+    seconds: dict[str, float] = {}
+    # Large writes suspend early elections, so they get their own cluster.
+    for large in (True, False):
+        if kinds := [k for k in chosen if (k == "large SET") == large]:
+            with Cluster(o.nodes, o.groups, options=options) as c:
+                seconds |= measure(c, kinds, fault, role)
+    return seconds
 
 
 def main() -> None:
