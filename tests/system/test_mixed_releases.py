@@ -9,6 +9,7 @@ from harness import skip, test
 from redis_grammar import dump_payload
 from resp import Error, Resp
 from test_alarms import slow_syncs, wait_not_leading
+from test_redis_once import Counting, check
 
 BUILD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases",
                      "build")
@@ -299,6 +300,27 @@ def a_cluster_of_the_third_release_is_upgraded_under_load():
         transfer_through_each(c, count)
         hammer.interrupt()
         hammer.verify()
+
+
+@test(full=True)
+def writes_follow_elections_beside_the_third_release():
+    """Breaks if a group with voters of both releases elects nobody, or if a
+    former leader resumes and repeats or reorders a write that was resent."""
+    build_release(3)
+    with Cluster(groups=3, start=False) as c:
+        c.nodes[3].daemon = THIRD
+        c.start()
+        counting = Counting(c, (1,))
+        try:
+            for victim, asleep in ((3, True), (2, True), (2, False)):
+                c.wait_homes()
+                with c.without(victim, asleep):
+                    counting.wait_more(200)
+                counting.wait_more(100)
+        finally:
+            counting.stop()
+        expect(counting.open == 0, "node 1 was not touched")
+        check(c, counting)
 
 
 @test(full=True)
