@@ -3,7 +3,8 @@
 
 static bool close_if_gone(struct redis_client *c)
 {
-    if (c->over_http || !conn_peer_has_ended(c->conn))
+    /* A client that wants no replies has not timed out waiting for one. */
+    if (c->over_http || c->muted || !conn_peer_has_ended(c->conn))
         return false;
     conn_close(c->conn, STATUS_CLOSED, "it left while this node was frozen");
     return true;
