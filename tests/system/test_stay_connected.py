@@ -8,7 +8,6 @@ import login
 from applications import Queue, Writer, example, running
 from cluster import Cluster, authority_of, expect, free_base_port
 from harness import skip, test
-from resp import Resp
 from test_redis import node_modules
 
 
@@ -21,15 +20,6 @@ def cluster(secure, **how):
             c.prefix += [f"COATCHECK_USER={login.USER}",
                          f"COATCHECK_PASSWORD={login.PASSWORD}"]
         yield c
-
-
-def wait_for_earlier_pops(survivor):
-    """A pop that the failed node had passed on can wait for an election, and
-    then take a new job. Transactions across all groups queue up with it."""
-    pairs = [word for n in range(32) for word in (f"barrier{n}", "")]
-    with contextlib.closing(Resp(survivor.redis_port)) as r:
-        for _ in range(3):
-            expect(r.ask("MSET", *pairs) == "OK", "the survivors serve")
 
 
 def survive_outages(c, applications):
@@ -49,7 +39,6 @@ def survive_outages(c, applications):
                     for application in applications:
                         idle.enter_context(application.idle())
                     with c.without(n, asleep=how == "paused"):
-                        wait_for_earlier_pops(c.nodes[n % len(c.nodes) + 1])
                         idle.close()
                         progress(f"while node {n} is {how}")
                 progress(f"after node {n} was {how}")

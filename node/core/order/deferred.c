@@ -3,6 +3,9 @@
 
 #include <stdlib.h>
 
+#include "node/core/shard_state.h"
+#include "proto/call/calls.h"
+
 void *deferred_new_in(size_t size, const struct routed *q)
 {
     struct deferred_request *x = xcalloc(1, size);
@@ -31,6 +34,29 @@ void deferred_free(struct deferred_request *x)
 {
     blob_unref(x->memory);
     free(x);
+}
+
+bool deferred_is_disconnected(struct shard *s, const struct deferred_request *x)
+{
+    const struct peer *p;
+
+    if (!(x->q.from.conn & ORIGIN_PEER))
+        return false;
+    p = peers_of_origin(s, x->q.from.conn);
+    return !p || !p->up[CHANNEL_BULK] || x->q.from.conn != peers_origin(p);
+}
+
+bool deferred_is_orphan(struct shard *s, const struct deferred_request *x)
+{
+    const struct call_kind *kind;
+
+    if (deferred_is_disconnected(s, x))
+        return true;
+    if (!(x->q.from.conn & ORIGIN_PEER) || x->operation.op != OP_CALL)
+        return false;
+    kind = call_kind_of(&x->operation);
+    return kind && kind->traits & CALL_BLOCKS &&
+           peers_of_origin(s, x->q.from.conn)->liveness.silent;
 }
 
 void deferred_push(struct deferred_queue *queue, struct deferred_request *x)

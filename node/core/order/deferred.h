@@ -34,6 +34,14 @@ static inline struct deferred_request *deferred_new(const struct routed *q)
 }
 void deferred_free(struct deferred_request *x);
 
+/* Was it forwarded by a connection that has closed since? Then so were its
+ * sender's later requests, and no reply can reach any of them. */
+bool deferred_is_disconnected(struct shard *s,
+                              const struct deferred_request *x);
+/* That, or it is a blocking pop whose node has fallen silent. Refuse an orphan:
+ * if it ran, it could take an element that nobody receives. */
+bool deferred_is_orphan(struct shard *s, const struct deferred_request *x);
+
 void deferred_push(struct deferred_queue *queue, struct deferred_request *x);
 /* NULL: it is empty. */
 struct deferred_request *deferred_pop(struct deferred_queue *queue);

@@ -162,6 +162,8 @@ static enum lane decide(struct shard *s, struct deferred_request *x)
 
     if (before != LANE_FREE)
         return before;
+    if (deferred_is_orphan(s, x))
+        return LANE_REFUSED;
     if (!is_join(&x->q))
         x->q.group = slot_hints_group(s, x->q.slot);
     if (find_group(s, &x->q) && !is_locked(s, &x->q))
@@ -181,7 +183,8 @@ void wait_slot_turn(struct shard *s, struct effects *fx)
     for (unsigned left = w->queue.n; left; left--) {
         struct deferred_request *x = deferred_pop(&w->queue);
         enum lane lane = decide(s, x);
-        w->lanes[lane_of(&x->q)] = (uint8_t)lane;
+        if (!deferred_is_disconnected(s, x)) /* others may share its lane */
+            w->lanes[lane_of(&x->q)] = (uint8_t)lane;
         if (lane == LANE_WAITS) {
             deferred_push(&w->queue, x);
             /* One that is late goes with those before it. */

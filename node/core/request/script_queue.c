@@ -249,6 +249,11 @@ static void choose(struct shard *s, struct stage *g, const struct replica *r)
     TAILQ_FOREACH(x, &g->all, in_stage) {
         const struct evaluation *first = g->front ? g->front->members[0] : NULL;
         x->locked &= x->releases == r->participant.releases;
+        if (!x->round && !x->doomed && deferred_is_disconnected(s, x->held)) {
+            x->doomed = true;
+            s->evaluations->next_sweep = s->now;
+            wake(s, 0);
+        }
         if (x->round || x->doomed || x->locked)
             continue;
         if (!is_next(x, x->slow ? NULL : g->front))

@@ -377,6 +377,9 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
             end = instant_min(end, instant_add(x->postponed, MS(POSTPONED_MS)));
         if (!why && (x->doomed || slot_set_has(&refused, sender))) {
             why = STATUS_NOT_LEADER;
+        } else if (!why && deferred_is_orphan(s, &x->request)) {
+            why = STATUS_UNAVAILABLE;
+            slot_set_add(&refused, sender);
         } else if (!why && instant_reached(s->now, end)) {
             why = x->postponed.ms ? STATUS_UNAVAILABLE : STATUS_TIMEOUT;
             slot_set_add(&refused, sender);

@@ -496,6 +496,14 @@ static void end_pass(struct shard *s, struct coordinator *c,
         txn_refuse(s, c, next, run->next, fx); /* it has had no thread */
 }
 
+static bool has_orphan(struct shard *s, const struct txn_round *round)
+{
+    for (unsigned i = 0; i < round->n; i++)
+        if (deferred_is_orphan(s, &round->members[i]->request))
+            return true;
+    return false;
+}
+
 void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
                     struct effects *fx)
 {
@@ -505,7 +513,10 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
         end_pass(s, c, r, fx);
     if (!c->round || c->round->state != TXN_GATHERING || !fetch(s, c, fx))
         return;
-    if (remote_is_full(c->round->remote) && !c->round->slow) {
+    if (has_orphan(s, c->round)) {
+        c->next_sweep = s->now; /* refuses all orphans before the next round */
+        txn_round_end(s, c);
+    } else if (remote_is_full(c->round->remote) && !c->round->slow) {
         /* Other members may have filled it: the first gets its own round. */
         c->round->members[0]->slow = true;
         c->members_max = 1;

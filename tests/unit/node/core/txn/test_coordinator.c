@@ -391,6 +391,59 @@ static void rounds_fetch_only_for_members_that_fit(void **state UNUSED)
     assert_in_range(coordinating()->counts.rounds - rounds, 1, 10);
 }
 
+/* `n` fails while a pop that it has forwarded is waiting. */
+static void fail_and_keep_job(struct sim_node *n, bool crash)
+{
+    char line[32];
+
+    if (crash)
+        start_crash(&sim.c, n);
+    else
+        trial_isolate(&sim, n, true);
+    trial_run(&sim, 4000);
+    if (crash)
+        start_node(&sim.c, n);
+    else
+        trial_isolate(&sim, n, false);
+    trial_run(&sim, 3000);
+    snprintf(line, sizeof line, "llen %s", X);
+    assert_string_equal(done(X, typed_call(line, &room))->text, "1");
+}
+
+/* Would break: the pop would take a job after the election, for nobody. */
+static void a_failed_nodes_transaction_takes_nothing(void **state UNUSED)
+{
+    enum txn_round_state gathering = TXN_GATHERING;
+    char line[32];
+
+    done(X, multi("rpush %s job", X));
+    snprintf(line, sizeof line, "brpop %s %s %s 0", Y, Z, X);
+    for (unsigned crash = 0; crash < 2; crash++) {
+        struct sim_node *n = leader_of(leader_of(Y) == leader_of(X) ? Z : Y);
+        struct operation pop = typed_call(line, &room);
+        assert_ptr_not_equal(n, leader_of(X));
+        trial_wait(&sim, 10000, is_idle, NULL, "the end of all rounds");
+        pop.flags |= OPERATION_ANY_GROUP;
+        ask(n, 1, pop, 0);
+        trial_wait(&sim, 1000, has_reached, &gathering, "a round");
+        fail_and_keep_job(n, crash);
+    }
+}
+
+static void nor_does_its_pop_that_waits_for_a_lock(void **state UNUSED)
+{
+    struct sim_node *n = trial_other(&sim, leader_of(X));
+    char line[32];
+
+    done(X, multi("rpush %s job", X));
+    trial_wait(&sim, 10000, is_idle, NULL, "the end of all rounds");
+    lock(UINT64_C(1) << 62, X);
+    snprintf(line, sizeof line, "rpop %s", X);
+    ask(n, 1, typed_call(line, &room), 0);
+    trial_run(&sim, 20);
+    fail_and_keep_job(n, true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -409,6 +462,8 @@ int main(void)
         CROSSING_TEST(rounds_resume_when_a_barrier_ends),
         CROSSING_TEST(failing_barriers_do_not_starve_rounds),
         CROSSING_TEST(a_full_share_of_keys_costs_others_no_rounds),
+        CROSSING_TEST(a_failed_nodes_transaction_takes_nothing),
+        CROSSING_TEST(nor_does_its_pop_that_waits_for_a_lock),
         CROSSING_TEST(decisions_go_with_their_keyspace),
         CROSSING_TEST(only_one_that_is_too_large_is_refused),
         CROSSING_TEST(a_long_answer_stays_while_it_is_read),
