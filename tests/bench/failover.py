@@ -16,6 +16,7 @@ import contextlib
 import multiprocessing
 import os
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -198,6 +199,15 @@ def sum_of_terms(c: Cluster) -> int:
     return sum(terms.values())
 
 
+def print_causes(c: Cluster) -> None:
+    """Print the log events that can explain an election."""
+    for node in c.nodes.values():
+        with open(node.log, errors="replace") as log:
+            for line in log:
+                if re.search(r" (peer_suspected|node_slow|disk_hangs) ", line):
+                    print(f"{node.log}: {line}", end="")
+
+
 def count_elections(o: argparse.Namespace, builds: list[str]) -> None:
     """All builds run at the same time, so they suffer the same noise. Every new
     term counts, including the transfer back to the preferred leader."""
@@ -216,6 +226,7 @@ def count_elections(o: argparse.Namespace, builds: list[str]) -> None:
                 concurrent.futures.ThreadPoolExecutor(len(builds)) as pool:
             for build, report in zip(builds, pool.map(load, clusters)):
                 print(f"{build}:\n{report}")
+        print_causes(clusters[-1])
         print(f"load average: {os.getloadavg()[0]:.1f}")
         common.print_table(
             ["Build", f"Elections in {o.elections:g} min"],

@@ -36,7 +36,10 @@ bool detector_is_erratic(const struct shard *s, const struct peer *p)
 
 bool detector_expects_stalls(const struct shard *s)
 {
-    return !instant_reached(s->now, s->detector.stalls_until);
+    duration jitter = instant_since(s->detector.jitter_until, s->now);
+
+    return !instant_reached(s->now, s->detector.stalls_until) ||
+           jitter.ms > UINT64_C(2) * DETECTOR_STALLS_MS;
 }
 
 static duration base_threshold(const struct shard *s)
@@ -66,6 +69,26 @@ static bool sends_pulses(const struct shard *s, const struct peer *p)
 static void expect_stalls(struct shard *s)
 {
     s->detector.stalls_until = instant_add(s->now, MS(DETECTOR_STALLS_MS));
+}
+
+static void add_jitter(struct shard *s)
+{
+    uint64_t ms = instant_since(s->detector.jitter_until, s->now).ms;
+
+    ms = MIN_OF(ms + DETECTOR_STALLS_MS, (uint64_t)DETECTOR_JITTER_MAX_MS);
+    s->detector.jitter_until = instant_add(s->now, MS(ms));
+}
+
+void detector_on_own_pulse(struct shard *s, duration late)
+{
+    if (late.ms > s->o.heartbeat.ms / 5)
+        add_jitter(s);
+}
+
+void detector_on_disk(struct shard *s, duration write_age)
+{
+    if (write_age.ms > s->o.heartbeat.ms / 2)
+        add_jitter(s);
 }
 
 void detector_on_work(struct shard *s, size_t bytes)

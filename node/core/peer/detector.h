@@ -13,7 +13,9 @@
  * threshold is doubled.
  *
  * Work that stalls one loop tends to stall all replicas in turn. So STALLS ARE
- * EXPECTED for a few seconds after a large write, and after any stall.
+ * EXPECTED for a few seconds after a large write, and after any stall. They are
+ * also expected while short delays keep recurring: on a machine that is short
+ * of CPU or disk time, a long one follows sooner or later.
  *
  * Suspicion is a hint and may be wrong. Safety must never depend on it. */
 #ifndef NODE_CORE_PEER_DETECTOR_H
@@ -29,6 +31,7 @@ enum {
     DETECTOR_ERRATIC_MS = 10 * 60 * 1000, /* after a false suspicion */
     DETECTOR_NEAR_MISS_MS = 60 * 1000,    /* after almost suspecting it */
     DETECTOR_STALLS_MS = 5000,
+    DETECTOR_JITTER_MAX_MS = 60 * 1000,
     DETECTOR_LARGE_BYTES = 200 << 10, /* below one part of a large command */
 };
 
@@ -45,6 +48,7 @@ struct liveness {
 struct detector {
     instant checked, due;
     instant stalls_until;
+    instant jitter_until; /* each short delay adds DETECTOR_STALLS_MS */
     bool changed;
 };
 
@@ -71,6 +75,10 @@ void detector_watch(struct shard *s, struct peer *p);
 void detector_heard(struct shard *s, struct peer *p);
 /* Entries or requests of this size have arrived or are being sent. */
 void detector_on_work(struct shard *s, size_t bytes);
+/* This shard's pulses are leaving, so long after they were due. */
+void detector_on_own_pulse(struct shard *s, duration late);
+/* The oldest log write in flight has taken this long. */
+void detector_on_disk(struct shard *s, duration write_age);
 /* The control connection with `node` has ended, or is a new one. */
 void detector_on_link(struct shard *s, uint32_t node);
 /* Call when a turn begins; one is needed at s->detector.due. True if a

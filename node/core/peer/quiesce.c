@@ -19,6 +19,7 @@ void quiesce_turn(struct shard *s)
 
     if (!instant_reached(s->now, s->next_pulse))
         return;
+    detector_on_own_pulse(s, instant_since(s->now, quiesce_wake_at(s)));
     s->next_pulse.ms = (s->now.ms / every + 1) * every; /* with the timers */
     if (s->disk_hangs) { /* its leaders send no heartbeats either */
         shard_stir(s);

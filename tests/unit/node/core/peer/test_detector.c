@@ -156,6 +156,29 @@ static void one_stall_announces_more(void **state UNUSED)
     end();
 }
 
+static void recurring_delays_announce_stalls(void **state UNUSED)
+{
+    start(500);
+    for (unsigned i = 0; i < 20; i++) { /* rare or tiny ones do not */
+        detector_on_own_pulse(s, MS(30));
+        detector_on_own_pulse(s, MS(20));
+        detector_on_disk(s, MS(50));
+        assert_false(detector_expects_stalls(s));
+        calm(DETECTOR_STALLS_MS);
+    }
+    for (unsigned i = 0; i < 100; i++) {
+        detector_on_own_pulse(s, MS(30));
+        detector_on_disk(s, MS(60));
+        assert_int_equal(detector_expects_stalls(s), i > 0);
+        calm(1000);
+    }
+    calm(DETECTOR_JITTER_MAX_MS / 2);
+    assert_true(detector_expects_stalls(s));
+    calm(DETECTOR_JITTER_MAX_MS / 2);
+    assert_false(detector_expects_stalls(s));
+    end();
+}
+
 static void a_slow_start_is_no_stall(void **state UNUSED)
 {
     start(500);
@@ -198,6 +221,7 @@ int main(void)
         cmocka_unit_test(a_false_suspicion_doubles_the_threshold),
         cmocka_unit_test(a_near_miss_doubles_it_briefly),
         cmocka_unit_test(one_stall_announces_more),
+        cmocka_unit_test(recurring_delays_announce_stalls),
         cmocka_unit_test(a_slow_start_is_no_stall),
         cmocka_unit_test(a_peer_without_pulses_is_probed_if_watched),
     };
