@@ -1,0 +1,168 @@
+/* launch.c - decides when a command that asks the shard may start. */
+#include "node/core/budget.h"
+#include "node/front/redis/across.h"
+#include "node/front/redis/backpressure.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/commands/script.h"
+#include "node/front/redis/redis.h"
+#include "node/front/redis/tracking/tracking.h"
+#include "proto/slot.h"
+
+/* Slots are hashes already, and keys that share a tag are used together. */
+uint64_t redis_bucket(struct slice key)
+{
+    return UINT64_C(1) << (slot_of(key) & 63);
+}
+
+struct bucketing {
+    const struct redis_args *a;
+    uint64_t sum;
+};
+
+static bool add_bucket(void *arg, uint32_t place, unsigned use)
+{
+    struct bucketing *x = arg;
+
+    (void)use;
+    x->sum |= redis_bucket(redis_arg(x->a, place));
+    return true;
+}
+
+static uint64_t buckets_of(struct redis *d, const struct redis_command *what,
+                           const struct redis_args *a)
+{
+    struct bucketing x = {a, 0};
+
+    if (what->flags & REDIS_ALONE)
+        return UINT64_MAX;
+    if (what->last == 1 && !redis_keys_move(what))
+        return redis_bucket(redis_arg(a, 1));
+    redis_each_key(what, a, &d->words, add_bucket, &x);
+    return x.sum;
+}
+
+static bool is_alone(struct redis *d, const struct redis_command *what,
+                     const struct redis_args *a)
+{
+    struct call_words w;
+
+    if (what->flags & REDIS_ALONE ||
+        (what->last < 0 && a->n / (uint32_t)what->step > REDIS_WINDOW))
+        return true;
+    if (what->flags & REDIS_BLOCKING)
+        return redis_would_block(d, what, a);
+    if (!what->call || !redis_keys_move(what))
+        return false;
+    w = redis_call_words(what->call, a, &d->words);
+    return call_reads_any(&w);
+}
+
+struct redis_plan redis_plan_of(const struct redis_client *c,
+                                const struct redis_command *what,
+                                const struct redis_args *a)
+{
+    bool script = what->flags & REDIS_SCRIPT; /* it may use any key */
+
+    return (struct redis_plan){.buckets = script ? UINT64_MAX
+                                                 : buckets_of(c->door, what, a),
+                               .alone = script ? redis_eval_is_alone(c, a)
+                                               : is_alone(c->door, what, a),
+                               .crosses = redis_crosses(c, what, a)};
+}
+
+/* May a command that asks the shard begin? */
+static bool may_start(struct redis_client *c, const struct redis_command *what,
+                      struct redis_plan plan)
+{
+    if (c->alone || c->retrying || c->count >= REDIS_CMDS_MAX ||
+        c->kept >= REDIS_KEEP_BYTES) {
+        redis_stall(c, REDIS_STALL_ROOM);
+        return false;
+    }
+    if (c->count && redis_is_full(c)) {
+        redis_stall(c, REDIS_STALL_ROOM);
+        return false;
+    }
+    if (c->count && (plan.alone || c->rerouted ||
+                     plan.crosses != TAILQ_FIRST(&c->cmds)->crosses)) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    if (!(what->flags & REDIS_WRITE) || !c->reads)
+        return true;
+    for (uint64_t left = plan.buckets; left; left &= left - 1)
+        if (c->reading[__builtin_ctzll(left)]) {
+            c->stalled_for = plan.buckets;
+            redis_stall(c, REDIS_STALL_BUCKETS);
+            return false;
+        }
+    return true;
+}
+
+/* There are too many commands on this loop. One of this client's own that ends
+ * lets it go on; if there is none nobody would. */
+static bool refuse_busy(struct redis_client *c)
+{
+    struct buf *out;
+
+    if (c->count) {
+        redis_stall(c, REDIS_STALL_ROOM);
+        return false;
+    }
+    out = conn_begin_bytes(c->conn);
+    if (out) {
+        size_t at = out->size;
+        redis_status_error(out, STATUS_BUSY);
+        redis_stats_rejected(c->door, c->last, redis_written_since(out, at));
+        conn_end_bytes(c->conn);
+    }
+    return true;
+}
+
+/* A WATCH that is refused must not let the EXEC behind it through. */
+static bool refused(struct redis_client *c, const struct redis_command *what)
+{
+    if (what->start == redis_watch)
+        redis_multi_of(c)->watches.broken = true;
+    return true;
+}
+
+bool redis_launch(struct redis_client *c, const struct redis_command *what,
+                  const struct redis_args *a, struct redis_plan plan)
+{
+    struct redis_cmd *cmd;
+
+    if (redis_refuses(c->door))
+        return redis_say_error(c, "CLUSTERDOWN this node is stopping: not "
+                                  "executed");
+    if (!may_start(c, what, plan))
+        return false;
+    if (c->door->stopping.ms && plan.alone && what->flags & REDIS_BLOCKING) {
+        redis_farewell(c, NULL); /* stopping.c */
+        return true;
+    }
+    cmd = redis_cmd_new(c, what);
+    if (!cmd)
+        return refuse_busy(c) && refused(c, what);
+    cmd->muted = redis_is_muted(c);
+    redis_stats_start(cmd, a);
+    if (c->door->kept > budget(BUDGET_REDIS_ARGUMENTS)) {
+        redis_status_error(redis_begin(cmd), STATUS_BUSY);
+        redis_end(cmd);
+        return refused(c, what);
+    }
+    cmd->buckets = plan.buckets;
+    cmd->crosses = plan.crosses;
+    c->alone = plan.alone;
+    if (!(what->flags & REDIS_WRITE) && what->start != redis_get)
+        redis_count_read(cmd); /* redis_go() looks whether a GET has to read */
+    if (what->flags & REDIS_AS_CALL && redis_has_calls(c->door->l))
+        redis_call(cmd, a);
+    else
+        what->start(cmd, a);
+    if (c->tracker)
+        redis_tracking_launched(c, what, a);
+    return true;
+}
