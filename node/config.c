@@ -123,6 +123,18 @@ static bool take_flag(const char *name, const char *text, bool *out)
     return !text || bad(name, "use true or false");
 }
 
+static bool take_redis_mode(const struct settings *f, struct node_options *o)
+{
+    const char *mode = f->redis_mode ? f->redis_mode : "cluster";
+
+    o->redis_standalone = !strcmp(mode, "standalone");
+    if (!o->redis_standalone && strcmp(mode, "cluster") != 0)
+        return bad("redis-mode", "use cluster or standalone");
+    o->redis_ordered = o->redis_standalone;
+    return !f->redis_ordered ||
+           take_flag("redis-ordered", f->redis_ordered, &o->redis_ordered);
+}
+
 /* "a, b" becomes "a,b". */
 static bool take_master_names(const char *text, char *out, size_t size)
 {
@@ -473,6 +485,7 @@ static bool take(const struct settings *f, struct config *c)
                       f->peer_listen ? f->peer_listen : "127.0.0.1:7411",
                       &o->peer_listen) ||
         !take_redis(f, o) ||
+        !take_redis_mode(f, o) ||
         !take_redis_cluster(f, o) ||
         !take_redis_sentinel(f, o) ||
         !take_http(f, o) ||

@@ -29,6 +29,12 @@ static const struct argp_option options[] = {
      "address for other nodes (default: 127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
      "address for Redis clients (default: off)", 0},
+    {"redis-mode", OPT_REDIS_MODE, "MODE", 0,
+     "what clients of --redis-listen see: cluster (the default), or standalone "
+     "for a single Redis server", 0},
+    {"redis-ordered", OPT_REDIS_ORDERED, "on|off", 0,
+     "pipelined commands at --redis-listen take effect in the order sent, "
+     "whatever their keys (default: on in standalone mode, otherwise off)", 0},
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},

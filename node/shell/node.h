@@ -62,6 +62,8 @@ struct node_options {
     char client_advertise[ADDRESS_MAX + 1], peer_advertise[ADDRESS_MAX + 1];
     struct address redis_listen;  /* no host: no Redis door */
     char redis_advertise[ADDRESS_MAX + 1];
+    bool redis_standalone;        /* the ordinary port looks like one server */
+    bool redis_ordered;           /* its pipelines keep their order */
     struct address redis_cluster_listen; /* no host: no cluster port */
     char redis_cluster_advertise[ADDRESS_MAX + 1];
     struct address redis_sentinel_listen; /* no host: no Sentinel port */

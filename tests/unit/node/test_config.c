@@ -443,6 +443,28 @@ static void the_cluster_port_is_a_second_redis_address(void **state)
              "--data", *state, redis, "--advertise-redis-cluster=a:5", NULL);
 }
 
+/* Would break: an upgrade would change what Redis clients see, or a mistyped
+ * mode would silently lose the order of pipelines. */
+static void the_redis_mode_sets_the_default_of_the_order(void **state)
+{
+    static const char standalone[] = "--redis-mode=standalone";
+    struct config c = read_good("", "--data", *state, NULL);
+
+    assert_true(!c.node.redis_standalone && !c.node.redis_ordered);
+    c = read_good("", "--data", *state, standalone, NULL);
+    assert_true(c.node.redis_standalone && c.node.redis_ordered);
+    c = read_good("", "--data", *state, standalone, "--redis-ordered", "off",
+                  NULL);
+    assert_true(c.node.redis_standalone && !c.node.redis_ordered);
+    c = read_good("", "--data", *state, "--redis-mode=cluster",
+                  "--redis-ordered=on", NULL);
+    assert_true(!c.node.redis_standalone && c.node.redis_ordered);
+    read_bad("redis-mode", "use cluster or standalone", "--data", *state,
+             "--redis-mode=single", NULL);
+    read_bad("redis-ordered", "use true or false", "--data", *state,
+             "--redis-ordered=always", NULL);
+}
+
 /* Would break: Sentinel clients would get an address that is of no use, or
  * settings would be ignored silently. */
 static void the_sentinel_port_is_a_third_redis_address(void **state)
@@ -682,6 +704,7 @@ int main(void)
         T(http_is_off_unless_it_is_given_an_address),
         T(advertised_address_must_be_one_that_others_can_use),
         T(the_cluster_port_is_a_second_redis_address),
+        T(the_redis_mode_sets_the_default_of_the_order),
         T(the_sentinel_port_is_a_third_redis_address),
         T(settings_of_tls_are_whole_or_named),
         T(http_cert_is_used_or_named),
