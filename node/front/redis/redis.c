@@ -186,7 +186,8 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
                                   "names no keys takes at most 4095");
     if (fits && !(c->pass.who && c->pass.who->rights & RIGHT_ADMIN))
         refusal = redis_refusal(c, what, a, text, sizeof text);
-    if (fits && !refusal && c->subscriber.all && c->protocol == 2)
+    if (fits && !refusal && c->subscriber.all && c->protocol == 2 &&
+        !redis_multi_is_replying(c))
         refusal = redis_listener_refusal(what, text, sizeof text);
     if (refusal)
         return answer(c, NULL, a, refusal);

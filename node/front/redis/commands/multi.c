@@ -254,6 +254,20 @@ static bool leaves_database(const struct redis_client *c,
            n >= 0 && n < REDIS_DATABASES && n != c->database;
 }
 
+static bool logs_in(const struct redis_command *what,
+                    const struct redis_args *a)
+{
+    for (uint32_t i = 2; what->now == redis_hello && i < a->n; i += 2)
+        if (redis_arg_is(a, i, "AUTH"))
+            return true;
+    return what->now == redis_auth;
+}
+
+static bool uses_data(const struct redis_command *what)
+{
+    return what->call || what->flags & (REDIS_SCRIPT | REDIS_PUBSUB);
+}
+
 /* Why it cannot stand in a transaction; NULL: it can. */
 static const char *misfit(const struct redis_client *c,
                           const struct redis_command *what,
@@ -261,8 +275,11 @@ static const char *misfit(const struct redis_client *c,
 {
     if (what->flags & REDIS_NO_MULTI)
         return "ERR Command not allowed inside a transaction";
-    if (what->flags & REDIS_ALONE && !(what->flags & REDIS_HIDDEN) &&
-        what->flags & (REDIS_READONLY | REDIS_WRITE))
+    /* It would run before the login, with the previous user's rights. */
+    if (c->multi->logs_in && uses_data(what))
+        return "ERR Command not allowed inside a transaction: a command on "
+               "keys or channels cannot follow a login";
+    if (what->start == redis_flushdb || what->start == redis_flushall)
         return "ERR Command not allowed inside a transaction: it operates on "
                "all keys";
     return leaves_database(c, what, a)
@@ -309,6 +326,7 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             added = add_script(c, what, a, out);
         else
             add_guest(c->multi, a);
+        c->multi->logs_in |= logs_in(what, a);
         redis_script_queued(c->door, what, a);
         if ((what->start == redis_publish_command ||
              what->start == redis_spublish_command) &&

@@ -4,7 +4,7 @@
  * (proto/call/exec.h), which is a command like any other: it has a session, is
  * asked again, and does not hold up a pipeline.
  *
- * Commands that name no keys (PING, INFO, PUBLISH ...) are GUESTS. They run as
+ * Commands that name no keys (INFO, KEYS, PUBLISH ...) are GUESTS. They run as
  * ordinary commands when the rest has been executed, and their replies stand
  * between its answers; as in a pipeline they wait while the client does not
  * read. Meanwhile the EXEC stays in the connection's input:
@@ -54,6 +54,7 @@ struct redis_multi {
     bool writes, alone;
     bool scripts;         /* it has some: all of it is one OP_EVAL */
     bool changes_libraries; /* function.h */
+    bool logs_in;         /* AUTH or HELLO AUTH is among its guests */
     uint32_t n_calls, n_guests;
     uint32_t n_messages;  /* they do not count as calls */
     uint64_t buckets;

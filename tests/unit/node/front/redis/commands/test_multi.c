@@ -35,8 +35,8 @@ static void what_is_refused_spoils_all(void **state UNUSED)
         {"fly", "-ERR unknown command 'fly', with args beginning with: "},
         {"get", "-ERR wrong number of arguments for 'get' command"},
         {"get \"\"", "-ERR the key is empty"},
-        {"hello 3", NOT_INSIDE},
-        {"dbsize", NOT_INSIDE ": it operates on all keys"},
+        {"save", NOT_INSIDE},
+        {"flushdb", NOT_INSIDE ": it operates on all keys"},
         {"select 2", NOT_INSIDE ": a transaction cannot change its database"}};
     int fd = talk_open();
 

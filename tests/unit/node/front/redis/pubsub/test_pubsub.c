@@ -45,8 +45,10 @@ static void who_listens_in_resp2_does_nothing_else(void **state UNUSED)
     talk(fd, "punsubscribe\r\n", "*3\r\n$12\r\npunsubscribe\r\n$-1\r\n:1\r\n");
     talk(fd, "reset\r\nget k\r\npublish a x\r\nspublish b x\r\n",
          "+RESET\r\n$-1\r\n:0\r\n:0\r\n");
-    talk(fd, "multi\r\nsubscribe a\r\ndiscard\r\n",
-         OK "-ERR Command not allowed inside a transaction\r\n" OK);
+    talk(fd, "multi\r\nsubscribe a\r\necho e\r\nexec\r\n",
+         OK "+QUEUED\r\n+QUEUED\r\n*2\r\n");
+    hears(fd, "subscribe a :1");
+    talk(fd, "reset\r\n", "$1\r\ne\r\n+RESET\r\n");
     talk_close(fd);
 }
 
