@@ -17,6 +17,9 @@
 
 #include "proto/slot.h"
 
+const char redis_no_cluster[] =
+    "ERR This instance has cluster support disabled";
+
 void redis_format_node_id(const uint8_t *directory, uint32_t node, char *text)
 {
     for (unsigned i = 0; i < ID_BYTES; i++)
@@ -138,15 +141,15 @@ bool redis_sees_all_nodes(const struct redis_client *c)
     const struct loop *l = c->door->l;
 
     return c->port == REDIS_PORT_ORDINARY &&
-           l->node->o.redis_cluster_advertise[0] && l->shard &&
-           shard_map(l->shard)->level >= LEVEL_OF_CLUSTER_PORT;
+           (l->node->o.redis_cluster_advertise[0] || redis_is_standalone(c)) &&
+           l->shard && shard_map(l->shard)->level >= LEVEL_OF_CLUSTER_PORT;
 }
 
 bool redis_is_clustered(const struct redis_client *c)
 {
     static const char word[] = "cluster";
 
-    if (redis_sees_all_nodes(c))
+    if (redis_is_standalone(c) || redis_sees_all_nodes(c))
         return false;
     return c->port == REDIS_PORT_CLUSTER || c->clustered ||
            (c->name && !strncmp(c->name, word, sizeof word - 1));
@@ -352,8 +355,11 @@ void redis_cluster(struct redis_client *c, const struct redis_args *a,
         {"MYID", "myid", 2, cluster_myid},
         {"KEYSLOT", "keyslot", 3, cluster_keyslot},
     };
+    bool needs_cluster = !redis_arg_is(a, 1, "KEYSLOT"); /* as in Valkey */
 
-    if (!c->door->l->shard && !redis_arg_is(a, 1, "KEYSLOT"))
+    if (needs_cluster && redis_is_standalone(c))
+        redis_error(out, redis_no_cluster);
+    else if (needs_cluster && !c->door->l->shard)
         redis_status_error(out, STATUS_NOT_INITIALISED);
     else
         redis_sub(subs, ARRAY_LEN(subs), "cluster", c, a, out);

@@ -8,11 +8,23 @@
  * A node that does not advertise a cluster port, because it has none or the
  * feature level is too low, has both kinds on its ordinary port. It then takes
  * a connection for a cluster client's if it has sent CLUSTER SLOTS, SHARDS or
- * NODES, READONLY or READWRITE, or if its name begins with "cluster". */
+ * NODES, READONLY or READWRITE, or if its name begins with "cluster".
+ *
+ * With `redis-mode: standalone`, the ordinary port has no cluster clients. */
 #ifndef NODE_FRONT_REDIS_ADMIN_CLUSTER_H
 #define NODE_FRONT_REDIS_ADMIN_CLUSTER_H
 
 #include "node/front/redis/redis.h"
+
+/* Must the cluster look like a single Redis server to this client? */
+static inline bool redis_is_standalone(const struct redis_client *c)
+{
+    return c->port == REDIS_PORT_ORDINARY &&
+           c->door->l->node->o.redis_standalone;
+}
+
+/* A single server's error for cluster commands. Libraries match its text. */
+extern const char redis_no_cluster[];
 
 /* Does it get only this node's share of keys and channels? */
 bool redis_is_clustered(const struct redis_client *c);
@@ -26,7 +38,7 @@ bool redis_sees_all_nodes(const struct redis_client *c);
  * only database 0, so tools would show that one instead of the selected. */
 static inline bool redis_claims_cluster(const struct redis_client *c)
 {
-    return c->database == 0;
+    return c->database == 0 && !redis_is_standalone(c);
 }
 
 /* The mode that INFO and HELLO report to it. */

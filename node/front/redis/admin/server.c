@@ -170,8 +170,11 @@ void redis_readonly(struct redis_client *c, const struct redis_args *a,
 void redis_asking(struct redis_client *c, const struct redis_args *a,
                   struct buf *out)
 {
-    (void)c, (void)a;
-    resp_simple(out, "OK");
+    (void)a;
+    if (redis_is_standalone(c))
+        redis_error(out, redis_no_cluster);
+    else
+        resp_simple(out, "OK");
 }
 
 static bool name_fits(struct slice name)

@@ -126,6 +126,40 @@ static void the_port_decides_once_it_is_advertised(void **state UNUSED)
     }
 }
 
+/* Broken: a library detects a cluster and refuses commands on several keys. */
+static void standalone_mode_hides_the_cluster(void **state UNUSED)
+{
+    const char *no[] = {"-ERR ", "This instance has", "support disabled\r\n"};
+    struct redis_client *library = staged_client();
+
+    staged.node.o.redis_standalone = true;
+    answer_has("cluster slots\r\n", no);
+    answer_has("asking\r\n", no);
+    answer_has("hello 2\r\n",
+               (const char *[]){"\nmode\r", "\nstandalone\r", "\nmaster\r"});
+    library->port = REDIS_PORT_CLUSTER;
+    assert_string_equal(redis_mode(library), "cluster");
+    assert_true(redis_is_clustered(library));
+    assert_true(staged_says(library, "cluster slots\r\n"));
+    assert_int_equal(library->conn->out.data[0], '*');
+}
+
+/* Broken: without a cluster port, READONLY or a client's name hides keys; or
+ * nodes of level 5 get queries that they do not know. */
+static void a_standalone_client_sees_everything(void **state UNUSED)
+{
+    struct redis_client *c = staged_client();
+
+    staged.node.o.redis_standalone = true;
+    assert_true(staged_says(c, "readonly\r\n"));
+    assert_true(staged_says(c, "client setname cluster\r\n"));
+    for (unsigned level = 5; level <= 6; level++) {
+        staged.map.level = level;
+        assert_true(redis_tells(c, &staged.groups[1]));
+        assert_int_equal(redis_sees_all_nodes(c), level == 6);
+    }
+}
+
 /* Broken: a peer's truncated filter disconnects every client. */
 static void a_malformed_filter_matches_no_client(void **state UNUSED)
 {
@@ -150,6 +184,8 @@ int main(void)
         CASE(a_node_that_the_cluster_misses_has_failed),
         CASE(each_node_is_advertised_at_its_cluster_port),
         CASE(the_port_decides_once_it_is_advertised),
+        CASE(standalone_mode_hides_the_cluster),
+        CASE(a_standalone_client_sees_everything),
         CASE(a_malformed_filter_matches_no_client),
     };
 
