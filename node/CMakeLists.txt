@@ -11,7 +11,7 @@ add_library(coat_shell STATIC
   shell/background.c shell/doors.c shell/failpoint.c
   shell/log/log_json.c shell/log/log_limit.c shell/log/log_writer.c
   shell/loop.c shell/node.c shell/scripts.c shell/start.c
-  shell/inline_scripts.c shell/libraries.c
+  shell/inline_scripts.c shell/libraries.c shell/query/script_query.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/loop_tour.c
   shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c
@@ -82,6 +82,7 @@ add_library(coat_front STATIC
   front/redis/admin/acl.c front/redis/admin/acl_change.c
   front/redis/admin/acl_rules.c front/redis/admin/auth.c
   front/redis/admin/client_filter.c front/redis/admin/gateway.c
+  front/redis/admin/query.c
   front/redis/admin/client_list.c front/redis/admin/cluster.c
   front/redis/admin/ignored_config.c front/redis/admin/info.c
   front/redis/admin/kill.c front/redis/admin/meta.c front/redis/admin/rights.c

@@ -307,8 +307,22 @@ static int seed(lua_State *L)
     return 0;
 }
 
+/* ---- time ---- */
+
+/* Unlike TIME, it advances while the script runs, because scripts use it to
+ * bound their loops. Each pass across groups starts from the same value. */
+static int read_clock(lua_State *L)
+{
+    const struct script_context *c = sandbox_of(L)->context;
+    uint64_t elapsed_ms = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
+
+    lua_pushnumber(L, (double)(c->clock_ms + elapsed_ms) / 1000);
+    return 1;
+}
+
 void builtins_open(lua_State *L)
 {
+    static const luaL_Reg os[] = {{"clock", read_clock}, {NULL, NULL}};
     /* No hook is called in the finalizer of a proxy. */
     static const char *const gone[] = {"dofile", "loadfile", "print",
                                        "newproxy"};
@@ -329,6 +343,8 @@ void builtins_open(lua_State *L)
         {"math", "random", pick},           {"math", "randomseed", seed},
     };
 
+    luaL_register(L, "os", os);
+    lua_pop(L, 1);
     for (size_t i = 0; i < ARRAY_LEN(gone); i++) {
         lua_pushnil(L);
         lua_setglobal(L, gone[i]);

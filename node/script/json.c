@@ -124,33 +124,72 @@ static int configure(lua_State *L)
 static int configure_sparse(lua_State *L)
 {
     struct sandbox *s = sandbox_of(L);
-    int n;
+    int ratio = s->sparse_ratio, safe = s->sparse_safe, n;
 
     s->spoiled = true;
     s->sparse_ratio = 0;
     n = sandbox_guarded(L);
     s->sparse_ratio = (int)lua_tointeger(L, -2);
     s->sparse_safe = (int)lua_tointeger(L, -1);
+    if (s->json_instances) { /* assume the costliest settings of any */
+        s->sparse_ratio =
+            ratio && s->sparse_ratio ? MAX_OF(ratio, s->sparse_ratio) : 0;
+        s->sparse_safe = MAX_OF(safe, s->sparse_safe);
+    }
     return n;
 }
 
-void json_open(lua_State *L)
+/* ---- instances ---- */
+
+enum { DEFAULT_SPARSE_RATIO = 2, DEFAULT_SPARSE_SAFE = 10 };
+
+static void guard_instance(lua_State *L);
+
+static int keep_setting(lua_State *L)
+{
+    lua_settop(L, 0);
+    return sandbox_guarded(L);
+}
+
+/* It never keeps its buffer, which Lua's allocator would not count. */
+static int new_instance(lua_State *L)
+{
+    struct sandbox *s = sandbox_of(L);
+
+    s->json_instances = true;
+    if (s->sparse_ratio)
+        s->sparse_ratio = MAX_OF(s->sparse_ratio, (int)DEFAULT_SPARSE_RATIO);
+    s->sparse_safe = MAX_OF(s->sparse_safe, (int)DEFAULT_SPARSE_SAFE);
+    sandbox_guarded(L);
+    lua_getfield(L, -1, "encode_keep_buffer");
+    lua_pushboolean(L, 0);
+    lua_call(L, 1, 0);
+    sandbox_guard(L, "encode_keep_buffer", keep_setting);
+    guard_instance(L);
+    return 1;
+}
+
+static void guard_instance(lua_State *L)
 {
     static const char *const settings[] = {
-        "encode_max_depth",       "decode_max_depth",
-        "encode_keep_buffer",     "encode_number_precision",
+        "encode_max_depth", "decode_max_depth", "encode_number_precision",
         "encode_invalid_numbers", "decode_invalid_numbers"};
 
-    sandbox_of(L)->sparse_ratio = 2; /* the library's own */
-    sandbox_of(L)->sparse_safe = 10;
-    lua_pushcfunction(L, luaopen_cjson);
-    lua_call(L, 0, 1);
     sandbox_guard(L, "encode", encode);
     sandbox_guard(L, "decode", decode);
     sandbox_guard(L, "encode_sparse_array", configure_sparse);
     for (size_t i = 0; i < ARRAY_LEN(settings); i++)
         sandbox_guard(L, settings[i], configure);
-    lua_pushnil(L); /* it would give the functions unguarded */
-    lua_setfield(L, -2, "new");
+    sandbox_guard(L, "new", new_instance);
+}
+
+void json_open(lua_State *L)
+{
+    sandbox_of(L)->sparse_ratio = DEFAULT_SPARSE_RATIO;
+    sandbox_of(L)->sparse_safe = DEFAULT_SPARSE_SAFE;
+    lua_pushcfunction(L, luaopen_cjson);
+    lua_call(L, 0, 1);
+    guard_instance(L);
+    sandbox_guard(L, "encode_keep_buffer", configure);
     lua_setglobal(L, "cjson");
 }

@@ -269,7 +269,16 @@ void msgpack_open(lua_State *L)
         {"pack", pack},             {"unpack", unpack_all},
         {"unpack_one", unpack_one}, {"unpack_limit", unpack_limit},
         {NULL, NULL}};
+    static const char *const about[][2] = {
+        {"_NAME", "cmsgpack"},
+        {"_VERSION", "lua-cmsgpack 0.4.0"}, /* whose interface it has */
+        {"_DESCRIPTION", "MessagePack for Coatcheck's scripts"},
+        {"_COPYRIGHT", "The Coatcheck authors"}};
 
     luaL_register(L, "cmsgpack", functions);
+    for (size_t i = 0; i < ARRAY_LEN(about); i++) {
+        lua_pushstring(L, about[i][1]);
+        lua_setfield(L, -2, about[i][0]);
+    }
     lua_pop(L, 1);
 }

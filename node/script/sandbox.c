@@ -245,8 +245,8 @@ void sandbox_show_globals(lua_State *L, int reference)
 static void protect(lua_State *L, struct sandbox *s)
 {
     static const char *const libraries[] = {
-        "bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "string",
-        "struct", "table"};
+        "bit", "cjson", "cmsgpack", "coroutine", "math", "os", "redis",
+        "string", "struct", "table"};
     int shown;
 
     lua_newtable(L);

@@ -38,6 +38,7 @@ struct sandbox {
     uint64_t random;
     unsigned steps;      /* of sandbox_step() */
     int sparse_ratio, sparse_safe; /* json.c */
+    bool json_instances;           /* cjson.new() has been called */
     struct buf words, text;        /* scratch: not across calls of Lua code */
 };
 

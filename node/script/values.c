@@ -71,6 +71,21 @@ static void push_many(lua_State *L, struct reader *r,
         push_array(L, r, item->n);
 }
 
+static void push_verbatim(lua_State *L, struct slice text, bool three)
+{
+    struct reader r = reader_of(text);
+    const struct slice format = reader_bytes(&r, strlen("txt"));
+
+    (void)reader_u8(&r); /* the colon */
+    sandbox_push(L, reader_bytes(&r, reader_left(&r)));
+    if (!three)
+        return;
+    wrap(L, "string");
+    sandbox_push(L, format);
+    lua_setfield(L, -2, "format");
+    wrap(L, "verbatim_string");
+}
+
 void values_push(lua_State *L, struct reader *r)
 {
     bool three = sandbox_of(L)->protocol == 3;
@@ -89,7 +104,7 @@ void values_push(lua_State *L, struct reader *r)
             lua_pushboolean(L, 0);
         break;
     case ANSWER_INTEGER:
-    case ANSWER_BOOLEAN: /* no command gives this, nor BIG and VERBATIM */
+    case ANSWER_BOOLEAN: /* no command gives this, nor BIG */
         lua_pushnumber(L, (double)item.integer);
         break;
     case ANSWER_DOUBLE:
@@ -102,8 +117,10 @@ void values_push(lua_State *L, struct reader *r)
         break;
     case ANSWER_BYTES:
     case ANSWER_BIG:
-    case ANSWER_VERBATIM:
         sandbox_push(L, item.bytes);
+        break;
+    case ANSWER_VERBATIM:
+        push_verbatim(L, item.bytes, three);
         break;
     case ANSWER_STATUS:
         sandbox_push(L, item.bytes);

@@ -14,6 +14,7 @@
 
 struct loop;
 struct pass;
+struct script_query;
 struct stream;
 
 enum { DOOR_BITS = 2, DOORS_MAX = 1 << DOOR_BITS };
@@ -58,6 +59,8 @@ struct door {
     bool (*mail)(struct loop *l, uint32_t node, struct slice bytes);
     /* EFFECT_PUBLISH, on the group's loop. May be NULL. */
     void (*publish)(struct loop *l, const struct effect *e);
+    /* Answer it, then call script_query_done(). May be NULL. */
+    void (*query)(struct loop *l, struct script_query *q);
     /* Retry failed requests now: shard_leader_changes(). May be NULL. */
     void (*leaders_changed)(struct loop *l);
     /* Once a turn: carry out held reads there is room for now. */

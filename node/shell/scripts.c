@@ -14,6 +14,7 @@
 #include "node/shell/libraries.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
+#include "node/shell/query/script_query.h"
 #include "node/shell/resources/memory_share.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/stores.h"
@@ -129,6 +130,14 @@ static bool killed(void *arg)
     return atomic_load(&j->from->node->scripts->kills) != j->kills;
 }
 
+static void query(void *arg, struct script_context *c,
+                  const struct slice *words, uint32_t n, struct buf *answer)
+{
+    const struct job *j = arg;
+
+    script_query_run(j->from, c, words, n, answer);
+}
+
 static void work(struct job *j, struct interpreter *lua)
 {
     const struct script_memory *memory = &j->from->node->scripts->memory;
@@ -137,6 +146,7 @@ static void work(struct job *j, struct interpreter *lua)
                                          .arg = j,
                                          .spent_ms = spent_ms,
                                          .killed = killed,
+                                         .query = query,
                                          .lua_max = memory->lua,
                                          .scratch_max = memory->scratch};
 

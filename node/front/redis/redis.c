@@ -8,6 +8,7 @@
 
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/admin/query.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/abandoned.h"
 #include "node/front/redis/commands/block.h"
@@ -518,6 +519,7 @@ const struct door redis_door = {
     .reading = redis_reading,
     .mail = redis_mail,
     .publish = redis_eval_publish,
+    .query = redis_query,
     .turn = turn,
     .wants_turn = wants_turn,
     .leaders_changed = redis_leaders_changed,

@@ -211,13 +211,6 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
     return c->stop == STATUS_OK;
 }
 
-/* BLMPOP, BZMPOP and stream reads are let through: they do not wait then. */
-static bool blocks(const struct call_words *w)
-{
-    return w->kind->traits & CALL_BLOCKS && !w->kind->counted &&
-           w->kind->family != FAMILY_STREAM;
-}
-
 /* ---- commands without keys ---- */
 
 typedef void other_function(struct script_context *c, const struct slice *words,
@@ -277,6 +270,59 @@ static void publish(struct script_context *c, const struct slice *words,
     answer_integer(answer, 0);
 }
 
+/* As outside of scripts, a channel counts as the key of the same name, and the
+ * list of channels covers all databases. */
+static bool may_query(const struct script_context *c, const struct slice *words,
+                      uint32_t n)
+{
+    if (n < 2 || !call_word_is(words[0], "PUBSUB"))
+        return true;
+    if (call_word_is(words[1], "CHANNELS") ||
+        call_word_is(words[1], "SHARDCHANNELS"))
+        return !(c->eval->flags & EVAL_LIMITED);
+    for (uint32_t i = 2; i < n; i++)
+        if (!eval_may(c->eval, USE_READ, words[i]))
+            return false;
+    return true;
+}
+
+static const char not_allowed[] =
+    "ERR This Redis command is not allowed from script";
+
+static void query(struct script_context *c, const struct slice *words,
+                  uint32_t n, struct buf *answer)
+{
+    size_t bytes = 0;
+
+    for (uint32_t i = 0; i < n; i++)
+        bytes += words[i].size;
+    if (!may_query(c, words, n)) {
+        c->denied |= USE_READ;
+        fail(answer, "ERR The user executing the script can't access the "
+                     "channels mentioned in the command");
+    } else if (c->tools->on_loop) {
+        script_context_stop(c, STATUS_INCOMPLETE, NULL);
+    } else if (bytes > VALUE_BYTES_MAX) {
+        script_context_too_large(c);
+    } else if (c->guessed && n == 2 && call_word_is(words[1], "RESET")) {
+        answer_ok(answer); /* SLOWLOG RESET cannot be undone */
+    } else if (c->tools->query) {
+        c->tools->query(c->tools->arg, c, words, n, answer);
+    } else {
+        fail(answer, not_allowed);
+    }
+}
+
+static void help_only(struct script_context *c, const struct slice *words,
+                      uint32_t n, struct buf *answer)
+{
+    if (n == 2 && call_word_is(words[1], "HELP"))
+        query(c, words, n, answer);
+    else
+        fail(answer, not_allowed);
+}
+
+/* Every command of the Redis frontend that is not a call needs a row. */
 static const struct other {
     const char *name;
     uint32_t words;      /* 0: any number */
@@ -284,15 +330,23 @@ static const struct other {
 } others[] = {
     {"PUBLISH", 3, publish}, {"SPUBLISH", 3, publish}, {"TIME", 1, tell_time},
     {"PING", 0, echo},       {"ECHO", 2, echo},
-    {"KEYS", 2, script_scan_keys}, {"SCAN", 0, script_scan_scan},
-    {"ACL"}, {"AUTH"}, {"CLIENT"}, {"CLUSTER"}, {"COMMAND"}, {"CONFIG"},
-    {"DBSIZE"}, {"DISCARD"}, {"EVAL"}, {"EVALSHA"}, {"EVALSHA_RO"},
-    {"EVAL_RO"}, {"EXEC"}, {"FLUSHALL"}, {"FLUSHDB"}, {"HELLO"}, {"INFO"},
-    {"MOVE"}, {"MULTI"}, {"PSUBSCRIBE"}, {"PUBSUB"},
-    {"PUNSUBSCRIBE"}, {"QUIT"}, {"RANDOMKEY"}, {"READONLY"}, {"READWRITE"},
-    {"RESET"}, {"SCRIPT"}, {"SELECT"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"},
-    {"SUNSUBSCRIBE"}, {"SWAPDB"}, {"UNSUBSCRIBE"}, {"UNWATCH"}, {"WATCH"},
-    {"FCALL"}, {"FCALL_RO"}, {"FUNCTION"},
+    {"KEYS", 2, script_scan_keys},     {"SCAN", 0, script_scan_scan},
+    {"DBSIZE", 1, script_scan_dbsize}, {"RANDOMKEY", 1, script_scan_randomkey},
+    {"ASKING", 1, query},   {"CLUSTER", 0, query},   {"COMMAND", 0, query},
+    {"INFO", 0, query},     {"LASTSAVE", 1, query},  {"PUBSUB", 0, query},
+    {"READONLY", 1, query}, {"READWRITE", 1, query}, {"SELECT", 2, query},
+    {"SLOWLOG", 0, query},  {"WAIT", 3, query},      {"WAITAOF", 4, query},
+    {"ACL", 0, help_only},     {"CLIENT", 0, help_only},
+    {"CONFIG", 0, help_only},  {"FUNCTION", 0, help_only},
+    {"LATENCY", 0, help_only}, {"MODULE", 0, help_only},
+    {"SCRIPT", 0, help_only},
+    /* Valkey allows these four, but no transaction can contain them. */
+    {"FLUSHALL"}, {"FLUSHDB"}, {"MOVE"}, {"SWAPDB"},
+    {"AUTH"}, {"BGSAVE"}, {"DISCARD"}, {"EVAL"}, {"EVALSHA"}, {"EVALSHA_RO"},
+    {"EVAL_RO"}, {"EXEC"}, {"FCALL"}, {"FCALL_RO"}, {"HELLO"}, {"MONITOR"},
+    {"MULTI"}, {"PSUBSCRIBE"}, {"PUNSUBSCRIBE"}, {"QUIT"}, {"RESET"}, {"ROLE"},
+    {"SAVE"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"}, {"SUNSUBSCRIBE"}, {"UNSUBSCRIBE"},
+    {"UNWATCH"}, {"WATCH"},
 };
 
 static const struct other *other_named(struct slice name)
@@ -318,9 +372,8 @@ bool script_context_command(struct script_context *c, const struct slice *words,
     if (other ? other->words && other->words != n : !call_arity_fits(w.kind, n))
         return fail(answer, "ERR Wrong number of args calling Redis command "
                             "from script");
-    if (other ? !other->run : blocks(&w))
-        return fail(answer, "ERR This Redis command is not allowed from "
-                            "script");
+    if (other && !other->run)
+        return fail(answer, not_allowed);
     if (read_only && (other ? other->run == publish
                             : w.kind->traits & CALL_WRITES))
         return fail(answer, "ERR Write commands are not allowed from read-only "
@@ -331,6 +384,21 @@ bool script_context_command(struct script_context *c, const struct slice *words,
     return c->stop == STATUS_OK;
 }
 
+static bool may_run(const struct script_context *c, other_function *run,
+                    const struct slice *words, uint32_t n)
+{
+    if (run == script_scan_keys || run == script_scan_scan)
+        return script_scan_is_allowed(c, words, n);
+    if (run == script_scan_dbsize || run == script_scan_randomkey)
+        return eval_may(c->eval, USE_READ, slice_str(""));
+    if (run == publish)
+        return n > 1 && may_publish(c, words[1]);
+    /* A script does not know whether its sender may operate the cluster. */
+    if (run == help_only || call_word_is(words[0], "SLOWLOG"))
+        return n == 2 && call_word_is(words[1], "HELP");
+    return run && may_query(c, words, n);
+}
+
 enum script_context_leave script_context_allows(const struct script_context *c,
                                                 const struct slice *words,
                                                 uint32_t n)
@@ -339,12 +407,8 @@ enum script_context_leave script_context_allows(const struct script_context *c,
     const struct other *other = w.kind ? NULL : other_named(words[0]);
     bool may;
 
-    if (other &&
-        (other->run == script_scan_keys || other->run == script_scan_scan))
-        may = script_scan_is_allowed(c, words, n);
-    else if (other)
-        may = other->run && (other->run != publish ||
-                             (n > 1 && may_publish(c, words[1])));
+    if (other)
+        may = may_run(c, other->run, words, n);
     else if (w.kind && call_arity_fits(w.kind, n))
         may = fault_of(c, &w) != script_context_no_right;
     else

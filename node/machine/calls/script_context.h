@@ -31,6 +31,10 @@ struct script_context_tools {
     /* Has SCRIPT KILL arrived? Asked as often, but only in slow contexts.
      * With `on_loop`: must the script leave the loop? */
     bool (*killed)(void *arg);
+    /* Append the node's answer to a command about the server, such as INFO,
+     * unless the context stops. It may wait. NULL: there is no node to ask. */
+    void (*query)(void *arg, struct script_context *c,
+                  const struct slice *words, uint32_t n, struct buf *answer);
     /* Bytes for a slow script on this node. Only its effects are logged, so
      * nodes may differ. 0: SCRIPT_CONTEXT_SLOW_MEMORY, SCRIPT_RUN_SLOW_BYTES */
     size_t lua_max, scratch_max;

@@ -24,6 +24,8 @@ struct listing {
     int64_t steps;
     struct buf keys;          /* that were found: u32 size, bytes */
     size_t n, cut_at;
+    bool samples;             /* `keys` is the bytes of one random key */
+    uint64_t seed, lowest;    /* of the hashes that choose it */
 };
 
 /* ---- words ---- */
@@ -157,6 +159,19 @@ static bool is_wanted(struct listing *x, struct slice key, uint8_t type)
            (!x->type || scan_type_is(type, *x->type)) && matches(x, key);
 }
 
+/* The choice does not depend on the order of the walk, so each pass of a run
+ * across groups draws the same key. */
+static void sample(struct listing *x, struct slice key)
+{
+    uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, x->seed);
+
+    if (x->n++ && hash >= x->lowest)
+        return;
+    x->lowest = hash;
+    buf_clear(&x->keys);
+    buf_append(&x->keys, key.data, key.size);
+}
+
 static bool visit(void *arg, struct slice key, const struct layout_value *v)
 {
     struct listing *x = arg;
@@ -169,7 +184,7 @@ static bool visit(void *arg, struct slice key, const struct layout_value *v)
         c->expired_ms = MAX_OF(c->expired_ms, layout_value_end(v));
         return goes_on(x);
     }
-    add(x, key);
+    (x->samples ? sample : add)(x, key);
     if (x->count != ALL && x->keys.size > PAGE_BYTES_MAX) {
         x->count = MIN_OF(x->count, x->n / 2);
         cut(x);
@@ -196,8 +211,12 @@ static const char *find(struct listing *x)
                !slot_is_decided(c->keyspace, buf_slice(&prefix))) {
         if (c->may_cross)
             script_context_stop(c, STATUS_CROSS_GROUP, NULL);
-        error = "ERR KEYS and SCAN in a script need one of the databases 1 to "
-                "15, or a pattern with a hash tag before its first wildcard";
+        error = x->samples
+                    ? "ERR DBSIZE and RANDOMKEY in a script need one of the "
+                      "databases 1 to 15"
+                    : "ERR KEYS and SCAN in a script need one of the databases "
+                      "1 to 15, or a pattern with a hash tag before its first "
+                      "wildcard";
     } else if (prefix.size <= KEY_BYTES_MAX) {
         c->lists = true;
         script_context_stop(
@@ -252,4 +271,38 @@ void script_scan_scan(struct script_context *c, const struct slice *words,
     answer_bytes(answer, slice_str(cursor));
     answer_keys(&x, answer);
     buf_release(&x.keys);
+}
+
+static void count_or_draw(struct script_context *c, bool draws,
+                          struct buf *answer)
+{
+    struct listing x = listing_of(c);
+    const char *error;
+
+    x.samples = true;
+    x.seed = rng_next(&c->rng);
+    error = find(&x);
+    if (error)
+        answer_text(answer, ANSWER_ERROR, slice_str(error));
+    else if (!draws)
+        answer_integer(answer, (int64_t)x.n);
+    else if (x.n)
+        answer_bytes(answer, buf_slice(&x.keys));
+    else
+        answer_null(answer);
+    buf_release(&x.keys);
+}
+
+void script_scan_dbsize(struct script_context *c, const struct slice *words,
+                        uint32_t n, struct buf *answer)
+{
+    (void)words, (void)n;
+    count_or_draw(c, false, answer);
+}
+
+void script_scan_randomkey(struct script_context *c, const struct slice *words,
+                           uint32_t n, struct buf *answer)
+{
+    (void)words, (void)n;
+    count_or_draw(c, true, answer);
 }

@@ -1,4 +1,4 @@
-/* script_scan.h - KEYS and SCAN inside a script.
+/* script_scan.h - KEYS, SCAN, DBSIZE and RANDOMKEY inside a script.
  *
  * They report keys as the script's context sees them: the group's records plus
  * the writes in its scratch host. Within one group all keys that can match must
@@ -27,8 +27,13 @@ void script_scan_keys(struct script_context *c, const struct slice *words,
                       uint32_t n, struct buf *answer);
 void script_scan_scan(struct script_context *c, const struct slice *words,
                       uint32_t n, struct buf *answer);
+/* These two visit all keys, like KEYS *. */
+void script_scan_dbsize(struct script_context *c, const struct slice *words,
+                        uint32_t n, struct buf *answer);
+void script_scan_randomkey(struct script_context *c, const struct slice *words,
+                           uint32_t n, struct buf *answer);
 
-/* Would its sender's rights do for one of these two? */
+/* Would its sender's rights do for this KEYS or SCAN? */
 bool script_scan_is_allowed(const struct script_context *c,
                             const struct slice *words, uint32_t n);
 

@@ -5,7 +5,7 @@
 
 static void nothing_leads_out(void **state UNUSED)
 {
-    SAYS("local all = {} for _, name in ipairs{'io', 'os', 'debug', 'require', "
+    SAYS("local all = {} for _, name in ipairs{'io', 'debug', 'require', "
          "'package', 'module', 'dofile', 'loadfile', 'print', 'newproxy'} do "
          "all[#all + 1] = rawget(_G, name) and name end return all", "[]");
     SAYS("return {select(2, loadstring(string.dump(function() end)))}",
@@ -68,9 +68,19 @@ static void chance_is_new_unless_it_is_seeded(void **state UNUSED)
     fails("math.random(0)", "interval is empty");
 }
 
+static void os_has_only_a_clock_that_advances(void **state UNUSED)
+{
+    SAYS("return {next(os), next(os, 'clock')}", "['clock']");
+    fails("os.clock = nil", "readonly table");
+    t->looks_per_ms = 1;
+    SAYS("local start = os.clock() while os.clock() - start < 1 do end "
+         "return os.clock() - start", "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(os_has_only_a_clock_that_advances),
         THEATRE_TEST(nothing_leads_out),
         THEATRE_TEST(errors_are_caught_as_in_redis),
         THEATRE_TEST(tables_work_as_ever),

@@ -27,12 +27,23 @@ static void what_would_be_too_large_is_not_begun(void **state UNUSED)
     fails("cjson.decode('[' .. ('[],'):rep(2e6) .. '1]')", "at 64 MiB");
     fails("local a = {} a[1] = a cjson.encode(a)", "excessive nesting");
     fails("cjson.decode(('['):rep(1e4))", "too many nested");
-    SAYS("return cjson.new", "null");
+}
+
+static void instances_have_their_own_settings(void **state UNUSED)
+{
+    SAYS("local j = cjson.new().new() j.encode_number_precision(2) "
+         "return {j.encode(1.234), cjson.encode(1.234), j.decode('7'), "
+         "j.encode_keep_buffer(true)}", "['1.2' '1.234' 7 null]");
+    fails("local j = cjson.new() j.encode_sparse_array(false, 0) "
+          "cjson.encode_sparse_array(false, 2) j.encode({[1e9] = 1})",
+          "at 64 MiB");
+    fails("cjson.new().encode({[1e9] = 1})", "excessively sparse");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(instances_have_their_own_settings),
         THEATRE_TEST(json_is_made_and_read),
         THEATRE_TEST(settings_end_with_their_script),
         THEATRE_TEST(what_would_be_too_large_is_not_begun),

@@ -8,7 +8,6 @@ static void commands_without_keys_are_few(void **state UNUSED)
     SAYS("return {redis.call('ping'), redis.call('time'), "
          "redis.call('ECHO', 'a')}", "[+PONG ['1000' '0'] 'a']");
     fails("redis.call('flushall')", "not allowed from script");
-    fails("redis.call('blpop', 'k', 0)", "not allowed from script");
     SAYS("return redis.call('xread', 'block', 0, 'streams', 'k', 0)", "null");
     fails("redis.call('time', 1)", "Wrong number of args");
     SAYS("return redis.call('blmpop', 0, 1, 'k', 'left')", "null");
@@ -106,9 +105,39 @@ static void a_long_member_below_its_level_writes_nothing(void **state UNUSED)
     SAYS("return redis.call('scard', 's')", "1");
 }
 
+static void blocking_commands_do_not_wait(void **state UNUSED)
+{
+    SAYS("return redis.call('blpop', 'l', 0)", "null");
+    SAYS("local r = redis.call r('rpush', 'l', 'a', 'b', 'c', 'd') "
+         "r('zadd', 'z', 1, 'x', 2, 'y') "
+         "return {r('blpop', 'l', 0), r('brpop', 'l', 0), "
+         "r('brpoplpush', 'l', 'm', 0), "
+         "r('blmove', 'l', 'm', 'left', 'left', 0), "
+         "r('bzpopmin', 'z', 0), r('bzpopmax', 'z', 0)}",
+         "[['l' 'a'] ['l' 'd'] 'c' 'b' ['z' 'x' '1'] ['z' 'y' '2']]");
+    SAYS("return redis.call('exists', 'l', 'z', 'm')", "1");
+}
+
+static void counts_and_channels_need_rights(void **state UNUSED)
+{
+    theatre_use(t, KEYSPACE_TOGETHER);
+    assert_has(limited("redis.call('dbsize')"), "can't access");
+    assert_has(limited("redis.call('randomkey')"), "can't access");
+    assert_has(limited("redis.call('pubsub', 'channels')"), "can't access");
+    assert_has(limited("redis.call('pubsub', 'numsub', 'r', 'w')"),
+               "can't access");
+    assert_string_equal(
+        limited("local may = redis.acl_check_cmd return {may('info'), "
+                "may('pubsub', 'numsub', 'r'), not may('dbsize'), "
+                "not may('slowlog', 'get'), not may('acl', 'list')}"),
+        "[1 1 1 1 1]");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(counts_and_channels_need_rights),
+        THEATRE_TEST(blocking_commands_do_not_wait),
         THEATRE_TEST(new_calls_and_options_wait_for_their_level),
         THEATRE_TEST(a_long_member_below_its_level_writes_nothing),
         THEATRE_TEST(lists_need_the_right_to_their_beginning),

@@ -146,9 +146,23 @@ static void time_and_memory_are_bounded(void **state UNUSED)
          "at = page[1] n = n + #page[2] until at == '0' return n", "302");
 }
 
+static void keys_are_counted_and_drawn(void **state UNUSED)
+{
+    theatre_use(t, KEYSPACE_TOGETHER);
+    SAYS("return {redis.call('dbsize'), redis.call('randomkey')}", "[0 null]");
+    SAYS("for i = 1, 20 do redis.call('set', i, 1) end", "null");
+    SAYS("redis.call('del', 1, 2) redis.call('set', 21, 1) "
+         "return redis.call('dbsize')", "19");
+    assert_true(t->takes[0].lists);
+    SAYS("local seen, sum = {}, 0 "
+         "for i = 1, 500 do seen[redis.call('randomkey')] = true end "
+         "for k in pairs(seen) do sum = sum + k end return sum", "228");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(keys_are_counted_and_drawn),
         THEATRE_TEST(keys_are_as_scripts_have_left_them),
         THEATRE_TEST(who_only_reads_may_be_overtaken_before_a_write),
         THEATRE_TEST(who_is_first_to_miss_an_expired_key_is_logged),

@@ -1,0 +1,155 @@
+"""test_redis_contexts.py - what may run inside MULTI, scripts and functions."""
+from cluster import Cluster, expect
+from harness import test
+from real_servers import VALKEY_9, RealRedis
+from resp import Error, Resp
+from test_scripts import fails, same
+from test_users import guarded, redis_as
+
+CALL = "return redis.pcall(unpack(ARGV))"
+LIBRARY = ("#!lua name=contexts\nredis.register_function('call', "
+           "function(_, args) return redis.pcall(unpack(args)) end)")
+GLOBALS = """local names = {}
+for name, value in pairs(_G) do
+    names[#names + 1] = name
+    for field in pairs(type(value) == 'table' and value ~= _G and value or {})
+    do names[#names + 1] = name .. '.' .. field end
+end
+return names"""
+
+# Valkey refuses these too; MONITOR only at EXEC. HELP is always allowed.
+NOT_IN_MULTI = {"monitor", "multi", "save", "watch"}
+NOT_IN_SCRIPTS = set("""acl auth bgsave client config discard eval eval_ro
+    evalsha evalsha_ro exec fcall fcall_ro function hello latency module monitor
+    multi psubscribe punsubscribe quit reset role save script ssubscribe
+    subscribe sunsubscribe unsubscribe unwatch watch""".split())
+FLUSHES = {"flushall", "flushdb"}
+ENDS_MULTI = {"discard", "exec", "quit", "reset"}
+
+
+def commands(r):
+    """Every command and subcommand, with as many words as the command needs."""
+    for name, arity, *_ in r.ask("COMMAND"):
+        name = name.decode()
+        yield (name, *["0"] * (abs(arity) - 1))
+        if arity == -2 and "subscribe" not in name or name == "command":
+            lines = r.ask(name, "HELP")
+            if isinstance(lines, list) and "<subcommand>" in str(lines[:1]):
+                yield from ((name, line.split()[0]) for line in lines[1:]
+                            if line[0].isupper())
+
+
+def with_arguments(ask, words):
+    """The reply, after adding the arguments that a subcommand lacks."""
+    for extra in range(4):
+        reply = ask(*words, *["0"] * extra)
+        if "wrong number" not in str(reply).lower():
+            break
+    return reply
+
+
+def is_refused(reply):
+    return isinstance(reply, Error) and "from script" in reply
+
+
+def queue(r, *words):
+    return r.pipeline([("MULTI",), words, ("DISCARD",)])[1]
+
+
+@test
+def every_command_is_allowed_unless_listed():
+    """Breaks if a command is refused inside MULTI, a script or a function, or
+    if a new one has no row in script_context.c."""
+    with Cluster(nodes=1, groups=1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.ask("FUNCTION", "LOAD", LIBRARY)
+        table = list(commands(r))
+        expect(len(table) > 300 and ("pubsub", "NUMSUB") in table, f"{table}")
+        for words in table:
+            name = words[0]
+            if name not in ENDS_MULTI:
+                reply = with_arguments(lambda *w: queue(r, *w), words)
+                expect((reply != "QUEUED") == (name in NOT_IN_MULTI | FLUSHES),
+                       f"{words} in MULTI: {reply}")
+        for run in ("EVAL", CALL, 0), ("FCALL", "call", 0):
+            for words, reply in zip(table,
+                                    r.pipeline([run + w for w in table])):
+                if words[0] in NOT_IN_SCRIPTS | FLUSHES and "HELP" not in words:
+                    fails(reply, "not allowed from script")
+                else:
+                    expect(not is_refused(reply), f"{words}: {reply}")
+
+
+@test(full=True)
+def valkey_allows_no_more():
+    """Breaks if the lists above excuse too much, or if Lua lacks a name."""
+    with Cluster(nodes=1, groups=1) as c, RealRedis(VALKEY_9) as server:
+        r, valkey = Resp(c.nodes[1].redis_port), Resp(server.port)
+        for words in commands(r):
+            if words[0] in NOT_IN_SCRIPTS and "HELP" not in words:
+                reply = with_arguments(valkey.ask, ("EVAL", CALL, 0, *words))
+                expect("not allowed" in reply or "unknown subcommand" in reply,
+                       f"{words}: {reply}")
+            if words[0] in NOT_IN_MULTI:
+                replies = valkey.pipeline([("MULTI",), words, ("EXEC",)])
+                expect("allowed" in str(replies), f"{words}: {replies}")
+        ours, theirs = (set(x.ask("EVAL", GLOBALS, 0)) for x in (r, valkey))
+        same(theirs - ours,  # its own error handler
+             {b"__redis__err__handler", b"__server__err__handler"})
+
+
+@test
+def commands_without_keys_work_in_transactions():
+    """Breaks if their replies are misplaced or miss the transaction's writes,
+    or if a script across groups does not settle on one random key."""
+    with Cluster(nodes=1, groups=3) as c:
+        r, listener = (Resp(c.nodes[1].redis_port) for _ in range(2))
+        same(r.pipeline([("MULTI",), ("SET", "a", 1), ("DBSIZE",),
+                         ("KEYS", "*"), ("GET", "a"), ("SCAN", 0, "COUNT", 999),
+                         ("RANDOMKEY",), ("EXEC",), ("DEL", "a")])[-2],
+             ["OK", 1, [b"a"], b"1", [b"0", [b"a"]], b"a"])
+        got = listener.pipeline([("MULTI",), ("HGETALL", "h"), ("HELLO", 3),
+                                 ("HGETALL", "h"), ("SUBSCRIBE", "news"),
+                                 ("EXEC",)])[-1]
+        same(got[:1] + got[2:], [[], {}, [b"subscribe", b"news", 1]])
+        for database in 0, 1:
+            r.ask("SELECT", database)
+            r.pipeline([("RPUSH", i, "job") for i in range(30)])
+            same(r.ask("EVAL", "local r = redis.call r('select', ARGV[1]) "
+                       "for i = 1, 10 do r('blpop', r('randomkey'), 0) end "
+                       "return {r('dbsize'), r('pubsub', 'numsub', 'news')}",
+                       0, database), [20, [b"news", 1]])
+            same(r.ask("DBSIZE"), 20)
+            fails(r.ask("EVAL", CALL, 0, "SELECT", 2), "change its database")
+        for words in (("COMMAND",), ("COMMAND", "DOCS"), ("WAITAOF", 0, 0, 0),
+                      ("COMMAND", "INFO", "none"), ("INFO", "replication"),
+                      ("CLUSTER", "KEYSLOT", "a"), ("PUBSUB", "none"),
+                      ("SLOWLOG", "RESET")):
+            same(r.ask("EVAL", CALL, 0, *words), r.ask(*words))
+        same(r.ask("EVAL", "redis.setresp(3) local v = redis.call('info', "
+                   "'cpu').verbatim_string return v.format .. "
+                   "v.string:sub(1, 5)", 0), b"txt# CPU")
+
+
+@test(full=True)
+def transactions_give_no_more_rights():
+    """Breaks if a script's commands about the server run with the node's
+    rights, or a command after AUTH with those of the previous user."""
+    with guarded() as c:
+        r = redis_as(c.nodes[1], "root")
+        same(r.ask("ACL", "SETUSER", "web", "on", ">sesame", "~own*", "+@read",
+                   "+@write"), "OK")
+        login = ("AUTH", "web", "sesame")
+        for words in login, ("HELLO", 2, *login):
+            got = r.pipeline([("MULTI",), words, ("GET", "secret"), ("EXEC",)])
+            fails(got[2], "cannot follow a login")
+            fails(got[3], "EXECABORT")
+        got = r.pipeline([("MULTI",), ("INCR", "secret"), login,
+                          ("ACL", "WHOAMI"), ("KEYS", "*"), ("EXEC",)])[-1]
+        same(got[:3], [1, "OK", b"web"])
+        fails(got[3], "NOPERM")
+        fails(queue(r, "DBSIZE"), "NOPERM")
+        same(r.ask("EVAL", CALL, 0, "PUBSUB", "NUMSUB", "own"), [b"own", 0])
+        fails(r.ask("EVAL", CALL, 0, "PUBSUB", "CHANNELS"), "can't access")
+        fails(r.ask("EVAL", CALL, 0, "RANDOMKEY"), "can't access")
+        fails(r.ask("EVAL", CALL, 0, "SLOWLOG", "GET"), "NOPERM")
