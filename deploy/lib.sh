@@ -27,11 +27,12 @@ check_number() { # OPTION VALUE LOW HIGH
 # ---- what the data in run/ was made with ----
 
 # Sets recorded_nodes, recorded_groups, recorded_base_port, recorded_secure
-# and recorded_initialised; empty where there is no data yet.
+# and recorded_initialised; empty where there is no data yet. Also sets
+# recorded_standalone, to yes or no.
 read_conf() {
     local key value
     recorded_nodes='' recorded_groups='' recorded_base_port=''
-    recorded_initialised='' recorded_secure=''
+    recorded_initialised='' recorded_secure='' recorded_standalone=no
     [ -e "$conf" ] || return 0
     recorded_secure=no
     while IFS='=' read -r key value; do
@@ -40,6 +41,7 @@ read_conf() {
         groups) recorded_groups=$value ;;
         base_port) recorded_base_port=$value ;;
         secure) recorded_secure=$value ;;
+        standalone) recorded_standalone=$value ;;
         initialised) recorded_initialised=$value ;;
         esac
     done <"$conf"
@@ -56,6 +58,7 @@ nodes=$nodes
 groups=$groups
 base_port=$base_port
 secure=$secure
+standalone=$standalone
 initialised=$1
 END
     mv "$conf.new" "$conf"
@@ -158,6 +161,13 @@ node_pid() { # N
     echo "$pid"
 }
 
+# Was the daemon started in the Redis mode that `standalone` asks for?
+has_wanted_mode() { # PID
+    local actual=no
+    ! grep -qszx -e --redis-mode=standalone "/proc/$1/cmdline" || actual=yes
+    [ "$actual" = "$standalone" ]
+}
+
 # Has node N ended because its cluster has removed it?
 was_removed() { # N
     ! node_pid "$1" >/dev/null &&
@@ -182,7 +192,8 @@ node_threads() {
 # Start node N in the background; its output goes to its log. Does not wait.
 # With `join` set it asks these nodes to be let into their cluster.
 start_node() { # N
-    local dir threads tls
+    local dir threads tls mode=()
+    [ "$standalone" = no ] || mode=(--redis-mode=standalone)
     dir=$(node_dir "$1")
     mkdir -p "$dir/data"
     threads=$(node_threads)
@@ -197,7 +208,7 @@ start_node() { # N
         --http-listen "127.0.0.1:$(port_of "$1" 3)" --http-api --http-console \
         --redis-cluster-listen "127.0.0.1:$(port_of "$1" 4)" \
         --redis-sentinel-listen "127.0.0.1:$(port_of "$1" 5)" \
-        ${join:+--join "$join"} "${tls[@]}" \
+        ${join:+--join "$join"} "${tls[@]}" "${mode[@]}" \
         >>"$dir/log" 2>&1 </dev/null 9>&- &
     echo $! >"$dir/pid"
     disown
@@ -227,12 +238,17 @@ wait_node() { # N SECONDS
 }
 
 # Start node N if it does not run, and wait until it listens, or says that it
-# was removed.
+# was removed. A node that runs in the other Redis mode is restarted.
 ensure_node() { # N
     local pid
     if pid=$(node_pid "$1"); then
-        say "node $1 is already running (pid $pid)"
-        return 0
+        if has_wanted_mode "$pid"; then
+            say "node $1 is already running (pid $pid)"
+            return 0
+        fi
+        say "restarting node $1 to change its Redis mode"
+        kill -TERM "$pid" 2>/dev/null || true
+        end_node "$pid" "$1" $((SECONDS + 20))
     fi
     start_node "$1"
     wait_node "$1" $((60 + groups)) # it opens a store for each

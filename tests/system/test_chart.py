@@ -37,6 +37,7 @@ REJECTED = {
     "replicas=2": "at least replicationFactor",
     "replicaCount=5": "replicaCount",
     "http.console=true": "requires http.api",
+    "settings.redis-mode=single": "redis-mode",
     "backup.keep=0": "keep",
     "settings.data=/data": "settings.data: the chart sets this",
     "tls.existingSecret=a,tls.certManager.issuerRef.name=b": "not both",
@@ -116,6 +117,10 @@ def the_chart_is_accepted_and_bad_values_are_named():
                          f"{ACCEPTED[-1]},{value}=everywhere")
             expect(said.count("everywhere") == said.count(" containers:"),
                    f"some pods lack {value}")
+        said = k.run("helm", "template", CHART, IMAGE, "--set",
+                     "settings.redis-mode=standalone")
+        expect(re.search(r'COATCHECKD_REDIS_MODE\s+value: "standalone"', said),
+               "the nodes do not get settings.redis-mode")
         check_alerts(k)
 
 

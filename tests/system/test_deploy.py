@@ -10,6 +10,7 @@ import tempfile
 import cluster
 from cluster import expect, free_base_port, program, wait_until
 from harness import test
+from resp import Resp
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 DEPLOY = os.path.join(os.path.dirname(os.path.dirname(HERE)), "deploy")
@@ -104,6 +105,24 @@ def up_secure_leaves_what_a_client_needs():
                "it has users")
         d.good("down", "--wipe")
         expect(not os.path.exists(d.run), "keys are left behind")
+
+
+@test(full=True)
+def up_changes_and_remembers_the_redis_mode():
+    """Breaks if --standalone leaves a running node as it is, or if the tour or
+    a later call starts a node in the other mode."""
+    with deployment() as d:
+        def up(mode, *arguments):
+            out = d.good("up", *arguments)
+            modes = {Resp(d.port + 10 * n + 2).ask("HELLO", 3)[b"mode"]
+                     for n in (1, 2, 3)}
+            expect(modes == {mode}, f"{arguments}: {modes}")
+            return out
+        up(b"cluster", "--base-port", str(d.port), "--no-tour")
+        up(b"standalone", "--standalone")
+        expect("restarting" not in up(b"standalone", "--no-tour"),
+               "nodes were restarted without a change")
+        up(b"cluster", "--no-standalone", "--no-tour")
 
 
 @test(full=True, alone="others install what it takes out of the build folder")

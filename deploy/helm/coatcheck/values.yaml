@@ -20,6 +20,9 @@ replicationFactor: 3
 # More settings of coatcheckd (docs/reference/configuration.md).
 settings:
   log-format: json
+  # For programs written for a single Redis server: port 7412 then looks like
+  # one, and keeps the order of pipelines (docs/reference/standalone.md).
+  # redis-mode: standalone
 
 # The node sizes its caches by the memory limit. It runs one thread for each two
 # cores and each GiB of its limits, up to four. CPU requests do not count:
