@@ -217,6 +217,13 @@ class Node:
         self.sentinel_port = port + 5
         self.endpoint = f"{self.host}:{port}"
 
+    @property
+    def seed_port(self):
+        """Where Redis Cluster clients start: at the ordinary port, unless the
+        run has --standalone."""
+        standalone = os.environ.get("COATCHECKD_REDIS_MODE") == "standalone"
+        return self.cluster_port if standalone else self.redis_port
+
     def arguments(self):
         cluster_port = ("--redis-cluster-listen",
                         f"{self.host}:{self.cluster_port}")

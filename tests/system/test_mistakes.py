@@ -97,7 +97,7 @@ def every_node_knows_all_slots_when_init_returns():
     with Cluster(3, 6, start=False) as c:
         for node in c.nodes.values():
             node.start().wait_ready()
-        clients = [Resp(node.redis_port) for node in c.nodes.values()]
+        clients = [Resp(node.seed_port) for node in c.nodes.values()]
         done(c, "cluster", "init")
         for r in clients:
             slots = sum(s[1] - s[0] + 1 for s in r.ask("CLUSTER", "SLOTS"))

@@ -301,7 +301,7 @@ def migrate_and_cluster_import_bring_keys_in():
     with RealRedis() as real, Cluster(1, 2) as c, \
             RealRedis(REDIS_7, "--cluster-enabled", "yes", "--cluster-port",
                       str(free_base_port(1) + 14)) as clustered:
-        port = c.nodes[1].redis_port
+        port = c.nodes[1].seed_port
         theirs, ours, waiter = Resp(real.port), Resp(port), Resp(port)
         fill(theirs)
         theirs.ask("DEL", b"binary \xff\0")  # redis-cli cuts a key at a NUL

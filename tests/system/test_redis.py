@@ -466,7 +466,8 @@ def redis_benchmark_works():
     c = shared_cluster()
     for options in (["--cluster"], [], ["-P", "16"], ["--cluster", "-P", "16"],
                     ["-3"]):
-        out = run(["redis-benchmark", "-p", str(redis_port(c)), "-q", "-c",
+        port = c.nodes[1].seed_port if "--cluster" in options else redis_port(c)
+        out = run(["redis-benchmark", "-p", str(port), "-q", "-c",
                    "20", "-n", "2000", "-r", "1000", "-t",
                    "ping,set,get,incr,mset", *options,
                    *tool_options(redis_port(c))])
@@ -491,7 +492,7 @@ def python3_redis_works():
     c = shared_cluster()
     empty(c).close()
     out = run(["/usr/bin/python3", os.path.join(HERE, "clients", "redis_py.py"),
-               str(redis_port(c))])
+               str(redis_port(c)), str(c.nodes[1].seed_port)])
     expect(out == "python3-redis: ok\n", out)
 
 
@@ -509,7 +510,7 @@ def ioredis_works():
     c = shared_cluster()
     empty(c).close()
     out = run(["node", os.path.join(node_modules(), "ioredis.js"),
-               str(redis_port(c))])
+               str(redis_port(c)), str(c.nodes[1].seed_port)])
     expect(out == "ioredis: ok\n", out)
 
 
@@ -520,5 +521,5 @@ def node_redis_works():
     c = shared_cluster()
     empty(c).close()
     out = run(["node", os.path.join(node_modules(), "node_redis.js"),
-               str(redis_port(c))])
+               str(redis_port(c)), str(c.nodes[1].seed_port)])
     expect(out == "node-redis: ok\n", out)

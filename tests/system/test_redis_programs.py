@@ -140,7 +140,7 @@ def redlock_and_rate_limiter_flexible_work():
     with Cluster(3, 3) as c:
         says("locks and limits: ok\n",
              ["node", os.path.join(node_modules(), "locks_and_limits.js"),
-              str(redis_port(c))])
+              str(redis_port(c)), str(c.nodes[1].seed_port)])
 
 
 @test

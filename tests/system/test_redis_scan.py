@@ -97,7 +97,8 @@ def clients_of_redis_cluster_count_each_key_once():
     nodes, keys = fill(c, 600)
     act_like_cluster_clients(nodes)
     each_sees_all(nodes, keys)
-    ports = {owner[1] for _, _, owner in nodes[0].ask("CLUSTER", "SLOTS")}
+    slots = Resp(c.nodes[1].seed_port).ask("CLUSTER", "SLOTS")
+    ports = {owner[1] for _, _, owner in slots}
     expect(ports == {n.cluster_port for n in c.nodes.values()}, f"{ports}")
     shares = [Resp(port) for port in ports]
     each_sees_a_share(shares, keys)
@@ -115,7 +116,7 @@ def clients_of_redis_cluster_count_each_key_once():
 def without_a_cluster_port_the_commands_decide():
     """Breaks if nodes without redis-cluster-listen stop recognizing cluster
     clients, or if a node that gets the setting does not advertise it."""
-    with Cluster(groups=3, start=False) as c:
+    with Cluster(groups=3, start=False, options=["--redis-mode=cluster"]) as c:
         for node in c.nodes.values():
             node.has_cluster_port = False
         c.start()

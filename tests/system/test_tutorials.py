@@ -31,12 +31,12 @@ def matches(shown, printed):
     return re.fullmatch(pattern, printed)
 
 
-def follow(page, servers=()):
+def follow(page, servers=(), mode="standalone"):
     """`servers` stand for those at the ports 6379 and 6380."""
     ports = {str(6379 + i): str(s.port) for i, s in enumerate(servers)}
     steps = steps_of(page)
     expect(len(steps) > 10, "the commands were not found")
-    with Cluster(3, 6) as c:
+    with Cluster(3, 6, options=("--redis-mode", mode)) as c:
         def local(text):
             return re.sub(r"\b(?:74([123])([0-3])|6379|6380)\b", lambda m: str(
                 c.nodes[int(m[1])].port + int(m[2])) if m[1] else ports[m[0]],
@@ -63,7 +63,7 @@ def follow(page, servers=()):
 @test(full=True, plain=PLAIN)
 def the_first_tutorial_works_as_written():
     """Breaks if a command or its output changes, and the page does not."""
-    follow("tutorial/first-cluster.md")
+    follow("tutorial/first-cluster.md", mode="cluster")
 
 
 @test(full=True, plain=PLAIN)

@@ -4,6 +4,7 @@ const assert = require('assert');
 const Redis = require('ioredis');
 
 const port = Number(process.argv[2]);
+const seedPort = Number(process.argv[3] ?? port); // for cluster clients
 
 async function everyday(r) {
   assert.strictEqual(await r.set('io', 'v', 'EX', 100), 'OK');
@@ -74,7 +75,7 @@ async function alone() {
 }
 
 async function cluster() {
-  const r = new Redis.Cluster([{ host: '127.0.0.1', port }],
+  const r = new Redis.Cluster([{ host: '127.0.0.1', port: seedPort }],
     { slotsRefreshTimeout: 30000 });
   await new Promise((done, fail) => {
     r.once('ready', done);
@@ -88,7 +89,7 @@ async function cluster() {
 
 // It starts at an ordinary port, and is sent to the cluster ports.
 async function countsOnce() {
-  const r = new Redis.Cluster([{ host: '127.0.0.1', port }],
+  const r = new Redis.Cluster([{ host: '127.0.0.1', port: seedPort }],
     { slotsRefreshTimeout: 30000 });
   await Promise.all(Array.from({ length: 90 }, (_, i) => r.set(`io${i}`, i)));
   const nodes = r.nodes('master');

@@ -7,6 +7,7 @@ const Redlock = require('redlock');
 const { RateLimiterRedis } = require('rate-limiter-flexible');
 
 const port = Number(process.argv[2]);
+const seedPort = Number(process.argv[3] ?? port); // for cluster clients
 
 async function locks(r, name) {
   const redlock = new Redlock([r], { retryCount: -1, retryDelay: 10 });
@@ -31,7 +32,8 @@ async function limits(r, name) {
 
 async function main() {
   const node = { host: '127.0.0.1', port };
-  const cluster = new Redis.Cluster([node], { slotsRefreshTimeout: 30000 });
+  const seed = { ...node, port: seedPort };
+  const cluster = new Redis.Cluster([seed], { slotsRefreshTimeout: 30000 });
   const clients = { alone: new Redis(node), cluster };
   for (const [name, r] of Object.entries(clients)) {
     await locks(r, name);

@@ -5,6 +5,7 @@ const assert = require('assert');
 const { createClient, createCluster } = require('redis');
 
 const port = Number(process.argv[2]);
+const seedPort = Number(process.argv[3] ?? port); // for cluster clients
 const url = `redis://127.0.0.1:${port}`;
 
 async function everyday(r) {
@@ -73,7 +74,8 @@ async function alone(RESP) {
 }
 
 async function cluster() {
-  const r = createCluster({ rootNodes: [{ url }] });
+  const rootNodes = [{ url: `redis://127.0.0.1:${seedPort}` }];
+  const r = createCluster({ rootNodes });
   await r.connect();
   assert.strictEqual(r.masters.length, 3);
   await everyday(r);

@@ -1,5 +1,6 @@
 """redis_py.py - redis-py, unmodified, against the Redis door: alone, and its
 RedisCluster."""
+import os
 import sys
 import time
 
@@ -69,7 +70,8 @@ def alone(port):
             p.set(f"py{i % 9}", i).get(f"py{i % 9}")
         got = p.execute()
     assert got[1::2] == [str(i).encode() for i in range(200)]
-    assert r.info()["redis_mode"] == "cluster"
+    assert r.info()["redis_mode"] == os.environ.get("COATCHECKD_REDIS_MODE",
+                                                    "cluster")
     assert r.client_getname() == "test"
     assert r.config_get("save") == {"save": ""}
     assert r.command_count() > 40
@@ -122,6 +124,6 @@ def counts_once(port):
 
 if __name__ == "__main__":
     alone(int(sys.argv[1]))
-    cluster(int(sys.argv[1]))
-    counts_once(int(sys.argv[1]))
+    cluster(int(sys.argv[-1]))
+    counts_once(int(sys.argv[-1]))
     print("python3-redis: ok")
