@@ -27,6 +27,7 @@ add_library(coat_core STATIC
   request/readpath.c request/replies.c request/requests.c request/rounds.c request/routes.c
   request/script_batch.c request/script_queue.c request/slot_hints.c
   txn/commit.c txn/coordinator.c txn/decide.c txn/gather.c txn/participant.c
+  txn/peek.c
   txn/pass_time.c txn/progress.c txn/removals.c txn/upload.c txn/download.c
   watch/key_events.c watch/move_marks.c watch/recent.c watch/remember.c
   watch/watch_filter.c watch/watch_index.c watch/watches.c)

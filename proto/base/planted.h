@@ -198,6 +198,13 @@
     X(ABSENT_TWICE, "a key that is absent twice was absent between")           \
     X(BACKUP_WITH_LOCK, "a consistent backup takes a view with locks")         \
     X(SCRIPT_OVERTAKEN, "what follows a script to another group goes on")      \
+    X(GRANT_BEFORE_COMMIT, "a round reads under its predecessor's locks")      \
+    X(LOCK_OVERTAKES, "a round locks ahead of the requests that wait")         \
+    X(COMMIT_DROPPED, "a failed LOCK forgets the COMMIT before it")            \
+    X(PEEK_COUNTS, "a pass on unlocked records is decided")                    \
+    X(PEEK_KEPT, "a peeked record is not replaced once it is locked")          \
+    X(PEEK_PAGE_UNLOCKED, "a page is kept although its key is not locked")     \
+    X(PEEK_TORN, "a pass reads pages of two versions of a tree")               \
     /* who waits for elements */                                               \
     X(WOKEN_TOO_EARLY, "one is woken for what is kept for another")            \
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \

@@ -78,10 +78,11 @@ bool round_takes(const struct operation *o)
 
 /* ---- LOCK ---- */
 
-void lock_request_begin(struct round_id round, bool all, struct buf *out)
+void lock_request_begin(struct round_id round, enum lock_mode mode,
+                        struct buf *out)
 {
     round_id_encode(round, out);
-    buf_u8(out, all);
+    buf_u8(out, (uint8_t)mode);
 }
 
 void lock_item_encode(const struct lock_item *item, struct buf *out)
@@ -133,7 +134,8 @@ enum status lock_request_decode(struct slice value, struct lock_request *out)
     struct lock_item item;
 
     out->round = round_id_read(&r);
-    out->all = reader_u8(&r);
+    out->mode = reader_u8(&r);
+    r.failed |= out->mode > LOCK_PEEK;
     out->items = slice_of(r.at, reader_left(&r));
     while (!r.failed && lock_item_read(&r, &item))
         continue;

@@ -7,9 +7,9 @@
  *
  * Between nodes; `argument` is the participant's group:
  *
- *   LOCK     round | u8 all | n times {u32 want | u32 size | name}
- *            Locks the slots of the named keys, or all of the group's, and
- *            reads the named records. Replies:
+ *   LOCK     round | u8 mode | n times {u32 want | u32 size | name}
+ *            Locks the slots that `mode` says (enum lock_mode), and reads the
+ *            named records. Replies:
  *              OK             the records (struct lock_record), a prefix of
  *                             those named; struct lock_grant
  *              NOT_MET        another round holds locks; the value is its id
@@ -58,6 +58,7 @@
 
 enum {
     LEVEL_OF_ROUNDS = 6, /* limits.h */
+    LEVEL_OF_SHORT_ROUNDS = 7,
     ROUND_ID_BYTES = 16,
     COMMIT_HEADER_BYTES = ROUND_ID_BYTES + 16,
     SEGMENT_HEADER_BYTES = 6,
@@ -122,9 +123,15 @@ static inline bool lock_name_is_list(struct slice name)
     return name.data[0] == LOCK_LIST || name.data[0] == LOCK_HINTS;
 }
 
+enum lock_mode {
+    LOCK_NAMED, /* the slots of the named keys */
+    LOCK_ALL,   /* all slots of the group */
+    LOCK_PEEK,  /* level 7: none; the records may be stale */
+};
+
 struct lock_request {
     struct round_id round;
-    bool all;
+    enum lock_mode mode;
     struct slice items; /* lock_item_read() reads them in turn */
 };
 
@@ -133,7 +140,8 @@ struct lock_item {
     struct slice name;
 };
 
-void lock_request_begin(struct round_id round, bool all, struct buf *out);
+void lock_request_begin(struct round_id round, enum lock_mode mode,
+                        struct buf *out);
 void lock_item_encode(const struct lock_item *item, struct buf *out);
 /* Checks all items. BAD_MESSAGE */
 MUST_CHECK enum status lock_request_decode(struct slice value,

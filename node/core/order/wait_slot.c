@@ -147,6 +147,15 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
     return true;
 }
 
+bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace)
+{
+    const struct deferred_request *x = s->waiting->queue.head;
+
+    while (x && (x->q.group != group || x->q.keyspace != keyspace))
+        x = x->next;
+    return x;
+}
+
 /* ---- who need not any more ---- */
 
 void wait_slot_look(struct shard *s)

@@ -35,6 +35,9 @@ void wait_slot_free(struct wait_slot *w);
  * wait; it was copied, or refused. */
 bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx);
 
+/* Does a request for this group and keyspace wait? */
+bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace);
+
 /* Something has happened that some may wait for. */
 void wait_slot_look(struct shard *s);
 /* The turn ends: who need not wait any more goes its way. */

@@ -283,6 +283,17 @@ bool script_queue_hold(const struct shard *s, const struct replica *r,
            r->proposals.open.seq > g->hold.last && (g->hold.firm || !urgent);
 }
 
+bool script_queue_waits_for_lock(const struct shard *s, uint32_t group,
+                                 uint32_t keyspace)
+{
+    const struct stage *g = stage_of(s, group);
+    const struct evaluation *x = g ? TAILQ_FIRST(&g->all) : NULL;
+
+    while (x && !(x->locked && x->held->q.keyspace == keyspace))
+        x = TAILQ_NEXT(x, in_stage);
+    return x;
+}
+
 void script_queue_applied(struct shard *s, const struct replica *r)
 {
     struct stage *g = stage_of(s, r->group);

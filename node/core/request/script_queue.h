@@ -67,6 +67,9 @@ void script_queue_told(struct shard *s, struct origin to, const struct reply *r,
 /* Shall the open batch wait? `urgent`: it has no room left. */
 bool script_queue_hold(const struct shard *s, const struct replica *r,
                        bool urgent);
+/* Does a script of this group and keyspace wait for a transaction's locks? */
+bool script_queue_waits_for_lock(const struct shard *s, uint32_t group,
+                                 uint32_t keyspace);
 /* Something was applied: rounds may have waited for that. */
 void script_queue_applied(struct shard *s, const struct replica *r);
 /* Leadership was lost: what is not proposed is refused. */

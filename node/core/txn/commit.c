@@ -43,15 +43,36 @@ void partner_commit(struct shard *s, struct partner *p, const struct commit *c)
     partner_release(p);
     p->state = PARTNER_SENDING;
     p->commit = *c;
-    p->ticket = p->segment = 0;
+    p->ticket = p->commit_ticket = p->segment = 0;
+    p->aborted = (struct round_id){0};
     p->is_finished = p->is_awaited = false;
     p->progress = p->again = s->now;
     coordinator_wake(s, 0);
 }
 
+bool partner_may_overlap(const struct shard *s, const struct partner *p)
+{
+    return s->map->level >= LEVEL_OF_SHORT_ROUNDS &&
+           p->state == PARTNER_SENDING && p->ticket && p->commit.chunks == 1 &&
+           !p->is_struggling && !p->aborted.number &&
+           instant_since(s->now, p->progress).ms < p->patience.ms;
+}
+
+void partner_leave(struct shard *s, struct partner *p)
+{
+    p->state = p->commit_ticket ? PARTNER_SENDING : PARTNER_IDLE;
+    p->ticket = p->commit_ticket = 0;
+    coordinator_wake(s, 0);
+}
+
 void partner_abort(struct shard *s, struct partner *p, struct round_id round)
 {
-    partner_commit(s, p, &(struct commit){.round = round});
+    if (p->commit_ticket && !PLANTED(COMMIT_DROPPED)) {
+        partner_leave(s, p);
+        p->aborted = round;
+    } else {
+        partner_commit(s, p, &(struct commit){.round = round});
+    }
 }
 
 void partner_resolve(struct shard *s, struct partner *p, struct round_id round)
@@ -175,9 +196,18 @@ static void go_to(struct partner *p, uint32_t chunk)
         take_chunk(p, p->commit.chunk, &p->segment);
 }
 
+void partner_committed(const struct shard *s, struct partner *p, instant sent)
+{
+    uint64_t took = instant_since(s->now, sent).ms;
+
+    p->commit_ticket = 0;
+    p->patience = MS(MIN_OF(MAX_OF(MAX_OF(4 * took, p->patience.ms * 7 / 8),
+                                   (uint64_t)TXN_PATIENCE_MS),
+                            (uint64_t)TXN_PATIENCE_MAX_MS));
+}
+
 void partner_told(struct shard *s, struct partner *p, const struct reply *r)
 {
-    uint64_t took = instant_since(s->now, p->sent).ms;
     uint64_t silent = instant_since(s->now, p->progress).ms;
 
     p->is_struggling = r->status != STATUS_OK;
@@ -189,13 +219,15 @@ void partner_told(struct shard *s, struct partner *p, const struct reply *r)
     } else if (r->argument && p->commit.chunks) {
         p->progress = s->now;
         go_to(p, (uint32_t)r->argument - 1);
+    } else if (p->aborted.number) {
+        bool awaited = p->is_awaited;
+        partner_abort(s, p, p->aborted);
+        p->is_awaited = awaited;
     } else {
         partner_release(p);
         p->state = PARTNER_IDLE;
         p->is_finished = !r->version;
-        p->patience = MS(MIN_OF(MAX_OF(MAX_OF(4 * took, p->patience.ms * 7 / 8),
-                                       (uint64_t)TXN_PATIENCE_MS),
-                                (uint64_t)TXN_PATIENCE_MAX_MS));
+        partner_committed(s, p, p->sent);
     }
 }
 

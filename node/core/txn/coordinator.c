@@ -239,6 +239,8 @@ void coordinator_told(struct shard *s, struct origin to, const struct reply *r,
             c->cleaning = 0;
         for (unsigned i = 0; i < c->n_partners; i++) {
             struct partner *p = &c->partners[i];
+            if (p->commit_ticket == to.id && r->status == STATUS_OK)
+                partner_committed(s, p, p->progress);
             if (p->ticket != to.id)
                 continue;
             p->ticket = 0;
@@ -425,8 +427,10 @@ static bool advance(struct shard *s, struct coordinator *c, struct effects *fx)
         step_down(s, c, fx);
     else if (instant_reached(s->now, c->next_sweep))
         sweep(s, c, STATUS_OK, fx);
-    if (c->round && c->round->state == TXN_COMMITTING)
+    if (c->round && c->round->state == TXN_COMMITTING) {
+        partners_advance(s, c, fx); /* the next LOCKs may follow the COMMITs */
         decide_advance(s, c, fx);
+    }
     cleans = partners_clean(s, c, fx);
     if (r && !c->round && !is_paused(s, c, r))
         gather_begin(s, c, r, fx);

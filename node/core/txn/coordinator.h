@@ -18,9 +18,10 @@
  * the same. Its successor needs no recovery: a participant that still has locks
  * names their round, and the stored decision says whether to commit or abort.
  *
- * A participant is used only when it has answered the last COMMIT. Until then,
- * transactions that need it are postponed, for a second at most unless
- * chunks are still being committed.
+ * From level 7 on, the next round's LOCK may follow a COMMIT of one chunk at
+ * once. Otherwise, or if that COMMIT fails or is overdue, a participant is used
+ * only when it has answered. Until then, transactions that need it are
+ * postponed, for a second at most unless chunks are still being committed.
  *
  * Transactions of one sender run in order. If one is refused, or its outcome is
  * unknown, those that wait behind it are refused. The queues of a shard are

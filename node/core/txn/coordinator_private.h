@@ -2,6 +2,7 @@
  *
  *   coordinator.c  its life, and the queue
  *   gather.c       a round until it is decided: locks, records, passes
+ *   peek.c         which fetches take locks
  *   pass_time.c    the time of a pass; groups with wrong clocks
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       the participants: COMMITs, and rounds of predecessors
@@ -64,7 +65,8 @@ struct partner {
     bool has_staged;        /* ... with chunks: those go at once */
     bool is_finished;       /* it has had no locks since that was */
     bool is_struggling;     /* its last request failed: it gets one chunk */
-    bool is_awaited;        /* its abort holds up the next round */
+    bool is_awaited;        /* it holds up a round that cannot use it yet */
+    struct round_id aborted; /* it gets this abort after its COMMIT */
 
     struct commit commit;   /* without operations; `chunk` is the next one */
     struct buf segments;    /* its share; empty if it was looked up */
@@ -72,6 +74,8 @@ struct partner {
     struct buf found;       /* the COMMIT that was looked up */
 
     /* Of LOCKING. */
+    uint64_t commit_ticket; /* of the last round's COMMIT, while that may have
+                               to be sent again; else 0 */
     unsigned number;        /* remote.h */
     struct buf rows;        /* pointers to those that are to be fetched */
     size_t fetched, asked;  /* bytes of those */
@@ -104,6 +108,14 @@ struct txn_round {
     struct script_run run;  /* the last pass */
     uint64_t time_ms;       /* of that; 0: the next one may not keep it */
     char skew[160];         /* why a participant was excluded; empty: none */
+    struct {
+        unsigned lock_at;   /* the fetch that is expected to name the last
+                               slots; 0: every fetch takes locks */
+        bool active;        /* it has, or is fetching, records without locks */
+        bool failed;        /* ... on which no pass may run */
+        size_t bytes;
+        struct slot_set slots; /* that its fetches have named */
+    } peek;
 
     uint64_t ticket;        /* of its entry that is not applied; 0: none */
     unsigned in_flight;     /* staged entries, which share that ticket */
@@ -128,6 +140,7 @@ struct coordinator {
     instant next_sweep;
     struct txn_round *round;  /* NULL: none */
     unsigned members_max;     /* of its next round */
+    unsigned depths[2];       /* of its last rounds with scripts: peek.c */
     instant idle_since;
     duration last_round;      /* how long it took */
     instant progress;         /* when a request of its own last succeeded */
@@ -215,6 +228,22 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
                     struct effects *fx);
 void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
                  const struct reply *r);
+/* Fill the rows that `p` was asked for. False: the records are malformed. */
+bool gather_records(struct remote *remote, struct partner *p,
+                    struct slice records);
+
+/* ---- peek.c ---- */
+
+/* Set `peek.active` for the round's first fetch, or for its next one. */
+void peek_begin(const struct shard *s, struct coordinator *c);
+void peek_plan(struct coordinator *c);
+/* All further fetches take locks, beginning with what was peeked at. Giving up
+ * also advises the next rounds to lock at once. No fetch may be under way. */
+void peek_end(struct coordinator *c);
+void peek_give_up(struct coordinator *c);
+/* A reply that is OK. */
+void peek_told(struct txn_round *round, struct partner *p,
+               const struct reply *r);
 
 /* ---- pass_time.c ---- */
 
@@ -265,6 +294,14 @@ void partner_send(struct shard *s, const struct coordinator *c,
 void partner_commit(struct shard *s, struct partner *p, const struct commit *c);
 void partner_abort(struct shard *s, struct partner *p, struct round_id round);
 void partner_resolve(struct shard *s, struct partner *p, struct round_id round);
+
+/* May it get a LOCK, although it has not answered its COMMIT? */
+bool partner_may_overlap(const struct shard *s, const struct partner *p);
+/* It has applied a COMMIT that was sent at `sent`. */
+void partner_committed(const struct shard *s, struct partner *p, instant sent);
+/* It leaves the round at hand, and gets the last round's COMMIT again if it may
+ * still need that. */
+void partner_leave(struct shard *s, struct partner *p);
 
 /* Delete garbage; send what is due. False: there is nothing left to do. */
 bool partners_clean(struct shard *s, struct coordinator *c, struct effects *fx);

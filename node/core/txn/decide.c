@@ -324,6 +324,7 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
             continue;
         first = commit_of(round, p->number);
         partner_commit(s, p, &first);
+        p->is_awaited = !round->run.large;
         if (round->run.large) {
             p->segments = round->run.writes[p->number];
             round->run.writes[p->number] = (struct buf){0};
@@ -351,10 +352,13 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
 static void leave_undecided(struct shard *s, struct coordinator *c,
                             struct effects *fx)
 {
-    for (unsigned i = 0; i < c->n_partners; i++)
-        if (c->partners[i].state == PARTNER_LOCKING)
-            c->partners[i] = (struct partner){.group = c->partners[i].group,
-                                              .rows = c->partners[i].rows};
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        struct partner *p = &c->partners[i];
+        if (p->state != PARTNER_LOCKING)
+            continue;
+        partner_release(p);
+        *p = (struct partner){.group = p->group};
+    }
     if (!c->ends.ms)
         c->ends = s->now;
     fail_round(s, c, STATUS_UNKNOWN, fx);
@@ -412,6 +416,9 @@ void decide_told(struct shard *s, struct coordinator *c, const struct reply *r,
 static bool waits_for_commit(struct shard *s, const struct coordinator *c)
 {
     const struct txn_round *round = c->round;
+    const struct replica *r = coordinator_leader(s, c);
+    const bool has_next = r && !round->run.large && !TAILQ_EMPTY(&c->queue) &&
+                          instant_reached(s->now, r->rounds_paused);
     bool waits = false;
 
     for (unsigned i = 0; i < c->n_partners; i++) {
@@ -421,7 +428,8 @@ static bool waits_for_commit(struct shard *s, const struct coordinator *c)
             round->run.large ? MS(TXN_PATIENCE_MAX_MS) : p->patience);
         if (p->state != PARTNER_SENDING || !p->commit.chunks ||
             !round_id_equal(p->commit.round, round->id) ||
-            instant_reached(s->now, end))
+            instant_reached(s->now, end) ||
+            (has_next && partner_may_overlap(s, p)))
             continue;
         shard_wake_by(&s->coordinators->next, end);
         waits = true;

@@ -124,15 +124,15 @@ static struct txn_round *round_new(struct shard *s, struct coordinator *c,
     return round;
 }
 
-/* A round could not use participants that are still sent an abort. It would
- * abort others in turn, and so on. */
-static bool waits_for_abort(struct shard *s, const struct coordinator *c)
+/* A round could not use participants that are still sent an abort, or a COMMIT
+ * that has failed. It would abort others in turn, and so on. */
+static bool waits_for_release(struct shard *s, const struct coordinator *c)
 {
     for (unsigned i = 0; i < c->n_partners; i++) {
         const struct partner *p = &c->partners[i];
         instant end = instant_add(p->progress, p->patience);
         if (p->state != PARTNER_SENDING || !p->is_awaited ||
-            instant_reached(s->now, end))
+            instant_reached(s->now, end) || partner_may_overlap(s, p))
             continue;
         shard_wake_by(&s->coordinators->next, end);
         return true;
@@ -152,7 +152,7 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
         coordinator_wake(s, TXN_AGAIN_MS);
         return;
     }
-    if (waits_for_abort(s, c))
+    if (waits_for_release(s, c))
         return;
     for (waiting.n = 0; x && waiting.n < TXN_ROUND_MAX; x = next) {
         next = TAILQ_NEXT(x, in_queue);
@@ -173,12 +173,15 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
             named.keys >= NAMED_KEYS_MAX)
             break;
     }
+    if (c->round)
+        peek_begin(s, c);
 }
 
 /* ---- locks and records ---- */
 
 /* The participant's number in this round. One that is not available is lost. */
-static unsigned join(struct coordinator *c, uint32_t group)
+static unsigned join(const struct shard *s, struct coordinator *c,
+                     uint32_t group)
 {
     struct remote *remote = c->round->remote;
     unsigned known = remote_groups(remote);
@@ -188,9 +191,13 @@ static unsigned join(struct coordinator *c, uint32_t group)
     if (number < known)
         return number;
     p = partner_of(c, group);
-    remote_group(remote, number)->lost = p->state != PARTNER_IDLE;
-    if (p->state != PARTNER_IDLE)
+    if (partner_may_overlap(s, p)) {
+        p->commit_ticket = p->ticket;
+        p->ticket = 0;
+    } else if (p->state != PARTNER_IDLE) {
+        remote_group(remote, number)->lost = true;
         return number;
+    }
     p->state = PARTNER_LOCKING;
     p->number = number;
     p->rows.size = p->fetched = p->asked = 0;
@@ -205,7 +212,7 @@ static void join_all(const struct shard *s, struct coordinator *c,
     for (unsigned i = 1; i < s->map->n_groups; i++) {
         uint32_t group = s->map->groups[i].id;
         if (map_slots_of(s->map, group))
-            remote_list_at(c->round->remote, list->row, join(c, group));
+            remote_list_at(c->round->remote, list->row, join(s, c, group));
     }
 }
 
@@ -223,7 +230,7 @@ static void distribute(const struct shard *s, struct coordinator *c)
             continue;
         }
         if (w.whom != REMOTE_OF_GROUP)
-            w.number = join(c, slot_hints_group(s, w.slot));
+            w.number = join(s, c, slot_hints_group(s, w.slot));
         if (slots && w.whom != REMOTE_OF_GROUP)
             slot_set_add(slots, w.slot);
         if (w.whom == REMOTE_LIST_SLOT) {
@@ -254,7 +261,11 @@ static void ask(struct shard *s, struct coordinator *c, struct partner *p,
 
     p->asked_all = round->locks_all && !p->has_all;
     buf_clear(value);
-    lock_request_begin(round->id, p->asked_all, value);
+    lock_request_begin(round->id,
+                       round->peek.active ? LOCK_PEEK
+                       : p->asked_all     ? LOCK_ALL
+                                          : LOCK_NAMED,
+                       value);
     p->asked = p->fetched;
     for (unsigned n = 0;
          p->asked < p->rows.size && n < ASK_ITEMS && value->size < ASK_BYTES;
@@ -269,9 +280,8 @@ static void ask(struct shard *s, struct coordinator *c, struct partner *p,
                  fx);
 }
 
-/* False: they are malformed. */
-static bool take_records(struct remote *remote, struct partner *p,
-                         struct slice records)
+bool gather_records(struct remote *remote, struct partner *p,
+                    struct slice records)
 {
     struct reader r = reader_of(records);
     struct lock_record record;
@@ -293,13 +303,18 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
     struct remote_group *g = remote_group(round->remote, p->number);
     struct reader holder = reader_of(r->value);
 
+    if (r->status == STATUS_OK && round->peek.active) {
+        peek_told(round, p, r);
+        return;
+    }
     if (r->status == STATUS_OK) {
+        p->commit_ticket = 0; /* a grant proves that it was applied */
         g->grant = lock_grant_of(&r->operation);
         pass_time_granted(s, p, g->grant.clock_ms);
         round->fetched += r->value.size;
         p->has_granted = true;
         p->has_all |= p->asked_all;
-        if (take_records(round->remote, p, r->value))
+        if (gather_records(round->remote, p, r->value))
             return;
     }
     g->lost = true;
@@ -309,7 +324,8 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
             MS(MIN_OF(2 * p->patience.ms, (uint64_t)TXN_PATIENCE_MAX_MS));
     if (r->status == STATUS_STALE_REQUEST)
         all->last_round = MAX_OF(all->last_round, r->version);
-    if (r->status == STATUS_NOT_MET && r->value.size == ROUND_ID_BYTES)
+    if (r->status == STATUS_NOT_MET && r->value.size == ROUND_ID_BYTES &&
+        !p->commit_ticket)
         partner_resolve(s, p, round_id_read(&holder));
     else
         partner_abort(s, p, round->id);
@@ -465,6 +481,15 @@ static void end_pass(struct shard *s, struct coordinator *c,
             remote_read_ahead(
                 round->remote, s->map->n_groups - 1, s->map->level >= SINCE_7,
                 instant_since(s->now, round->began).ms >= LATE_MS);
+        if (round->passes >= PASSES_OF_CHAIN)
+            peek_end(c);
+        peek_plan(c);
+        round->state = TXN_GATHERING;
+        return;
+    }
+    /* Nothing follows from records without locks, not even a refusal. */
+    if (round->peek.active && !PLANTED(PEEK_COUNTS)) {
+        peek_end(c);
         round->state = TXN_GATHERING;
         return;
     }
@@ -480,7 +505,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
     for (unsigned i = 0; i < c->n_partners; i++)
         if (c->partners[i].state == PARTNER_LOCKING &&
             !c->partners[i].has_granted)
-            c->partners[i].state = PARTNER_IDLE;
+            partner_leave(s, &c->partners[i]);
     if (round->slow && round->skew[0] && run->done &&
         run->takes[0].verdict == TAKE_POSTPONED) {
         refuse_for_skew(s, c, r, fx);
@@ -521,6 +546,9 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
         c->round->members[0]->slow = true;
         c->members_max = 1;
         txn_round_end(s, c);
+    } else if (c->round->peek.failed) {
+        peek_give_up(c);
+        coordinator_wake(s, 0);
     } else if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset)) {
         run_pass(s, c, r, offset, fx);
     } else {

@@ -5,9 +5,11 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/jobs.h"
+#include "node/core/order/wait_slot.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
+#include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
@@ -17,7 +19,11 @@
 #include "proto/op/absence.h"
 #include "proto/slot.h"
 
-enum { RESOLVE_EVERY_MS = 250, RESOLVE_SOON_MS = 10 };
+enum {
+    RESOLVE_EVERY_MS = 250,
+    RESOLVE_SOON_MS = 10,
+    SWEEP_LATE_MS = 100, /* then locks may be what keeps an expired key */
+};
 
 struct pending_lock {
     uint32_t keyspace;
@@ -41,6 +47,21 @@ static const struct slot_set *pending_of(const struct replica *r,
             p->pending[i].seq > r->done_seq)
             return &p->pending[i].slots;
     return NULL;
+}
+
+/* The machine is ahead of the store: it may have released locks whose writes
+ * cannot be read yet. */
+static bool is_releasing(const struct replica *r, const struct lock *k)
+{
+    return k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
+}
+
+/* Has the holder's last COMMIT been proposed, and is not in the store yet? */
+static bool is_committing(const struct replica *r, uint32_t keyspace)
+{
+    const struct lock *k = locks_find(&r->machine.locks, keyspace);
+
+    return k && (k->release_seq > r->done_seq || is_releasing(r, k));
 }
 
 /* ---- LOCK ---- */
@@ -73,13 +94,14 @@ static bool slots_of(const struct shard *s, const struct replica *r,
                      const struct slot_set *held, struct slot_set *out)
 {
     const uint8_t *leaving = mover_wants_freeze(s, r);
+    const bool all = request->mode == LOCK_ALL;
     struct reader items = reader_of(request->items);
     struct lock_item item;
     struct slice key;
     uint8_t any = 0;
 
-    memset(out->bits, request->all ? UINT8_MAX : 0, sizeof out->bits);
-    while (!request->all && lock_item_read(&items, &item))
+    memset(out->bits, all ? UINT8_MAX : 0, sizeof out->bits);
+    while (!all && lock_item_read(&items, &item))
         if (lock_item_key(&item, &key))
             slot_set_add(out, slot_in(keyspace, key));
     for (unsigned i = 0; leaving && i < SLOT_SET_BYTES; i++)
@@ -104,6 +126,8 @@ static enum status prepare(struct shard *s, struct replica *r,
     struct buf value = {0};
     bool proposed;
 
+    if (k && !round_id_equal(k->round, request->round))
+        k = NULL; /* it will have released them */
     if (!slots_of(s, r, keyspace, request, k ? &k->slots : &none, &slots) && k)
         return STATUS_OK;
     prepare_encode(request->round, &slots, &value);
@@ -161,7 +185,8 @@ static struct lock_request request_of(const struct read *x)
     return request;
 }
 
-/* Read those whose PREPARE is in the store. */
+/* Read those whose PREPARE is in the store. A peek waits only for the last
+ * round's writes, without which it would name the wrong keys. */
 static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
 {
     for (unsigned left = r->reads.locking.n; left; left--) {
@@ -169,13 +194,16 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
         struct lock_request request;
         enum status st;
-        if (x->after > r->done_seq || (k && k->changed > r->applied)) {
+        if (x->yields)
+            shard_mark(s, r); /* for participant_turn() */
+        if (x->yields || x->after > r->done_seq ||
+            (k && k->changed > r->applied) || is_committing(r, x->keyspace)) {
             read_list_add(&r->reads.locking, x);
             continue;
         }
         request = request_of(x);
         st = locks_admit(&r->machine.locks, x->keyspace, request.round);
-        if (st == STATUS_OK && k) {
+        if (st == STATUS_OK && (k || request.mode == LOCK_PEEK)) {
             judge_absences(s, r, x, request.items);
             readpath_ask_store(r, x, fx);
             continue;
@@ -183,6 +211,31 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         refuse_lock(s, r, x->from, x->keyspace, st ? st : STATUS_BUSY, fx);
         read_free(&s->read_pool, x);
     }
+}
+
+/* Does anything wait for a moment without this keyspace's locks? */
+static bool is_contended(const struct shard *s, const struct replica *r,
+                         uint32_t keyspace)
+{
+    uint64_t due = r->machine.expiry.next_due;
+
+    return r->reads.locked.n || wait_slot_has(s, r->group, keyspace) ||
+           script_queue_waits_for_lock(s, r->group, keyspace) ||
+           (due < r->applied_clock_ms &&
+            r->applied_clock_ms - due > SWEEP_LATE_MS);
+}
+
+/* As locks_admit(), but a holder that is committing is no obstacle. The machine
+ * refuses the PREPARE if that COMMIT comes to nothing. */
+static enum status admit(const struct shard *s, const struct replica *r,
+                         uint32_t keyspace, struct round_id round)
+{
+    enum status st = locks_admit(&r->machine.locks, keyspace, round);
+
+    return st == STATUS_NOT_MET && s->map->level >= LEVEL_OF_SHORT_ROUNDS &&
+                   is_committing(r, keyspace)
+               ? STATUS_OK
+               : st;
 }
 
 bool participant_lock(struct shard *s, struct replica *r,
@@ -193,14 +246,20 @@ bool participant_lock(struct shard *s, struct replica *r,
     struct lock_request request;
     enum status st = lock_request_decode(q->operation->value, &request);
     uint64_t after = 0;
+    bool yields = false;
     struct read *x;
 
     if (st == STATUS_OK)
         st = tenancy_admit(s, r, q->keyspace, fx);
     if (st == STATUS_OK)
-        st = locks_admit(&r->machine.locks, q->keyspace, request.round);
-    if (st == STATUS_OK)
-        st = prepare(s, r, q->keyspace, &request, &after, fx);
+        st = admit(s, r, q->keyspace, request.round);
+    if (st == STATUS_OK && request.mode != LOCK_PEEK) {
+        yields = (is_committing(r, q->keyspace) ||
+                  !locks_held(&r->machine.locks, q->keyspace)) &&
+                 is_contended(s, r, q->keyspace) && !PLANTED(LOCK_OVERTAKES);
+        if (!yields)
+            st = prepare(s, r, q->keyspace, &request, &after, fx);
+    }
     if (st != STATUS_OK) {
         refuse_lock(s, r, q->from, q->keyspace, st, fx);
         return true;
@@ -208,18 +267,57 @@ bool participant_lock(struct shard *s, struct replica *r,
     x = readpath_new(s, r, &read, q->keyspace, fx);
     if (!x)
         return true;
+    if (PLANTED(GRANT_BEFORE_COMMIT) && is_committing(r, q->keyspace)) {
+        readpath_ask_store(r, x, fx);
+        return true;
+    }
     x->after = after;
+    x->yields = yields;
     shard_wake_by(&s->earliest, q->deadline);
     read_list_add(&r->reads.locking, x);
     read_locked(s, r, fx);
     return true;
 }
 
-/* The machine is ahead of the store: it may have released locks whose writes
- * cannot be read yet. */
-static bool is_releasing(const struct replica *r, const struct lock *k)
+/* The requests that waited have had their turn: propose the PREPAREs of LOCKs
+ * that have yielded to them. Proposing may depose `r`, and empty its list. */
+static void resume_locks(struct shard *s, struct replica *r, struct effects *fx)
 {
-    return k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
+    struct read *x;
+
+    for (unsigned left = r->reads.locking.n;
+         left && (x = read_list_pop(&r->reads.locking)); left--) {
+        enum status st = STATUS_OK;
+        if (x->yields && !is_committing(r, x->keyspace)) {
+            const struct lock_request request = request_of(x);
+            x->yields = false;
+            st = prepare(s, r, x->keyspace, &request, &x->after, fx);
+        }
+        if (st == STATUS_OK) {
+            read_list_add(&r->reads.locking, x);
+            continue;
+        }
+        refuse_lock(s, r, x->from, x->keyspace, st, fx);
+        read_free(&s->read_pool, x);
+    }
+    read_locked(s, r, fx);
+}
+
+static enum status look_for_round(const struct replica *r, struct read *x,
+                                  struct read_call *out)
+{
+    const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
+    const struct lock_request request = request_of(x);
+
+    out->locked = k ? &k->slots : NULL;
+    if (request.mode == LOCK_PEEK)
+        return STATUS_OK;
+    x->locked = k ? (uint16_t)slot_set_count(&k->slots) : 0;
+    return k && !k->chunk && k->changed <= r->applied &&
+                   (round_id_equal(k->round, request.round) ||
+                    PLANTED(GRANT_BEFORE_COMMIT))
+               ? STATUS_OK
+               : STATUS_BUSY;
 }
 
 enum status participant_look(const struct replica *r, struct read *x,
@@ -227,19 +325,17 @@ enum status participant_look(const struct replica *r, struct read *x,
 {
     const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
 
-    if (x->stale || pieces_goes_on(&out->operation) ||
-        (x->op != OP_LOCK && PLANTED(LOCKED_READ)))
+    if (x->op == OP_LOCK)
+        return look_for_round(r, x, out);
+    if (x->stale || pieces_goes_on(&out->operation) || PLANTED(LOCKED_READ))
         k = NULL;
-    out->locked = k && k->round.number ? &k->slots : NULL;
-    if (x->op != OP_LOCK) /* the store may have half of a large transaction */
-        return k && is_releasing(r, k) && x->partial != r->machine.locks.partial
-                   ? STATUS_BUSY
-                   : STATUS_OK;
-    x->locked = k ? (uint16_t)slot_set_count(&k->slots) : 0;
-    return k && !k->chunk && k->changed <= r->applied &&
-                   round_id_equal(k->round, request_of(x).round)
-               ? STATUS_OK
-               : STATUS_BUSY;
+    /* A read that one round has just let through precedes the next PREPARE. */
+    out->locked =
+        k && k->round.number && k->began <= r->applied ? &k->slots : NULL;
+    /* The store may have half of a large transaction. */
+    return k && is_releasing(r, k) && x->partial != r->machine.locks.partial
+               ? STATUS_BUSY
+               : STATUS_OK;
 }
 
 void participant_grant(const struct shard *s, const struct read *x,
@@ -264,12 +360,19 @@ void participant_grant(const struct shard *s, const struct read *x,
 bool participant_commit(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx)
 {
+    const size_t waiting = r->proposals.waiting;
     struct commit c;
+    struct lock *k;
 
-    (void)s, (void)fx;
-    if (commit_decode(q->operation->value, &c) == STATUS_OK)
-        clock_saw(&r->clock, c.clock_ms);
-    return false;
+    if (s->stopping || commit_decode(q->operation->value, &c) != STATUS_OK)
+        return false;
+    clock_saw(&r->clock, c.clock_ms);
+    propose_write(s, r, q, fx);
+    k = locks_held(&r->machine.locks, q->keyspace);
+    if (k && round_id_equal(k->round, c.round) && c.chunk + 1 >= c.chunks &&
+        r->proposals.waiting > waiting)
+        k->release_seq = r->proposals.open.seq;
+    return true;
 }
 
 /* ---- other clients ---- */
@@ -448,6 +551,9 @@ static void ask_to_resolve(struct shard *s, uint32_t group,
 
 void participant_turn(struct shard *s, struct effects *fx)
 {
+    for (struct replica *r = s->dirty; r; r = r->dirty_next)
+        if (r->reads.locking.n)
+            resume_locks(s, r, fx);
     if (!instant_reached(s->now, s->next_resolve))
         return;
     s->next_resolve = INSTANT_NEVER;

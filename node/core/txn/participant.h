@@ -3,12 +3,16 @@
  *
  * A LOCK proposes a PREPARE for the slots that its round does not hold yet, and
  * is read when that is applied. It needs no ReadIndex round: locked records
- * cannot change.
+ * cannot change. A peek is read without either.
  *
  * From the moment a PREPARE is proposed, writes to its slots wait
  * (order/wait_slot.h); the machine would refuse them. Once it is applied,
  * linearizable reads wait, on the replica. Both go on when the COMMIT is
- * applied, before the next PREPARE can be proposed, so neither starves.
+ * applied.
+ *
+ * The next round's PREPARE may be proposed right behind that COMMIT. If any
+ * request waits for the locks, the LOCK YIELDS instead: its PREPARE is proposed
+ * when the COMMIT is applied and those requests have gone on. So none starves.
  *
  * Locks that stay for RESOLVE_AFTER_MS may have lost their coordinator. The
  * leader then asks the present one to finish their round, until it has. It

@@ -27,6 +27,8 @@ struct lock {
      * was loaded. */
     uint64_t began, changed, released;
     instant seen; /* when the replica found the holder; 0: not yet */
+    uint64_t release_seq; /* the batch in which this replica has proposed the
+                             holder's last COMMIT; 0: none */
     struct slot_set slots;
 };
 

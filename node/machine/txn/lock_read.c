@@ -16,13 +16,15 @@ struct reading {
     uint32_t want;
     unsigned visited;
     bool more;
+    bool peeks;
 };
 
-static bool is_locked(const struct read_call *l, struct slice key)
+static bool may_read(const struct reading *x, struct slice key)
 {
+    const struct read_call *l = x->l;
     uint16_t slot = slot_in(l->keyspace, key);
 
-    return slot_set_has(l->locked, slot) &&
+    return (x->peeks || slot_set_has(l->locked, slot)) &&
            l->slots[slot / 8] >> (slot % 8) & 1;
 }
 
@@ -51,7 +53,7 @@ static bool list_key(void *arg, struct slice key, struct slice record)
 
     (void)record;
     x->more = ++x->visited >= LIST_KEYS || list->bytes >= LOCK_REPLY_BYTES / 2;
-    if (list->hints || is_locked(x->l, user) || x->more) {
+    if (list->hints || may_read(x, user) || x->more) {
         buf_u32(&list->keys, (uint32_t)key.size);
         buf_append(&list->keys, key.data, key.size);
         list->bytes += key.size + x->want;
@@ -102,7 +104,7 @@ static enum status read_one(struct reading *x, const struct lock_item *item,
     enum status st = STATUS_OK;
     size_t size = 0;
 
-    if (lock_item_key(item, &key) && !is_locked(x->l, key)) {
+    if (lock_item_key(item, &key) && !may_read(x, key)) {
         lock_record_encode(&none, x->out);
         return STATUS_OK;
     }
@@ -131,6 +133,7 @@ enum status lock_read_run(const struct read_call *l, enum read_call_where where,
 
     if (loop && request.items.size > LOOP_ITEMS_BYTES)
         return STATUS_INCOMPLETE;
+    x.peeks = request.mode == LOCK_PEEK;
     for (unsigned n = 0; st == STATUS_OK && lock_item_read(&r, &item); n++) {
         size_t before = out->size;
         bool lists = lock_name_is_list(item.name);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "proto/base/planted.h"
 #include "proto/slot.h"
 
 enum {
@@ -151,7 +152,12 @@ static struct remote_row *tree_row(struct remote *t, uint64_t tree, bool add)
     return find(t, layout_owner_key(key, t->keyspace, tree), add);
 }
 
-static void want(struct remote *t, struct remote_row *row, uint32_t bytes)
+struct remote_row *remote_tree_of(struct remote *t, struct slice page)
+{
+    return tree_row(t, get_be64(page.data + LAYOUT_DATA_PREFIX_BYTES), false);
+}
+
+void remote_want_row(struct remote *t, struct remote_row *row, uint32_t bytes)
 {
     if (!row)
         return;
@@ -211,15 +217,14 @@ static void want_pages(struct remote *t, const struct remote_row *tree,
             find(t, layout_page_key(key, t->keyspace, id, page), true);
         if (row && row->state == UNKNOWN) {
             row->group = tree->group;
-            want(t, row, HELD_WHOLE);
+            remote_want_row(t, row, HELD_WHOLE);
         }
     }
 }
 
 static enum status miss_page(struct remote *t, struct slice name)
 {
-    struct remote_row *tree =
-        tree_row(t, get_be64(name.data + LAYOUT_DATA_PREFIX_BYTES), false);
+    struct remote_row *tree = remote_tree_of(t, name);
     uint32_t page = get_be32(name.data + LAYOUT_OWNER_KEY_BYTES), near = 0;
     uint64_t wanted = t->counts.wanted;
 
@@ -281,12 +286,12 @@ enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
         t->missed[1] = row;
     }
     if (!row || bytes <= USUAL_BYTES) {
-        want(t, row, USUAL_BYTES);
+        remote_want_row(t, row, USUAL_BYTES);
     } else if (t->predicted && !row->size) {
         row->optional |= !row->wanted;
-        want(t, row, GUESS_BYTES);
+        remote_want_row(t, row, GUESS_BYTES);
     } else if (may_fetch(t, row->size)) {
-        want(t, row, HELD_WHOLE);
+        remote_want_row(t, row, HELD_WHOLE);
     }
     return STATUS_INCOMPLETE;
 }
@@ -373,7 +378,7 @@ enum status remote_walk(struct remote *t, struct slice prefix,
     if (list && list->state == UNKNOWN && st != STATUS_UNAVAILABLE) {
         note_failure(t);
         list->list.left = UINT32_MAX;
-        want(t, list, LAYOUT_EXPIRY_BYTES);
+        remote_want_row(t, list, LAYOUT_EXPIRY_BYTES);
         return STATUS_INCOMPLETE;
     }
     for (size_t at = 0; st == STATUS_OK && at < t->all.size;
@@ -430,9 +435,9 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
                              slice_str("")));
     if (list)
         list->list.left = (uint32_t)bytes;
-    want(t, list, USUAL_BYTES);
+    remote_want_row(t, list, USUAL_BYTES);
     if (hints && a->have > USUAL_BYTES) /* the next links may be as large */
-        want(t, list, MIN_OF(2 * a->have, (uint32_t)GUESS_BYTES));
+        remote_want_row(t, list, MIN_OF(2 * a->have, (uint32_t)GUESS_BYTES));
 }
 
 static void want_part(struct remote *t, struct remote_row *whole,
@@ -448,7 +453,7 @@ static void want_part(struct remote *t, struct remote_row *whole,
     part->group = (uint16_t)number;
     part->list.whole = whole;
     part->list.left = left;
-    want(t, part, whole->want);
+    remote_want_row(t, part, whole->want);
 }
 
 void remote_list_at(struct remote *t, struct remote_row *list, unsigned number)
@@ -464,7 +469,7 @@ void remote_want(struct remote *t, struct slice key)
     struct remote_row *row = find(t, data_key(t, key), true);
 
     if (row && row->state == UNKNOWN)
-        want(t, row, USUAL_BYTES);
+        remote_want_row(t, row, USUAL_BYTES);
 }
 
 bool remote_next(struct remote *t, struct remote_wanted *out)
@@ -500,7 +505,7 @@ struct lock_item remote_ask(struct remote_row *row, unsigned number)
 }
 
 /* Its pages are where its key is. */
-static bool note_tree(struct remote *t, const struct remote_row *row)
+static bool note_tree(struct remote *t, struct remote_row *row)
 {
     struct layout_collection head;
     struct remote_row *tree;
@@ -513,7 +518,11 @@ static bool note_tree(struct remote *t, const struct remote_row *row)
     if (layout_collection_parse(v.flags, v.bytes, &head) != STATUS_OK)
         return false;
     tree = head.tree ? tree_row(t, head.tree, true) : NULL;
-    if (tree) {
+    if (tree && row->peeked && tree->tree.key && tree->tree.key != row) {
+        t->torn = true; /* it was renamed */
+    } else if (tree) {
+        tree->is_tree = true;
+        tree->tree.key = row;
         tree->group = row->group;
         tree->tree.pages = head.pages;
         tree->tree.ahead_after =
@@ -613,12 +622,37 @@ static bool fill_list(struct remote *t, struct remote_row *part,
     return !r.failed;
 }
 
+/* Every change of a key, or of its pages, gives it a new version. */
+static bool differs(const struct remote_row *row,
+                    const struct lock_record *record)
+{
+    size_t common = MIN_OF((size_t)row->have, record->bytes.size);
+
+    return record->state != LOCK_PRESENT || record->size != row->size ||
+           !slice_equal(slice_of(row->data, common),
+                        slice_of(record->bytes.data, common));
+}
+
+/* Only its key's lock protects a page. The key that named its tree in a peek
+ * may have lost it since. */
+static bool is_stray_page(struct remote *t, const struct remote_row *row)
+{
+    const struct remote_row *tree =
+        layout_is_page_key(row->name) ? remote_tree_of(t, row->name) : NULL;
+
+    return tree && (!tree->tree.key || tree->group != row->group) &&
+           !PLANTED(PEEK_PAGE_UNLOCKED);
+}
+
 bool remote_fill(struct remote *t, struct remote_row *row,
                  const struct lock_record *record)
 {
     bool optional = row->optional && row->state == UNKNOWN && !row->hinted;
 
     row->wanted = row->optional = false;
+    t->torn |= row->peeked && row->state == PRESENT && differs(row, record);
+    if (t->torn || is_stray_page(t, row))
+        return true;
     if (optional && record->state == LOCK_PRESENT &&
         (record->bytes.size < record->size || !may_fetch(t, record->size))) {
         row->size = record->size; /* for the next pass that names it */

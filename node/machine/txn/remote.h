@@ -4,7 +4,7 @@
  * Transactions read from here while they run (txn_run.h). What is missing
  * becomes WANTED. Between two passes the coordinator asks for those rows by
  * OP_LOCK (proto/op/round.h), which also locks their slots. A record that was
- * fetched cannot change until the round ends.
+ * fetched cannot change until the round ends, unless it was only PEEKED at.
  *
  * A script that finds each record through the one before would need a pass for
  * each. So reading ahead grows with the number of passes: more pages of a tree
@@ -99,6 +99,19 @@ bool remote_may_revive(const struct remote *t, uint64_t time_ms);
 /* Are all keys absent that were locked after this time, and does nothing expire
  * between it and the last lock? Implies !remote_may_revive(). */
 bool remote_is_same_at(const struct remote *t, uint64_t time_ms);
+
+/* Add the slots of the wanted keys to `slots`. False: it had them all. */
+bool remote_wants_other_slots(const struct remote *t, struct slot_set *slots);
+
+/* The wanted rows will be read without locks, and no pass counts until they are
+ * dropped. Also wants the keys of wanted pages again: each group must read its
+ * rows at one moment. False: they need locks, and nothing has changed. */
+MUST_CHECK bool remote_peek(struct remote *t);
+/* Do peeks contradict each other? Then a tree may have pages of two versions,
+ * and no pass may run until they are dropped. */
+bool remote_is_torn(const struct remote *t);
+/* Forget the records of all peeked rows, and want them again. */
+void remote_drop_peeked(struct remote *t);
 
 /* Whom to ask for a row. */
 struct remote_wanted {

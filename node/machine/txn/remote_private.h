@@ -20,9 +20,12 @@ struct remote_row {
     bool wanted;         /* or asked for */
     bool hinted;         /* if UNKNOWN: `data` is a hint */
     bool optional;       /* wanted only after a prediction */
+    bool peeked;         /* it is, or was, read without a lock */
+    bool is_tree;
     union {
         uint64_t locked_ms; /* a data key: its group's clock when it came */
         struct { /* a row under the tree's owner key */
+            struct remote_row *key; /* that names it; NULL: none does now */
             uint32_t pages, pass;
             uint32_t misses; /* passes that missed some, in quarters */
             uint32_t width;  /* pages missed in `pass` */
@@ -43,6 +46,7 @@ struct remote {
     struct arena memory;
     struct arena hints; /* apart, so that they never fill the round */
     bool full, hints_full;
+    bool torn;
     struct hash_table rows;
     struct buf all;    /* pointers to the rows in the table */
     size_t expected;   /* the offset there of the next one that find() tries */
@@ -62,6 +66,11 @@ struct remote {
     uint32_t missed_in;
     struct buf name;
 };
+
+/* `row` may be NULL. */
+void remote_want_row(struct remote *t, struct remote_row *row, uint32_t bytes);
+/* The row of this page's tree; NULL: no key has named it. */
+struct remote_row *remote_tree_of(struct remote *t, struct slice page);
 
 static inline struct remote_row *row_at(const struct buf *rows, size_t at)
 {

@@ -47,7 +47,7 @@ static void a_round_is_needed_for_keys_of_several_groups(void **state UNUSED)
 static enum status ask_for(struct slice name, struct lock_request *out)
 {
     buf_clear(&b);
-    lock_request_begin(round7, true, &b);
+    lock_request_begin(round7, LOCK_ALL, &b);
     lock_item_encode(&(struct lock_item){40, name}, &b);
     return lock_request_decode(buf_slice(&b), out);
 }
@@ -69,7 +69,8 @@ static void a_lock_names_records_and_their_keys(void **state UNUSED)
         struct slice key;
         struct reader r;
         assert_int_equal(ask_for(good[i].name, &request), STATUS_OK);
-        assert_true(request.all && round_id_equal(request.round, round7));
+        assert_int_equal(request.mode, LOCK_ALL);
+        assert_true(round_id_equal(request.round, round7));
         r = reader_of(request.items);
         assert_true(lock_item_read(&r, &item) && item.want == 40);
         assert_int_equal(lock_item_key(&item, &key), good[i].key != NULL);

@@ -206,7 +206,7 @@ static inline const char *lock(uint64_t round, const char *key)
     struct buf name = {0}, value = {0};
 
     layout_data_key_append(&name, 0, slice_str(key));
-    lock_request_begin((struct round_id){round, 1}, false, &value);
+    lock_request_begin((struct round_id){round, 1}, LOCK_NAMED, &value);
     lock_item_encode(&(struct lock_item){0, buf_slice(&name)}, &value);
     buf_release(&name);
     return text_of(tell_group(key, OP_LOCK, &value));

@@ -115,7 +115,7 @@ static inline void fetch_row(struct remote_row *row, unsigned number)
     l.locked = lock_slots(r, &slots);
     g->grant = w.grant;
     g->grant.slots = slot_set_count(l.locked);
-    lock_request_begin(w.id, false, &request);
+    lock_request_begin(w.id, LOCK_NAMED, &request);
     lock_item_encode(&item, &request);
     l.operation.value = buf_slice(&request);
     assert_int_equal(lock_read_run(&l, READ_CALL_ON_WORKER, read_stored,

@@ -203,7 +203,7 @@ static const char *states(enum read_call_where where, const struct slice *names,
 
     slot_set_add(&locked, slot_of(slice_str("a")));
     slot_set_add(&locked, slot_of(slice_str("b")));
-    lock_request_begin((struct round_id){1}, false, &request);
+    lock_request_begin((struct round_id){1}, LOCK_NAMED, &request);
     for (unsigned i = 0; i < n; i++)
         lock_item_encode(&(struct lock_item){UINT32_MAX, names[i]}, &request);
     l.operation.value = buf_slice(&request);

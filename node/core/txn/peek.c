@@ -1,0 +1,96 @@
+/* peek.c - decides whether a round's next fetch takes locks.
+ *
+ * Each fetch that locks more slots costs a commit. A round with scripts
+ * therefore finds its keys by PEEKS, which read without locks, and then locks
+ * them all at once and reads them again. No pass on peeked records counts. See
+ * docs/internals/transactions.md, "Undeclared keys".
+ *
+ * A round's DEPTH is the number of its last fetch that named a new slot. The
+ * fetch at the depth of recent rounds takes locks without waiting for a pass
+ * that lacks nothing, so a steady workload runs no additional pass. */
+#include "node/core/txn/coordinator_private.h"
+
+enum { PEEK_BYTES_MAX = 512 << 10 }; /* of a round: they are fetched twice */
+
+static bool has_script(const struct txn_round *round)
+{
+    for (unsigned i = 0; i < round->n; i++)
+        if (round->members[i]->request.operation.op == OP_EVAL)
+            return true;
+    return false;
+}
+
+void peek_begin(const struct shard *s, struct coordinator *c)
+{
+    struct txn_round *round = c->round;
+
+    if (s->map->level < LEVEL_OF_SHORT_ROUNDS || round->slow ||
+        !has_script(round))
+        return;
+    round->peek.lock_at = MAX_OF(MAX_OF(c->depths[0], c->depths[1]), 1u);
+    c->depths[1] = c->depths[0];
+    c->depths[0] = 1;
+    peek_plan(c);
+}
+
+static void lock_peeked(struct coordinator *c)
+{
+    struct txn_round *round = c->round;
+
+    if (!round->peek.active)
+        return;
+    round->peek.active = round->peek.failed = false;
+    round->time_ms = 0; /* it was chosen without these groups' clocks */
+    remote_drop_peeked(round->remote);
+}
+
+void peek_end(struct coordinator *c)
+{
+    c->round->peek.lock_at = 0;
+    lock_peeked(c);
+}
+
+void peek_give_up(struct coordinator *c)
+{
+    c->depths[0] = 1;
+    peek_end(c);
+}
+
+void peek_plan(struct coordinator *c)
+{
+    struct txn_round *round = c->round;
+    const unsigned fetch = round->passes + 1;
+    bool widens;
+
+    if (!round->peek.lock_at)
+        return;
+    /* Its keys depend on the time, or on records that keep changing. */
+    if (remote_counts(round->remote)->stalls || round->locks_all) {
+        peek_give_up(c);
+        return;
+    }
+    widens = remote_wants_other_slots(round->remote, &round->peek.slots);
+    if (widens)
+        c->depths[0] = fetch;
+    if (fetch == round->peek.lock_at || !(widens || round->peek.active))
+        lock_peeked(c);
+    else if (remote_peek(round->remote))
+        round->peek.active = true;
+    else
+        peek_give_up(c);
+}
+
+void peek_told(struct txn_round *round, struct partner *p,
+               const struct reply *r)
+{
+    if (!p->has_granted) /* a pass needs its quotas */
+        remote_group(round->remote, p->number)->grant =
+            lock_grant_of(&r->operation);
+    round->peek.bytes += r->value.size;
+    /* Only the records of one reply are of one moment. */
+    round->peek.failed |= round->peek.bytes > PEEK_BYTES_MAX ||
+                          !gather_records(round->remote, p, r->value) ||
+                          p->fetched < p->rows.size ||
+                          remote_is_torn(round->remote);
+    p->fetched = p->rows.size;
+}

@@ -1,0 +1,73 @@
+/* remote_peek.c - rows that a round reads before it locks them. See remote.h.*/
+#include "node/machine/txn/remote_private.h"
+
+#include "proto/base/planted.h"
+#include "proto/slot.h"
+
+enum { ROW = sizeof(struct remote_row *) };
+
+bool remote_wants_other_slots(const struct remote *t, struct slot_set *slots)
+{
+    bool other = false;
+    struct slice key;
+
+    for (size_t at = t->taken; at < t->wanted.size; at += ROW) {
+        const struct lock_item item = {0, row_at(&t->wanted, at)->name};
+        uint16_t slot;
+        if (!lock_item_key(&item, &key))
+            continue;
+        slot = slot_in(t->keyspace, key);
+        other |= !slot_set_has(slots, slot);
+        slot_set_add(slots, slot);
+    }
+    return other;
+}
+
+bool remote_peek(struct remote *t)
+{
+    for (size_t at = t->taken; at < t->wanted.size; at += ROW)
+        if (lock_name_is_list(row_at(&t->wanted, at)->name))
+            return false;
+    for (size_t at = t->taken; at < t->wanted.size; at += ROW) {
+        struct remote_row *row = row_at(&t->wanted, at);
+        row->peeked = true;
+        if (layout_is_page_key(row->name) && !PLANTED(PEEK_TORN))
+            remote_want_row(t, remote_tree_of(t, row->name)->tree.key, 0);
+    }
+    return true;
+}
+
+bool remote_is_torn(const struct remote *t)
+{
+    return t->torn;
+}
+
+/* A key is added to the table before the pages of its tree, and so it is asked
+ * for, and locked, before them. */
+void remote_drop_peeked(struct remote *t)
+{
+    struct buf others = t->wanted;
+
+    t->wanted = (struct buf){0};
+    for (size_t at = 0; at < t->all.size; at += ROW) {
+        struct remote_row *row = row_at(&t->all, at);
+        if (row->is_tree && row->tree.key && row->tree.key->peeked)
+            row->tree.key = NULL;
+        if (!row->peeked)
+            continue;
+        if (!PLANTED(PEEK_KEPT)) {
+            row->state = UNKNOWN;
+            row->have = row->size = 0;
+        }
+        row->wanted = false;
+        remote_want_row(t, row, 0);
+    }
+    for (size_t at = t->taken; at < others.size; at += ROW)
+        if (!row_at(&others, at)->peeked)
+            buf_append(&t->wanted, others.data + at, ROW);
+    for (size_t at = 0; at < t->wanted.size; at += ROW)
+        row_at(&t->wanted, at)->peeked = false;
+    t->taken = 0;
+    t->torn = false;
+    buf_release(&others);
+}
