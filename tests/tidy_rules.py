@@ -203,9 +203,8 @@ UNTESTED = {
                  "users")
 }
 UNTESTED["client/embedded.c"] = "see tests/system/test_http_keys.py"
-UNTESTED.update(dict.fromkeys(
-    ("node/front/redis/admin/query.c", "node/shell/query/script_query.c"),
-    "see tests/system/test_redis_contexts.py"))
+UNTESTED["node/shell/query/script_query.c"] = \
+    "see tests/system/test_redis_contexts.py"
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {

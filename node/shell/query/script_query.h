@@ -3,8 +3,8 @@
  * The script's thread posts the command to an event loop and waits. A frontend
  * runs it there (`query` in door.h). If the script stops first, the answer is
  * dropped. */
-#ifndef NODE_SHELL_SCRIPT_QUERY_H
-#define NODE_SHELL_SCRIPT_QUERY_H
+#ifndef NODE_SHELL_QUERY_SCRIPT_QUERY_H
+#define NODE_SHELL_QUERY_SCRIPT_QUERY_H
 
 #include "proto/base/bytes.h"
 
