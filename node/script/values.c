@@ -1,6 +1,7 @@
 /* values.c - answers as Lua values, and Lua values as answers, by the rules of
  * Redis 7.0 for the protocol that the script has chosen. See sandbox.h. */
 #include "node/script/sandbox.h"
+#include "proto/call/score_text.h"
 
 /* The array of a MULTI may be around it. */
 enum { DEPTH_MAX = ANSWER_DEPTH_MAX - 2 };
@@ -86,10 +87,21 @@ static void push_verbatim(lua_State *L, struct slice text, bool three)
     wrap(L, "verbatim_string");
 }
 
+/* A script may store the text, so all possible leaders must agree on it. */
+static void push_score(lua_State *L, double score)
+{
+    unsigned level = sandbox_of(L)->context->level;
+    char text[ANSWER_DOUBLE_SIZE];
+
+    lua_pushlstring(L, text,
+                    level && level < LEVEL_OF_SHORT_SCORES
+                        ? answer_double_text(score, text)
+                        : score_text(score, text));
+}
+
 void values_push(lua_State *L, struct reader *r)
 {
     bool three = sandbox_of(L)->protocol == 3;
-    char text[ANSWER_DOUBLE_SIZE];
     struct answer_item item;
 
     luaL_checkstack(L, 4, "an answer is too deep");
@@ -112,7 +124,7 @@ void values_push(lua_State *L, struct reader *r)
             lua_pushnumber(L, item.number);
             wrap(L, "double");
         } else {
-            lua_pushlstring(L, text, answer_double_text(item.number, text));
+            push_score(L, item.number);
         }
         break;
     case ANSWER_BYTES:

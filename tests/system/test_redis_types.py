@@ -43,6 +43,17 @@ def with_numbers(reply):
     return reply
 
 
+def with_17_digits(reply):
+    """Scores as Redis 7.0 prints them: only equal doubles get equal texts."""
+    kind, value = reply
+    if isinstance(value, list):
+        return kind, [with_17_digits(item) for item in value]
+    if kind in b"$," and value and len(value) < 30 and re.fullmatch(
+            rb"-?(0|[1-9]\d*)(\.\d+)?(e[-+]\d+)?", os.fsencode(value)):
+        return kind, b"%.17g" % float(value)
+    return reply
+
+
 # Of XINFO: what depends on the moment or on Redis' memory layout.
 VARYING = (b"idle", b"inactive", b"seen-time", b"active-time",
            b"radix-tree-keys", b"radix-tree-nodes")
@@ -67,6 +78,8 @@ def timeless(reply):
 
 def comparable(words, reply):
     """Without what Redis does not promise."""
+    if words[0].startswith(("Z", "BZ")):
+        reply = with_17_digits(reply)
     name, (kind, value) = words[0], reply
     if kind == b"-":  # Valkey's errors leave out the other's name
         return kind, value.replace("Redis ", "").replace("'xread' l", "XREAD l")

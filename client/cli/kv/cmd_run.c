@@ -6,6 +6,7 @@
 
 #include "client/cli/kv/keys.h"
 #include "proto/call/answer.h"
+#include "proto/call/score_text.h"
 
 struct run_args {
     char **words;
@@ -113,7 +114,7 @@ static void print_flat(struct cli *cli, const struct coat_answer *a)
     if (a->kind == COAT_ANSWER_INTEGER)
         fprintf(cli->out, "%" PRId64, a->integer);
     if (a->kind == COAT_ANSWER_DOUBLE)
-        fwrite(text, 1, answer_double_text(a->number, text), cli->out);
+        fwrite(text, 1, score_text(a->number, text), cli->out);
     text_print(cli, bytes_of(a));
     for (size_t i = 0; i < a->n; i++) {
         if (i)

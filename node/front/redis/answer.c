@@ -2,6 +2,7 @@
 #include "node/front/redis/answer.h"
 
 #include "proto/call/call_level.h"
+#include "proto/call/score_text.h"
 #include "rpc/text/resp.h"
 
 enum { FORMAT_BYTES = 4 }; /* "txt:" */
@@ -68,7 +69,7 @@ static void write_item(struct buf *out, unsigned protocol,
         break;
     case ANSWER_DOUBLE:
         line_or_bulk(out, protocol, ',',
-                     slice_of(text, answer_double_text(item->number, text)));
+                     slice_of(text, score_text(item->number, text)));
         break;
     case ANSWER_BYTES:
         resp_bulk(out, item->bytes);

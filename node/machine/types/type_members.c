@@ -7,6 +7,7 @@
 #include "node/machine/calls/piece.h"
 #include "node/machine/collection/collection.h"
 #include "proto/base/glob.h"
+#include "proto/call/score_text.h"
 
 static struct collection *open_own(struct call *c)
 {
@@ -121,6 +122,20 @@ static bool scan_options(struct scanning *s, int64_t *count)
     return !c->failed;
 }
 
+/* Replicas cache ZSCAN's reply to a MULTI, so the entry's level decides its
+ * text. Either text is correct: a lower level must not stop the call. */
+static struct slice scanned_score(struct call *c, double score,
+                                  char text[ANSWER_DOUBLE_SIZE])
+{
+    enum status stop = c->stop;
+    bool shortest =
+        !c->host->allows || c->host->allows(c, LEVEL_OF_SHORT_SCORES);
+
+    c->stop = stop;
+    return slice_of(text, shortest ? score_text(score, text)
+                                   : answer_double_text(score, text));
+}
+
 static bool answer_scanned(void *arg, const struct element *e)
 {
     enum { STEPS_MAX = 1 << 30 };
@@ -142,7 +157,7 @@ static bool answer_scanned(void *arg, const struct element *e)
         answer_bytes(c->out,
                      c->kind->family == FAMILY_HASH
                          ? e->value
-                         : slice_of(text, answer_double_text(e->score, text)));
+                         : scanned_score(c, e->score, text));
     return true;
 }
 

@@ -1,0 +1,19 @@
+/* score_text.h - a score as the shortest text that reads back exactly.
+ *
+ * The layout is Valkey's: 19.99, 0.000015, 1.5e-6, 5e+18, inf. Integers up to
+ * 2^62 keep all their digits. Replicas cache replies that contain this text, so
+ * it must not change without a feature level.
+ *
+ * Pure; any thread. */
+#ifndef PROTO_CALL_SCORE_TEXT_H
+#define PROTO_CALL_SCORE_TEXT_H
+
+#include "proto/call/answer.h"
+
+/* Below it, scripts and logged calls use answer_double_text(). */
+enum { LEVEL_OF_SHORT_SCORES = 7 };
+
+/* Returns the length; `text` ends with a NUL. */
+size_t score_text(double score, char text[ANSWER_DOUBLE_SIZE]);
+
+#endif

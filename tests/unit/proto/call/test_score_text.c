@@ -1,0 +1,69 @@
+/* test_score_text.c - the text of scores. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "proto/base/rng.h"
+#include "proto/call/score_text.h"
+
+/* Would break: clients, and replicas that cache another text. */
+static void the_layout_is_that_of_valkey(void **state UNUSED)
+{
+    static const char *const texts[] = {
+        "0", "-0", "inf", "-inf", "19.99", "-4.7", "0.30000000000000004",
+        "100000000000000000", "4611686018427387904", "4611686018427389000",
+        "5e+18", "123456789012345670000000", "1.2345678901234568e+24",
+        "0.000001", "1e-7", "1.5e-6", "1.234e-4", "0.001234567",
+        "1234.12345678", "1.234512345678e+4", "12345.123456", "5e-324",
+        "-1.7976931348623157e+308"};
+    char text[ANSWER_DOUBLE_SIZE];
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        assert_int_equal(score_text(strtod(texts[i], NULL), text),
+                         strlen(texts[i]));
+        assert_string_equal(text, texts[i]);
+    }
+}
+
+/* Would break: a score that changes when it is written back. */
+static void every_magnitude_reads_back(void **state UNUSED)
+{
+    char text[ANSWER_DOUBLE_SIZE];
+    struct rng rng = {1};
+
+    for (uint64_t i = 0; i < 2047 * UINT64_C(16); i++) {
+        uint64_t bits = i / 16 << 52 | (i % 16 ? rng_next(&rng) >> 12 : 0);
+        double d;
+        memcpy(&d, &bits, sizeof d);
+        score_text(d, text);
+        assert_true(strtod(text, NULL) == d);
+    }
+}
+
+/* Would break: digits that the client never wrote. */
+static void prices_come_back_as_written(void **state UNUSED)
+{
+    char text[ANSWER_DOUBLE_SIZE], price[ANSWER_DOUBLE_SIZE];
+
+    for (unsigned cents = 1; cents < 50000; cents += 2) {
+        snprintf(price, sizeof price, "%u.%02u", cents / 100, cents % 100);
+        score_text(strtod(price, NULL), text);
+        assert_string_equal(text, price);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_layout_is_that_of_valkey),
+        cmocka_unit_test(every_magnitude_reads_back),
+        cmocka_unit_test(prices_come_back_as_written),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
