@@ -52,6 +52,8 @@ enum status scan_run_begin(struct scan_run *r, uint32_t group,
     st = scan_decode(request, &r->scan);
     if (st != STATUS_OK)
         return st;
+    if (r->scan.flags & SCAN_SAMPLE)
+        r->work_max = SCAN_SAMPLE_WORK_MAX;
     layout_data_key_append(&r->lower, keyspace, r->scan.begin);
     if (r->scan.end.size)
         put_upper(r, r->scan.end);
@@ -214,6 +216,7 @@ enum status scan_run_end(struct scan_run *r)
 {
     struct scan_page page = {
         .flags = r->more ? SCAN_PAGE_MORE : 0,
+        .gap = r->gap,
         .counted = r->counted,
         .index = r->record.applied_index,
         .clock_ms = r->record.clock_ms,

@@ -22,6 +22,7 @@ enum {
     /* A page ends after this much work, full or not; a key is 1, and more for
      * each 64 steps that a pattern may take on it. */
     SCAN_WORK_MAX = 100000,
+    SCAN_SAMPLE_WORK_MAX = 64, /* beyond it, the caller gives an estimate */
 };
 
 struct scan_run {
@@ -36,6 +37,7 @@ struct scan_run {
     struct scan_writer writer;
     struct buf next;
     uint64_t counted, work, work_max;
+    uint32_t gap;              /* of SCAN_SAMPLE */
     bool more;                 /* stopped before the end of the range */
     enum status status;
 };

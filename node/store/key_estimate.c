@@ -12,9 +12,9 @@
 #include "proto/base/memory.h"
 
 enum { THERE = 1, GONE = 2, HEADER_BYTES = 18 };
-enum { FORMAT = 2, KEY_BYTES = 20, OLD_FORMAT = 1, OLD_KEY_BYTES = 12 };
+enum { FORMAT = 3, FORMAT_WITH_DEADLINES = 2 };
 
-/* The deadline of a key from a record of the old format, until a walk. */
+/* The deadline of a key from a record of format 1, until a walk. */
 static const uint64_t unknown = UINT64_MAX;
 
 void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
@@ -25,6 +25,8 @@ void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
 
 void key_estimate_release(struct key_estimate *t)
 {
+    for (unsigned i = 0; i < t->size; i++)
+        free(t->v[i].name);
     free(t->v);
     *t = (struct key_estimate){0};
 }
@@ -49,6 +51,7 @@ static void take_out(struct key_estimate *t, unsigned at)
     t->changed = true;
     t->n--;
     t->there -= t->v[at].state == THERE;
+    free(t->v[at].name);
     /* What was pushed behind it moves up. */
     for (unsigned i = (at + 1) & mask; t->v[i].state; i = (i + 1) & mask) {
         unsigned home = (unsigned)t->v[i].hash & mask;
@@ -57,7 +60,7 @@ static void take_out(struct key_estimate *t, unsigned at)
         t->v[at] = t->v[i];
         at = i;
     }
-    t->v[at].state = 0;
+    t->v[at] = (struct key_estimate_key){0};
 }
 
 /* Keep those that hold for `below`, in a table of `size`. */
@@ -70,8 +73,10 @@ static void rebuild(struct key_estimate *t, unsigned size)
     t->size = size;
     t->n = t->there = 0;
     for (unsigned i = 0; i < n; i++) {
-        if (!old[i].state || old[i].hash > t->below)
+        if (!old[i].state || old[i].hash > t->below) {
+            free(old[i].name);
             continue;
+        }
         t->v[place(t, old[i].hash)] = old[i];
         t->n++;
         t->there += old[i].state == THERE;
@@ -79,11 +84,31 @@ static void rebuild(struct key_estimate *t, unsigned size)
     free(old);
 }
 
+static uint8_t *copy_name(struct slice name)
+{
+    size_t size = MIN_OF(name.size, (size_t)UINT8_MAX);
+    uint8_t *copy;
+
+    if (!size)
+        return NULL;
+    copy = xmalloc(1 + size);
+    copy[0] = (uint8_t)size;
+    memcpy(copy + 1, name.data, size);
+    return copy;
+}
+
+static struct slice name_of(const struct key_estimate_key *k)
+{
+    return k->name ? slice_of(k->name + 1, k->name[0]) : slice_str("");
+}
+
 static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
-                uint32_t state, uint64_t deadline)
+                uint32_t state, uint64_t deadline, struct slice name)
 {
     struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
 
+    if (k && k->state && !k->name)
+        k->name = copy_name(name);
     if (k && k->state == state && k->deadline == deadline)
         return;
     t->changed = true;
@@ -101,8 +126,8 @@ static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
         return;
     if (4 * t->n >= 3 * t->size)
         rebuild(t, t->size ? 2 * t->size : 16);
-    t->v[place(t, hash)] =
-        (struct key_estimate_key){hash, deadline, keyspace, state};
+    t->v[place(t, hash)] = (struct key_estimate_key){hash, deadline, keyspace,
+                                                     state, copy_name(name)};
     t->n++;
     t->there += state == THERE;
 }
@@ -150,7 +175,9 @@ void key_estimate_put(struct key_estimate *t, struct slice key,
     uint64_t hash;
 
     if (counts(t, key, &hash))
-        set(t, hash, get_be32(key.data + 1), THERE, deadline_of(value));
+        set(t, hash, get_be32(key.data + 1), THERE, deadline_of(value),
+            slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                     key.size - LAYOUT_DATA_PREFIX_BYTES));
 }
 
 void key_estimate_delete(struct key_estimate *t, struct slice key)
@@ -160,7 +187,7 @@ void key_estimate_delete(struct key_estimate *t, struct slice key)
     if (!counts(t, key, &hash))
         return;
     if (t->partial)
-        set(t, hash, get_be32(key.data + 1), GONE, 0);
+        set(t, hash, get_be32(key.data + 1), GONE, 0, slice_str(""));
     else
         unset(t, hash);
 }
@@ -229,6 +256,30 @@ void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
     sum->ttl_ms += ttl_ms * ((double)UINT64_MAX / (double)t->below);
 }
 
+static bool is_live(const struct key_estimate_key *k, uint32_t keyspace,
+                    uint64_t clock_ms)
+{
+    return k->state == THERE && k->keyspace == keyspace &&
+           (!k->deadline || k->deadline > clock_ms);
+}
+
+struct key_draw key_estimate_draw(const struct key_estimate *t,
+                                  uint32_t keyspace, uint64_t clock_ms,
+                                  uint32_t chance, struct buf *name)
+{
+    struct slice drawn = slice_str("");
+    uint32_t n = 0;
+
+    for (unsigned i = 0; i < t->size; i++)
+        n += is_live(&t->v[i], keyspace, clock_ms);
+    for (unsigned i = 0, left = n ? chance % n + 1 : 0; left; i++)
+        if (is_live(&t->v[i], keyspace, clock_ms) && !--left)
+            drawn = name_of(&t->v[i]);
+    buf_clear(name);
+    buf_append(name, drawn.data, drawn.size);
+    return (struct key_draw){scaled(t, n), (uint32_t)scaled(t, 1)};
+}
+
 bool key_estimate_wants_walk(const struct key_estimate *t)
 {
     return t->partial ||
@@ -252,7 +303,7 @@ static bool is_known(const struct key_estimate *t, uint64_t hash)
 {
     const struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
 
-    return k && k->state && k->deadline != unknown;
+    return k && (k->state == GONE || k->name);
 }
 
 void key_estimate_merge(struct key_estimate *t,
@@ -265,7 +316,7 @@ void key_estimate_merge(struct key_estimate *t,
     for (unsigned i = 0; i < walked->size; i++) {
         const struct key_estimate_key *k = &walked->v[i];
         if (k->state && k->hash <= t->below && !is_known(t, k->hash))
-            set(t, k->hash, k->keyspace, k->state, k->deadline);
+            set(t, k->hash, k->keyspace, k->state, k->deadline, name_of(k));
     }
     t->partial = t->lost;
     t->changed = true;
@@ -286,9 +337,12 @@ void key_estimate_encode(const struct key_estimate *t, struct buf *out)
     buf_u64(out, t->below);
     for (unsigned i = 0; i < t->size && !t->partial; i++)
         if (t->v[i].state) {
+            struct slice name = name_of(&t->v[i]);
             buf_u64(out, t->v[i].hash);
             buf_u32(out, t->v[i].keyspace);
             buf_u64(out, t->v[i].deadline);
+            buf_u8(out, (uint8_t)name.size);
+            buf_append(out, name.data, name.size);
         }
 }
 
@@ -297,21 +351,25 @@ void key_estimate_decode(struct key_estimate *t, struct slice record,
 {
     struct reader r = reader_of(record);
     unsigned format = reader_u8(&r);
-    bool old = format == OLD_FORMAT;
-    size_t each = old ? OLD_KEY_BYTES : KEY_BYTES;
 
     key_estimate_init(t, seed, true);
-    if (record.size < HEADER_BYTES || (format != FORMAT && !old) ||
-        reader_u8(&r) || (record.size - HEADER_BYTES) % each ||
-        (record.size - HEADER_BYTES) / each > KEY_ESTIMATE_MAX)
+    if (record.size < HEADER_BYTES || !format || format > FORMAT ||
+        reader_u8(&r))
         return;
-    t->partial = t->old = old;
+    t->partial = t->old = format < FORMAT;
     t->seed = reader_u64(&r);
     t->below = reader_u64(&r);
-    while (reader_left(&r)) {
+    while (reader_left(&r) && !r.failed && t->n < KEY_ESTIMATE_MAX) {
         uint64_t hash = reader_u64(&r);
         uint32_t keyspace = reader_u32(&r);
-        set(t, hash, keyspace, THERE, old ? unknown : reader_u64(&r));
+        uint64_t deadline =
+            format < FORMAT_WITH_DEADLINES ? unknown : reader_u64(&r);
+        set(t, hash, keyspace, THERE, deadline,
+            reader_bytes(&r, t->old ? 0 : reader_u8(&r)));
     }
     t->changed = false;
+    if (r.failed || reader_left(&r)) {
+        key_estimate_release(t);
+        key_estimate_init(t, seed, true);
+    }
 }

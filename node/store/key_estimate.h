@@ -10,7 +10,8 @@
  * full, and the error is about 3%.
  *
  * Only users' records ('d') count, including those that have expired but have
- * not been swept yet. The sample also holds their deadlines.
+ * not been swept yet. The sample also holds their deadlines, and the first 255
+ * bytes of their names, from which RANDOMKEY starts.
  *
  * Each flush writes the sample to the files. A sample that lacks the earlier
  * keys (in the files of an older release) is PARTIAL. It tracks new changes,
@@ -32,6 +33,7 @@ struct key_estimate_key {
     uint64_t deadline; /* 0: none */
     uint32_t keyspace;
     uint32_t state; /* 0: the place is free */
+    uint8_t *name;  /* u8 size | bytes; owned. NULL: deleted, or not known */
 };
 
 struct key_estimate {
@@ -41,7 +43,7 @@ struct key_estimate {
     struct key_estimate_key *v;
     bool partial;
     bool lost;            /* and so would what a walk finds now be */
-    bool old;             /* partial only in that it lacks deadlines */
+    bool old;             /* partial only in that it lacks names or deadlines */
     bool changed;         /* since whoever writes it down said no */
 };
 
@@ -73,6 +75,17 @@ uint64_t key_estimate_keys(const struct key_estimate *t);
 void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
                              uint64_t clock_ms, struct key_counts *sum);
 
+struct key_draw {
+    uint64_t keys; /* about so many have not expired */
+    uint32_t gap;  /* one key in so many is in the sample */
+};
+
+/* Replace `name` with that of a sampled key of the keyspace, which `chance`
+ * selects. It is empty if none is known. */
+struct key_draw key_estimate_draw(const struct key_estimate *t,
+                                  uint32_t keyspace, uint64_t clock_ms,
+                                  uint32_t chance, struct buf *name);
+
 /* Is so little left of a sample that it tells nothing? Then walk again. */
 bool key_estimate_wants_walk(const struct key_estimate *t);
 /* A walk begins. Until it ends, only an old sample still has its keys. */
@@ -83,8 +96,9 @@ void key_estimate_merge(struct key_estimate *t,
                         const struct key_estimate *walked);
 
 /* A record of the files: u8 format | u8 partial | u64 seed | u64 below |
- * keys there: u64 hash | u32 keyspace | u64 deadline. What cannot be read is
- * partial, in every release. Format 1 has no deadlines. */
+ * keys there: u64 hash | u32 keyspace | u64 deadline | u8 size | name. What
+ * cannot be read is partial, in every release. Format 2 has no names, and
+ * format 1 no deadlines either. */
 void key_estimate_encode(const struct key_estimate *t, struct buf *out);
 void key_estimate_decode(struct key_estimate *t, struct slice record,
                          uint64_t seed);

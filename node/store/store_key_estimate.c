@@ -6,6 +6,8 @@
  * rebuilt by one scan of all keys: during opening for a small store, otherwise
  * on a thread that yields to all others (rocks/patient.h). Only one such thread
  * works at a time on a node. */
+#include "node/store/store_key_estimate.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -165,6 +167,18 @@ void store_estimate_end(struct store *s)
     atomic_store(&s->estimate_stop, true);
     pthread_join(s->estimate_thread, NULL);
     s->estimate_thread_made = false;
+}
+
+struct key_draw store_draw_key(struct store *s, uint32_t keyspace,
+                               uint64_t clock_ms, uint32_t chance,
+                               struct buf *name)
+{
+    struct key_draw draw;
+
+    pthread_mutex_lock(&s->lock);
+    draw = key_estimate_draw(&s->estimate, keyspace, clock_ms, chance, name);
+    pthread_mutex_unlock(&s->lock);
+    return draw;
 }
 
 void store_add_key_counts(struct store *s, uint32_t keyspace, uint64_t clock_ms,

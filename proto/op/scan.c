@@ -51,6 +51,10 @@ enum status scan_decode(struct slice bytes, struct scan *out)
         begin_size > SCAN_BOUND_BYTES_MAX || end_size > SCAN_BOUND_BYTES_MAX ||
         pattern_size > SCAN_PATTERN_BYTES_MAX || glob_check(out->pattern))
         return STATUS_INVALID;
+    /* Rights are checked by the bounds, which a sample does not keep to. */
+    if (out->flags & SCAN_SAMPLE && (!(out->flags & SCAN_COUNT_ONLY) ||
+                                     begin_size || end_size || pattern_size))
+        return STATUS_INVALID;
     if (!out->group && !key_size)
         return STATUS_KEY_EMPTY;
     if (!out->bytes_max)
@@ -97,7 +101,7 @@ enum status scan_page_decode(struct slice bytes, struct scan_page *out)
     out->clock_ms = reader_u64(&r);
     out->ownership = reader_u64(&r);
     next_size = reader_u32(&r);
-    reader_u32(&r);
+    out->gap = reader_u32(&r);
     if (r.failed || next_size > reader_left(&r) ||
         next_size > SCAN_BOUND_BYTES_MAX)
         return STATUS_BAD_MESSAGE;
@@ -163,7 +167,7 @@ void scan_writer_end(struct scan_writer *w, const struct scan_page *p)
     put_u64(at + 24, p->clock_ms);
     put_u64(at + 32, p->ownership);
     put_u32(at + 40, (uint32_t)p->next.size);
-    put_u32(at + 44, 0);
+    put_u32(at + 44, p->gap);
 }
 
 /* A bijection that spreads bits well (the finalizer of splitmix64; Steele, Lea,

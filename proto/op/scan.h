@@ -10,7 +10,7 @@
  *            key | begin | end | pattern
  *
  *   page     u8 flags (scan_page_flag) | 3 x 0 | u32 records | u64 counted |
- *            u64 index | u64 clock | u64 ownership | u32 next size | u32 0 |
+ *            u64 index | u64 clock | u64 ownership | u32 next size | u32 gap |
  *            records | next
  *   record   u16 key size | u8 0 | u8 type | u32 value size | u64 version |
  *            u64 expire at | key | value (unless SCAN_KEYS_ONLY)
@@ -27,6 +27,11 @@
  * A page ends at a limit, at the end of the range, or after a bounded amount of
  * work: it may be empty and still not be the last. SCAN_PAGE_MORE: go on with
  * `next` as the new begin (backwards: as the new end).
+ *
+ * SCAN_SAMPLE (feature level 7) goes with SCAN_COUNT_ONLY and a whole keyspace;
+ * `keys_max` is a random number. A few keys are counted exactly. If there are
+ * more, `gap` is not 0, `counted` is an estimate, and `next` is empty or the
+ * position of a random key out of a sample of one in `gap`.
  *
  * Pure; all decoders check bounds; any thread. */
 #ifndef PROTO_OP_SCAN_H
@@ -45,8 +50,9 @@ enum scan_flag {
     SCAN_KEYS_ONLY = 1u << 1,  /* values are left out, their sizes stay */
     SCAN_COUNT_ONLY = 1u << 2, /* no records at all, only `counted` */
     SCAN_STALE = 1u << 3,      /* any replica's state */
+    SCAN_SAMPLE = 1u << 4,
 };
-enum { SCAN_FLAGS_ALL = (1u << 4) - 1 };
+enum { SCAN_FLAGS_ALL = (1u << 5) - 1 };
 
 enum {
     SCAN_HEADER_BYTES = 28,
@@ -103,6 +109,7 @@ bool scan_type_is(uint8_t type, struct slice name);
 struct scan_page {
     unsigned flags;
     uint32_t records;      /* in it */
+    uint32_t gap;          /* of SCAN_SAMPLE */
     uint64_t counted;      /* keys that matched, also those not in it */
     uint64_t index;        /* the log index it shows */
     uint64_t clock_ms;     /* the group clock there */

@@ -17,6 +17,7 @@
 #include "node/shell/store/view_job.h"
 #include "node/store/store.h"
 #include "node/store/store_iter.h"
+#include "node/store/store_key_estimate.h"
 #include "node/store/store_view.h"
 
 enum {
@@ -114,6 +115,17 @@ static enum status walk(struct scan_run *run, struct store_view *view)
     return st;
 }
 
+/* The walk of a SCAN_SAMPLE has found too many keys to count. */
+static void estimate(struct scan_run *run, struct store_view *view)
+{
+    struct key_draw draw =
+        store_draw_key(store_view_store(view), run->keyspace, run->gone_ms,
+                       run->scan.keys_max, &run->next);
+
+    run->counted = MAX_OF(run->counted + 1, draw.keys);
+    run->gap = draw.gap;
+}
+
 static enum status scan_work(void *job)
 {
     struct scan_job *j = job;
@@ -131,6 +143,8 @@ static enum status scan_work(void *job)
         walked = walk(&run, j->job.view);
     else
         run.status = st;
+    if (run.more && run.scan.flags & SCAN_SAMPLE)
+        estimate(&run, j->job.view);
     st = scan_run_end(&run);
     return walked != STATUS_OK ? walked : st;
 }

@@ -44,7 +44,8 @@ struct key_walk {
     bool unknown;       /* a group was not known to who was asked: it has just
                            gone, or come */
     unsigned in_vain;   /* so often had some slot moved */
-    uint32_t group;     /* of RANDOMKEY: its place in the map */
+    uint32_t group;     /* of RANDOMKEY: its place in `v`, or in the map */
+    uint32_t steps;     /* of RANDOMKEY: keys left to skip */
     unsigned tries;     /* of RANDOMKEY: groups left to look at */
     uint8_t stage;      /* of RANDOMKEY; others: the pattern is matched here */
     struct buf low, high; /* ... the first and the last key */
@@ -90,5 +91,8 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
 void redis_walk_bound(const struct key_walk *w, struct scan *s);
 /* A redis_joined: the keys that were gathered, cmd->sum of them. */
 void redis_keys_joined(struct redis_cmd *cmd, struct buf *out);
+/* random_key.c: leave a random key, if there is any, in cmd->gathered. */
+void redis_draw_key(struct redis_cmd *cmd, const struct cluster_map *map,
+                    redis_joined *joined);
 
 #endif

@@ -105,7 +105,7 @@ void redis_keys(struct redis_cmd *cmd, const struct redis_args *a)
     redis_go_parts(cmd, w->n, redis_walk_ask, keys_gather, redis_keys_joined);
 }
 
-/* ---- RANDOMKEY ---- */
+/* ---- RANDOMKEY below feature level 7; see random_key.c ---- */
 
 /* The first key of a group, its last one, then one of those behind a random
  * point between them. An empty group: the next one. That all are empty counts
@@ -244,6 +244,10 @@ void redis_randomkey(struct redis_cmd *cmd, const struct redis_args *a)
     (void)a;
     if (!map)
         return;
+    if (map->level >= SINCE_7) {
+        redis_draw_key(cmd, map, random_joined);
+        return;
+    }
     w = redis_walk_new(cmd, 1);
     w->flags = SCAN_KEYS_ONLY;
     w->keys_max = 1;

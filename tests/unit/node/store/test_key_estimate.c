@@ -192,7 +192,7 @@ static void deadlines_follow_the_last_write(void **state UNUSED)
 /* Would break: INFO reports too few keys after an upgrade, or no deadlines. */
 static void format_1_counts_until_a_walk_adds_deadlines(void **state UNUSED)
 {
-    enum { HEADER = 18, KEY = 20, OLD_KEY = 12 };
+    enum { HEADER = 18, KEY = 25, OLD_KEY = 12 };
     struct key_estimate t, walked;
     struct buf b = {0}, old = {0};
 
@@ -221,6 +221,37 @@ static void format_1_counts_until_a_walk_adds_deadlines(void **state UNUSED)
     key_estimate_release(&walked);
 }
 
+/* Would break: RANDOMKEY after an upgrade or a restart. */
+static void format_2_gets_its_names_from_a_walk(void **state UNUSED)
+{
+    struct key_estimate t, walked;
+    struct buf b = {0}, name = {0};
+
+    key_estimate_init(&walked, 5, false);
+    put(&walked, key_of(FIRST, 77), 1500);
+    key_estimate_encode(&walked, &b);
+    b.data[0] = 2;
+    key_estimate_decode(&t, slice_of(b.data, b.size - 5), 1);
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_begin_walk(&t);
+    assert_int_equal(key_estimate_draw(&t, FIRST, 0, 9, &name).keys, 1);
+    assert_int_equal(name.size, 0);
+    key_estimate_merge(&t, &walked);
+    buf_clear(&b);
+    key_estimate_encode(&t, &b);
+    key_estimate_release(&t);
+    key_estimate_decode(&t, buf_slice(&b), 1);
+    assert_int_equal(key_estimate_draw(&t, FIRST, 0, 9, &name).gap, 1);
+    assert_int_equal(name.size, 4);
+    assert_int_equal(get_be32(name.data), 77);
+    assert_int_equal(key_estimate_draw(&t, SECOND, 0, 9, &name).keys, 0);
+    assert_int_equal(key_estimate_draw(&t, FIRST, 1500, 9, &name).keys, 0);
+    buf_release(&b);
+    buf_release(&name);
+    key_estimate_release(&t);
+    key_estimate_release(&walked);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +261,7 @@ int main(void)
         cmocka_unit_test(a_census_reads_back),
         cmocka_unit_test(deadlines_follow_the_last_write),
         cmocka_unit_test(format_1_counts_until_a_walk_adds_deadlines),
+        cmocka_unit_test(format_2_gets_its_names_from_a_walk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,136 @@
+/* random_key.c - RANDOMKEY from feature level 7 on (decision 0124).
+ *
+ * Every group reports about how many keys it has, and one key of its store's
+ * sample. A group is chosen in proportion to its keys. The reply is the key a
+ * random number of steps after the sampled one, wrapping around at the end. The
+ * steps span several gaps of the sample, which evens out their lengths. */
+#include "node/front/redis/commands/key_walk.h"
+
+enum {
+    GAPS = 4,             /* that the steps span on average */
+    MEAN_STEPS_MIN = 64,
+    MEAN_STEPS_MAX = 32768,
+};
+
+enum { STAGE_SAMPLE, STAGE_STEP, STAGE_WRAPPED };
+
+/* Roughly geometric, so that no key is out of reach. */
+static uint32_t draw_steps(struct rng *rng, uint32_t gap)
+{
+    uint64_t mean = MAX_OF((uint64_t)GAPS * gap, (uint64_t)MEAN_STEPS_MIN);
+    uint64_t span = MIN_OF(mean, (uint64_t)MEAN_STEPS_MAX) * 2 / 3;
+    unsigned spans = __builtin_ctzll(rng_next(rng) | 1u << 16);
+
+    return (uint32_t)(spans * span + rng_below(rng, span));
+}
+
+/* Choose among the groups that have not been tried. False: none has keys. */
+static bool choose_group(struct redis_cmd *cmd, struct key_walk *w)
+{
+    struct rng *rng = &cmd->client->door->rng;
+    struct scan_page page, chosen = {0};
+    struct key_walk_part *p;
+    uint64_t total = 0;
+
+    for (uint32_t i = 0; i < w->n; i++) {
+        if (scan_page_decode(buf_slice(&w->v[i].page), &page) != STATUS_OK)
+            continue;
+        total += page.counted;
+        if (total && rng_below(rng, total) < page.counted) {
+            w->group = i;
+            chosen = page;
+        }
+    }
+    if (!chosen.counted)
+        return false;
+    p = &w->v[w->group];
+    buf_append(&p->next, chosen.next.data, chosen.next.size);
+    buf_clear(&p->page);
+    w->stage = STAGE_STEP;
+    w->steps = chosen.gap ? draw_steps(rng, chosen.gap)
+                          : (uint32_t)rng_below(rng, chosen.counted);
+    return true;
+}
+
+static void ask(struct redis_cmd *cmd, uint32_t part, struct operation *o)
+{
+    struct key_walk *w = cmd->state;
+
+    if (w->stage == STAGE_SAMPLE) {
+        w->flags = SCAN_COUNT_ONLY | SCAN_SAMPLE;
+        w->keys_max = (uint32_t)rng_next(&cmd->client->door->rng);
+        redis_walk_ask(cmd, part, o);
+    } else {
+        w->flags = SCAN_KEYS_ONLY;
+        w->keys_max = w->steps + 1;
+        redis_walk_ask(cmd, w->group, o);
+    }
+}
+
+/* The last key that was passed is kept, in case the others are deleted.
+ * `cmd->sum` counts the keys since the walk last wrapped around. */
+static void step(struct redis_cmd *cmd, struct scan_page *page)
+{
+    struct key_walk *w = cmd->state;
+    struct scan_record k;
+
+    while (scan_page_record(page, &k)) {
+        buf_clear(&cmd->gathered);
+        buf_append(&cmd->gathered, k.key.data, k.key.size);
+        if (!w->steps)
+            return;
+        w->steps--;
+        cmd->sum++;
+    }
+    redis_walk_on(cmd, w->group, page);
+    if (cmd->repeat || (w->stage == STAGE_WRAPPED && !cmd->sum))
+        return;
+    if (w->stage == STAGE_WRAPPED)
+        w->steps %= (uint32_t)cmd->sum;
+    w->stage = STAGE_WRAPPED;
+    cmd->sum = 0;
+    cmd->repeat = true;
+}
+
+static bool gather(struct redis_cmd *cmd, uint32_t part,
+                   const struct operation_reply *r)
+{
+    struct key_walk *w = cmd->state;
+    bool sampling = w->stage == STAGE_SAMPLE;
+    struct scan_page page;
+
+    if (!redis_walk_page(cmd, sampling ? part : w->group, r, &page))
+        return false;
+    if (sampling) {
+        buf_clear(&w->v[part].page);
+        buf_append(&w->v[part].page, r->value.data, r->value.size);
+    } else {
+        step(cmd, &page);
+    }
+    return true;
+}
+
+/* That all groups are empty counts only if no slot has moved meanwhile. */
+static void whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    struct key_walk *w = cmd->state;
+
+    if (cmd->gathered.size)
+        return;
+    if (choose_group(cmd, w)) {
+        cmd->n_parts = 1;
+        *more = REDIS_MORE;
+        return;
+    }
+    w->stage = STAGE_SAMPLE;
+    redis_walk_whole(cmd, more);
+}
+
+void redis_draw_key(struct redis_cmd *cmd, const struct cluster_map *map,
+                    redis_joined *joined)
+{
+    const struct key_walk *w = redis_walk_all(cmd, map, 1, false);
+
+    cmd->whole = whole;
+    redis_go_parts(cmd, w->n, ask, gather, joined);
+}
