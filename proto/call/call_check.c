@@ -3,6 +3,7 @@
 
 #include "proto/call/answer.h"
 #include "proto/call/call_level.h"
+#include "proto/call/call_names.h"
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
 #include "proto/call/function.h"
@@ -48,17 +49,19 @@ static enum status keys_of(const struct operation *o, operation_key *visit,
     const struct call_kind *kind = call_kind_of(o);
     struct buf room = {0};
     struct call_words w;
+    struct visiting v = {&w, visit, arg};
+    bool marked = o->argument & CALL_NEW_OPTION;
     struct slice key;
     enum status st;
 
     if (kind && kind->first == 1 && kind->last == 1 && !kind->counted &&
-        !call_stores_by_option(kind)) {
+        !call_stores_by_option(kind) && !marked) {
         st = only_key(o, kind, &key);
         return st != STATUS_OK || visit(arg, key) ? st : STATUS_CANCELLED;
     }
     st = call_decode(o, &room, &w);
     if (st == STATUS_OK &&
-        !call_keys(&w, visit_place, &(struct visiting){&w, visit, arg}))
+        !(marked ? call_keys : call_names)(&w, visit_place, &v))
         st = STATUS_CANCELLED;
     buf_release(&room);
     return st;
@@ -258,12 +261,25 @@ enum status call_check(const struct operation *o, const char **why)
     return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, 0, why);
 }
 
+static bool has_absent_name(const struct operation *o)
+{
+    struct buf room = {0};
+    struct call_words w;
+    bool has =
+        call_decode(o, &room, &w) == STATUS_OK && call_has_absent_name(&w);
+
+    buf_release(&room);
+    return has;
+}
+
 static unsigned level_of_call(const struct operation *o)
 {
     const struct call_kind *kind = call_kind_of(o);
 
     if (!kind)
         return LEVEL_OF_CALLS;
+    if (o->argument & CALL_NEW_OPTION && has_absent_name(o))
+        return LEVEL_OF_ABSENT_NAMES;
     if (call_adds_long_member(o))
         return LEVEL_OF_LONG_MEMBERS;
     return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS

@@ -2,6 +2,7 @@
 #include "proto/call/calls.h"
 
 #include "proto/call/call_level.h"
+#include "proto/call/call_names.h"
 
 enum {
     W = CALL_WRITES,
@@ -197,7 +198,32 @@ static uint32_t later_keys(const struct call_words *w, uint32_t *first)
     return *first == 1 || (w->n - *first) % 2 ? 0 : (w->n - *first) / 2;
 }
 
-bool call_keys(const struct call_words *w, call_key *visit, void *arg)
+static bool may_create(const struct call_words *w, uint32_t place, unsigned use)
+{
+    switch (w->kind->number) {
+    case CALL_LPUSHX:
+    case CALL_RPUSHX:
+    case CALL_LSET:
+    case CALL_LINSERT:
+    case CALL_XSETID:
+        return false;
+    case CALL_XGROUP:
+        return has_word(w, 5, w->n, "MKSTREAM");
+    default:
+        if (w->kind->last == 2 && !(w->kind->traits & S)) /* from, to */
+            return use & USE_WRITE && place == 2;
+        return use & USE_WRITE && w->kind->traits & A;
+    }
+}
+
+static bool is_absent(const struct call_words *w, uint32_t place, unsigned use)
+{
+    return !name_is_key(w->words[place]) && !may_create(w, place, use);
+}
+
+/* Visit its keys, and with `all` its absent names. */
+static bool visit_names(const struct call_words *w, bool all, call_key *visit,
+                        void *arg)
 {
     const struct call_kind *k = w->kind;
     int64_t last = (k->last < 0 ? (int64_t)w->n : 0) + k->last;
@@ -205,13 +231,41 @@ bool call_keys(const struct call_words *w, call_key *visit, void *arg)
     unsigned first = use_of(w, true), other = use_of(w, false);
 
     for (int64_t i = (uint8_t)k->first; i && i <= last && i < w->n;
-         i += k->step)
-        if (!visit(arg, (uint32_t)i, i == k->first ? first : other))
+         i += k->step) {
+        unsigned use = i == k->first ? first : other;
+        if ((all || !is_absent(w, (uint32_t)i, use)) &&
+            !visit(arg, (uint32_t)i, use))
             return false;
-    for (uint32_t i = 0; i < n; i++)
-        if (!visit(arg, from + i * call_counted_step(k), other))
+    }
+    for (uint32_t i = from; n--; i += call_counted_step(k))
+        if ((all || !is_absent(w, i, other)) && !visit(arg, i, other))
             return false;
     return true;
+}
+
+bool call_keys(const struct call_words *w, call_key *visit, void *arg)
+{
+    return visit_names(w, false, visit, arg);
+}
+
+bool call_names(const struct call_words *w, call_key *visit, void *arg)
+{
+    return visit_names(w, true, visit, arg);
+}
+
+static bool is_not_absent(void *words, uint32_t place, unsigned use)
+{
+    return !is_absent(words, place, use);
+}
+
+bool call_has_absent_name(const struct call_words *w)
+{
+    struct call_words copy = *w;
+
+    for (uint32_t i = 1; i < w->n; i++)
+        if (!name_is_key(w->words[i]))
+            return !call_names(w, is_not_absent, &copy);
+    return false;
 }
 
 /* ---- as an operation ---- */
@@ -227,7 +281,8 @@ void call_encode(const struct call_words *w, uint32_t chance, struct buf *value,
                  struct operation *out)
 {
     size_t at = value->size;
-    uint32_t first = w->kind->first == 1;
+    bool absent = call_has_absent_name(w);
+    uint32_t first = w->kind->first == 1 && !absent;
 
     if (!first)
         call_keys(w, note_first, &first);
@@ -238,7 +293,7 @@ void call_encode(const struct call_words *w, uint32_t chance, struct buf *value,
     *out = (struct operation){
         .op = w->kind->traits & W ? OP_CALL : OP_LOOK,
         .argument = w->kind->number | (uint64_t)chance << 32 |
-                    (call_new_option(w) ? CALL_NEW_OPTION : 0),
+                    (absent || call_new_option(w) ? CALL_NEW_OPTION : 0),
         .key = first ? w->words[first] : slice_str(w->kind->name),
         .value = slice_of(value->data + at, value->size - at)};
 }

@@ -1,4 +1,5 @@
 /* eval.c - see eval.h. */
+#include "proto/call/call_names.h"
 #include "proto/call/eval.h"
 
 const char eval_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
@@ -41,7 +42,8 @@ const char *eval_encode(const struct slice *words, uint32_t n, bool read_only,
     if (keys < 0)
         return "ERR Number of keys can't be negative";
     for (int64_t i = 0; i < keys && !key.size; i++)
-        key = words[2 + i];
+        if (name_is_key(words[2 + i]))
+            key = words[2 + i];
     buf_u32(value, 0);
     buf_u32(value, (uint32_t)keys);
     add_words(value, words, 1);
@@ -208,7 +210,7 @@ static bool keys_of_script(const struct eval *e, operation_key *visit,
     eval_word(&r);
     for (uint32_t i = 0; i < e->n_keys; i++) {
         struct slice key = eval_word(&r);
-        if (key.size && !visit(arg, key))
+        if (name_is_key(key) && !visit(arg, key))
             return false;
     }
     return true;

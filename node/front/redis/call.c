@@ -6,6 +6,7 @@
 #include "node/machine/calls/args.h"
 #include "node/machine/calls/scratch_host.h"
 #include "proto/call/call_keys.h"
+#include "proto/call/call_names.h"
 #include "proto/call/exec.h"
 
 static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
@@ -103,7 +104,15 @@ bool redis_call_operation(struct redis *d, const struct call_kind *kind,
         w.kind = call_kind(read_only_form(kind));
     buf_clear(&d->value);
     call_encode(&w, (uint32_t)rng_next(&d->rng), &d->value, o);
-    return kind->first == 1 || !call_keys(&w, is_none, NULL);
+    if (kind->first == 1 && !(o->argument & CALL_NEW_OPTION))
+        return true;
+    if (call_keys(&w, is_none, NULL))
+        return false;
+    /* Without its mark, operation_check() refuses it and names the cause. */
+    if (d->l->shard && shard_map(d->l->shard)->level < LEVEL_OF_ABSENT_NAMES &&
+        call_has_absent_name(&w))
+        o->argument &= ~(uint64_t)CALL_NEW_OPTION;
+    return true;
 }
 
 bool redis_call_operation_of(struct redis_client *c,

@@ -1,5 +1,6 @@
 /* call.c - what the functions of calls have in common; see call.h. */
 #include "node/machine/calls/call.h"
+#include "proto/call/call_names.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -228,7 +229,7 @@ void call_write(struct call *c, struct slice key, const struct held *h)
 
 void call_remove(struct call *c, struct slice key)
 {
-    if (!call_over(c))
+    if (!call_over(c) && name_is_key(key))
         call_stop(c, c->host->remove(c, key));
 }
 

@@ -8,6 +8,7 @@
 #include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/call_level.h"
+#include "proto/call/call_names.h"
 #include "proto/call/key_event.h"
 
 /* ---- limits ---- */
@@ -108,9 +109,10 @@ static const char *fault_of(const struct script_context *c,
                             const struct call_words *w)
 {
     struct looking x = {c->eval, w, NULL};
+    bool strict = c->level && c->level < LEVEL_OF_ABSENT_NAMES;
 
-    if (call_keys(w, look_at_key, &x) && call_reads_any(w) &&
-        !eval_may(c->eval, USE_READ, slice_str("")))
+    if ((strict ? call_names : call_keys)(w, look_at_key, &x) &&
+        call_reads_any(w) && !eval_may(c->eval, USE_READ, slice_str("")))
         return script_context_no_right;
     return x.fault;
 }

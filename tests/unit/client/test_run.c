@@ -99,7 +99,7 @@ static void what_cannot_be_run_is_refused(void **state UNUSED)
     assert_string_equal(coat_session_detail(s),
                         "blocking commands are available only through the "
                         "Redis protocol");
-    assert_int_equal(coat_run_wait(s, WORDS(W("LLEN"), W("")), NULL, &a),
+    assert_int_equal(coat_run_wait(s, WORDS(W("INCR"), W("")), NULL, &a),
                      COAT_KEY_EMPTY);
     coat_disconnect(s);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "node/front/redis/call.h"
+#include "proto/call/call_names.h"
 
 static void reply_flags(struct redis_client *c, const struct redis_command *w,
                         struct buf *out)
@@ -254,8 +255,12 @@ static void reply_keys(struct redis_client *c, const struct redis_command *w,
 {
     struct listing x = {.a = asked, .what = w,
                         .protocol = flags ? c->protocol : 0};
+    struct call_words words = redis_call_words(w->call, asked, &c->door->words);
 
-    redis_each_key(w, asked, &c->door->words, list_key, &x);
+    if (w->call)
+        call_names(&words, list_key, &x);
+    else
+        redis_each_key(w, asked, &c->door->words, list_key, &x);
     if (x.n || w->flags & REDIS_SCRIPT) {
         resp_array(out, x.n);
         buf_append(out, x.keys.data, x.keys.size);

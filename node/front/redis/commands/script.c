@@ -7,6 +7,7 @@
 #include "node/front/redis/retry_private.h"
 #include "node/script/sources.h"
 #include "node/shell/scripts.h"
+#include "proto/call/call_names.h"
 #include "proto/call/function.h"
 
 static struct sources *sources_of(const struct redis *d)
@@ -194,8 +195,6 @@ bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
         error = redis_call_too_large(o);
     if (error)
         redis_error(out, error);
-    else if (o->key.size > KEY_BYTES_MAX)
-        redis_status_error(out, STATUS_KEY_TOO_LARGE);
     else if (o->argument & EVAL_UNKNOWN && c->script.found != STATUS_OK)
         redis_status_error(out, c->script.found);
     else
@@ -206,7 +205,7 @@ bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
 static bool is_empty(void *arg, uint32_t place, unsigned use)
 {
     (void)use;
-    return !redis_arg(arg, place).size;
+    return !name_is_key(redis_arg(arg, place));
 }
 
 /* Without a key it may be sent on to another group. */

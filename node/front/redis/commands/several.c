@@ -15,6 +15,7 @@
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/reread.h"
+#include "proto/call/call_names.h"
 #include "proto/op/absence.h"
 #include "proto/op/round.h"
 
@@ -58,6 +59,17 @@ static bool answer_one(struct redis_cmd *cmd, const struct operation_reply *r,
     return true;
 }
 
+/* Keep only the arguments that can be keys, and return their number. */
+static uint32_t drop_absent_names(struct redis_cmd *cmd)
+{
+    uint32_t n = 0;
+
+    for (uint32_t i = 1; i < cmd->n_args; i++)
+        if (name_is_key(redis_kept_arg(cmd, i)))
+            redis_kept_move(cmd, ++n, i);
+    return n;
+}
+
 void redis_del(struct redis_cmd *cmd, const struct redis_args *a)
 {
     if (a->n == 2) {
@@ -69,7 +81,8 @@ void redis_del(struct redis_cmd *cmd, const struct redis_args *a)
     if (went_as_call(cmd, a))
         return;
     redis_keep(cmd, a);
-    redis_go_parts(cmd, a->n - 1, del_part, count_gather, count_joined);
+    redis_go_parts(cmd, drop_absent_names(cmd), del_part, count_gather,
+                   count_joined);
 }
 
 static void mset_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
@@ -214,6 +227,11 @@ static bool read_gather(struct redis_cmd *cmd, uint32_t part,
 
     if (x && x->step == STEP_CALL)
         return call_gather(cmd, r);
+    if (r->status == STATUS_KEY_EMPTY || r->status == STATUS_KEY_TOO_LARGE) {
+        const struct operation_reply absent = {.status = STATUS_NOT_FOUND};
+        return !wants_values(cmd) || (x && x->step == STEP_CHECK) ||
+               mget_gather(cmd, part, &absent);
+    }
     if (x && x->step == STEP_CHECK) {
         x->changed |= !key_state_holds(x->seen[part], r);
         if (r->status == STATUS_NOT_FOUND)
@@ -325,6 +343,14 @@ static void release(struct redis_cmd *cmd)
     buf_release(&((struct collecting *)cmd->state)->value);
 }
 
+static bool are_all_keys(const struct redis_args *a)
+{
+    for (uint32_t i = 1; i < a->n; i++)
+        if (!name_is_key(redis_arg(a, i)))
+            return false;
+    return true;
+}
+
 static void read_all(struct redis_cmd *cmd, const struct redis_args *a)
 {
     struct redis_spread s = {0};
@@ -341,7 +367,8 @@ static void read_all(struct redis_cmd *cmd, const struct redis_args *a)
         cmd->release = release;
         cmd->whole = read_whole;
         redis_spread_add_all(cmd->client, &s, cmd->what, a);
-        if (s.several || n > CALL_KEYS_MAX || cmd->keep.size > CALL_BYTES_MAX)
+        if (s.several || n > CALL_KEYS_MAX || cmd->keep.size > CALL_BYTES_MAX ||
+            !are_all_keys(a))
             begin_reading(cmd);
         else
             begin_call(cmd, false);

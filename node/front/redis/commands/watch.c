@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/call/call_names.h"
 #include "proto/call/exec.h"
 
 enum {
@@ -157,7 +158,8 @@ void redis_watch(struct redis_cmd *cmd, const struct redis_args *a)
     w->broken = true;
     cmd->number = w->n;
     for (uint32_t i = 1; i < a->n && !error; i++)
-        error = add(c, redis_arg(a, i), text);
+        if (name_is_key(redis_arg(a, i))) /* others never change */
+            error = add(c, redis_arg(a, i), text);
     if (!redis_multi_count(c)) {
         error = "TRYAGAIN not executed: the node's limit for the queued "
                 "commands and watched keys of all clients is reached";

@@ -8,6 +8,7 @@
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/redis.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/call/call_names.h"
 #include "proto/slot.h"
 
 /* Slots are hashes already, and keys that share a tag are used together. */
@@ -129,6 +130,18 @@ static bool refused(struct redis_client *c, const struct redis_command *what)
     return true;
 }
 
+/* Only a call can look up a name that no key can have. Commands with a list of
+ * keys, and those that block, handle such names themselves. */
+static bool runs_as_call(const struct redis_command *what,
+                         const struct redis_args *a)
+{
+    uint32_t first = (uint8_t)what->first;
+
+    return what->flags & REDIS_AS_CALL ||
+           (what->call && first < a->n && !name_is_key(redis_arg(a, first)) &&
+            (what->last > 0 || a->n == 2) && !(what->flags & REDIS_BLOCKING));
+}
+
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
                   const struct redis_args *a, struct redis_plan plan)
 {
@@ -158,7 +171,7 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
     c->alone = plan.alone;
     if (!(what->flags & REDIS_WRITE) && what->start != redis_get)
         redis_count_read(cmd); /* redis_go() looks whether a GET has to read */
-    if (what->flags & REDIS_AS_CALL && redis_has_calls(c->door->l))
+    if (runs_as_call(what, a) && redis_has_calls(c->door->l))
         redis_call(cmd, a);
     else
         what->start(cmd, a);

@@ -40,7 +40,7 @@ static void every_key_of_a_call_is_looked_at(void **state UNUSED)
     assert_int_equal(checked(call("SORT a STORE \"\"")), STATUS_KEY_EMPTY);
     assert_int_equal(checked(call("HSET a \"\" \"\"")), STATUS_OK);
     assert_int_equal(checked(call("ZUNION x a")), STATUS_OK); /* it has none */
-    assert_int_equal(checked(list("GET a; GET \"\"")), STATUS_KEY_EMPTY);
+    assert_int_equal(checked(list("GET a; INCR \"\"")), STATUS_KEY_EMPTY);
     memset(line + 6, 'k', KEY_BYTES_MAX);
     assert_int_equal(checked(call(line)), STATUS_OK);
     line[6 + KEY_BYTES_MAX] = 'k';

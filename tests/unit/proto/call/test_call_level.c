@@ -96,9 +96,27 @@ static void a_long_member_needs_level_7(void **state UNUSED)
     assert_int_equal(level_with("ZREM z", 4097), 5);
 }
 
+/* Would break: replicas of level 6 refuse a logged call that others run. */
+static void an_absent_name_needs_its_mark_and_level(void **state UNUSED)
+{
+    const struct slice words[] = {{0}, slice_str(""), slice_str("k")};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind(CALL_DEL), words, 3}, 0, &value,
+                &o);
+    assert_true(slice_equal(o.key, words[2]));
+    assert_int_equal(operation_check_logged(&o), STATUS_OK);
+    assert_int_equal(call_level(&o), 7);
+    o.argument = CALL_DEL;
+    assert_int_equal(operation_check_logged(&o), STATUS_KEY_EMPTY);
+    buf_release(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_absent_name_needs_its_mark_and_level),
         cmocka_unit_test(new_options_and_calls_need_level_6),
         cmocka_unit_test(keys_values_and_patterns_are_no_options),
         cmocka_unit_test(a_call_of_level_5_has_no_new_option),

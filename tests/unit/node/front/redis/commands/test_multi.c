@@ -34,7 +34,7 @@ static void what_is_refused_spoils_all(void **state UNUSED)
     static const char *const refused[][2] = {
         {"fly", "-ERR unknown command 'fly', with args beginning with: "},
         {"get", "-ERR wrong number of arguments for 'get' command"},
-        {"get \"\"", "-ERR the key is empty"},
+        {"set \"\" v", "-ERR the key is empty"},
         {"save", NOT_INSIDE},
         {"flushdb", NOT_INSIDE ": it operates on all keys"},
         {"select 2", NOT_INSIDE ": a transaction cannot change its database"}};

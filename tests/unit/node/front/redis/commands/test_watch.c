@@ -49,10 +49,18 @@ static void any_change_lets_the_transaction_fail(void **state UNUSED)
 /* Broken: a client that has sent all at once is not protected. */
 static void a_watch_that_failed_lets_nothing_through(void **state UNUSED)
 {
+    static char line[60100];
     int fd = talk_open();
+    unsigned n = 0;
 
-    executes(fd, "watch \"\"\r\nwatch {w}x\r\n", "-ERR the key is empty\r\n" OK,
-             false);
+    executes(fd, "watch \"\"\r\n", OK, true);
+    do {
+        snprintf(line, sizeof line, "watch {w}%060000u\r\n", n++);
+        talk_send(fd, line);
+        talk_read_reply(fd, line, sizeof line);
+    } while (!strcmp(line, OK));
+    assert_non_null(strstr(line, "can be watched"));
+    talk(fd, "watch {w}x\r\nmulti\r\nset {w}out 1\r\nexec\r\n", OK OK Q NIL);
     talk_close(fd);
 }
 
