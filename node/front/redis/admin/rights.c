@@ -3,6 +3,7 @@
 
 #include "node/front/redis/call.h"
 #include "proto/base/glob.h"
+#include "proto/call/call_names.h"
 #include "proto/call/key_event.h"
 
 enum need {
@@ -126,7 +127,9 @@ static enum lack for_keys(const struct holder *h, uint64_t keyspace,
     if (what->call)
         return for_call(h, keyspace, what, a, key);
     for (int i = what->first; i <= last; i += what->step) {
-        enum lack lack = for_key(h, right, keyspace, redis_arg(a, (uint32_t)i));
+        struct slice name = redis_arg(a, (uint32_t)i);
+        enum lack lack = name_is_key(name) ? for_key(h, right, keyspace, name)
+                                           : LACK_NOTHING;
         *key = lack ? (uint32_t)i : 0;
         if (lack)
             return lack;
@@ -154,8 +157,14 @@ static enum lack for_matches(const struct holder *h, uint64_t keyspace,
     return may ? LACK_NOTHING : LACK_RANGE;
 }
 
-/* Arguments `first` to `last` are channels. Those of notifications are known by
- * the keys that they tell of, later. */
+/* Rights to such a channel are checked for each message, by its keys. */
+static bool reports_keys(struct slice channel)
+{
+    return channels_are_of_keys(SPACE_CHANNELS, channel) ||
+           slice_equal(channel, slice_str("__redis__:invalidate"));
+}
+
+/* Arguments `first` to `last` are channels. */
 static enum lack for_channels(const struct holder *h, unsigned right,
                               uint64_t keyspace, const struct redis_args *a,
                               uint32_t first, uint32_t last, uint32_t *key)
@@ -163,7 +172,7 @@ static enum lack for_channels(const struct holder *h, unsigned right,
     for (uint32_t i = first; i <= last; i++) {
         enum lack lack = for_key(h, right, keyspace, redis_arg(a, i));
         if (!lack || (first == 1 && right == RIGHT_READ &&
-                      channels_are_of_keys(SPACE_CHANNELS, redis_arg(a, i))))
+                      reports_keys(redis_arg(a, i))))
             continue;
         *key = i;
         return lack;
@@ -195,7 +204,7 @@ static enum lack for_script(const struct holder *h, uint64_t keyspace,
     if (what->flags & REDIS_SCRIPT && !resp_to_integer(redis_arg(a, 2), &n))
         n = 0;
     for (uint32_t i = 3; !lack && i < a->n && i - 3 < n; i++) {
-        if (redis_arg(a, i).size)
+        if (name_is_key(redis_arg(a, i)))
             lack = for_key(h, rights, keyspace, redis_arg(a, i));
         *key = lack ? i : 0;
     }

@@ -49,6 +49,7 @@ static void push(struct redis_client *c, struct slice keys, uint32_t n,
 struct redirection {
     struct post post;
     struct client_address from, to;
+    char user[sizeof((struct pass *)0)->user]; /* the sender's */
     uint32_t n;
     uint8_t keys[]; /* post.bytes */
 };
@@ -86,6 +87,14 @@ static void run_undelivered(struct loop *l UNUSED, struct post *p)
     free(x);
 }
 
+/* The keys were checked against the sender's rights only. */
+static bool may_see_keys(const struct redis_client *c,
+                         const struct redirection *x)
+{
+    return c->pass.who &&
+           (c->pass.who->rights & RIGHT_READ || !strcmp(c->pass.user, x->user));
+}
+
 static void run_redirected(struct loop *l, struct post *p)
 {
     struct redirection *x = CONTAINER_OF(p, struct redirection, post);
@@ -96,7 +105,10 @@ static void run_redirected(struct loop *l, struct post *p)
         post_to(l, x->from.loop, p);
         return;
     }
-    push(c, slice_of(x->keys, p->bytes), x->n, true);
+    if (may_see_keys(c, x))
+        push(c, slice_of(x->keys, p->bytes), x->n, true);
+    else
+        push(c, slice_str(""), 0, true);
     redis_hurry(c->door);
     free(x);
 }
@@ -113,6 +125,7 @@ static void send_keys(struct tracker *t, struct slice keys, uint32_t n)
     *x = (struct redirection){
         .post = {.run = run_redirected, .bytes = keys.size},
         .from = address_of(t->client), .to = t->target, .n = n};
+    memcpy(x->user, t->client->pass.user, sizeof x->user);
     if (keys.size)
         memcpy(x->keys, keys.data, keys.size);
     redis_hurry(t->client->door);
