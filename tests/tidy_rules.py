@@ -211,6 +211,7 @@ TESTED_BY = {
     "node/core/move/move_cleanup.c": "mover",
     "node/core/move/move_source.c": "mover",
     "node/core/move/move_transport.c": "mover",
+    "node/core/request/blocked_queues.c": "blocked",
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",
     "node/front/http/redis/commands.c": "request",

@@ -23,7 +23,8 @@ add_library(coat_core STATIC
   replica/prefetch.c replica/proposals.c replica/reads.c replica/replica.c
   replica/snapshots_receive.c replica/snapshots_send.c replica/term_table.c
   request/forward_term.c request/overdue.c
-  request/blocked.c request/forwards.c request/large_write.c request/propose.c
+  request/blocked.c request/blocked_queues.c
+  request/forwards.c request/large_write.c request/propose.c
   request/readpath.c request/replies.c request/requests.c request/rounds.c request/routes.c
   request/script_batch.c request/script_queue.c request/slot_hints.c
   txn/commit.c txn/coordinator.c txn/decide.c txn/gather.c txn/participant.c

@@ -16,12 +16,36 @@ struct operation await_encode(const struct await *a, uint8_t room[AWAIT_BYTES])
                               .value = slice_of(room, AWAIT_BYTES)};
 }
 
+void await_append_key(struct buf *value, struct slice key)
+{
+    buf_u16(value, (uint16_t)key.size);
+    buf_append(value, key.data, key.size);
+}
+
+struct slice await_next_key(struct reader *more_keys)
+{
+    struct slice key = reader_bytes(more_keys, reader_u16(more_keys));
+
+    return more_keys->failed ? slice_str("") : key;
+}
+
+static bool more_keys_are_valid(const struct await *a)
+{
+    struct reader r = reader_of(a->more_keys);
+
+    for (unsigned n = 1; reader_left(&r); n++)
+        if (a->kind == AWAIT_DEEDS || a->kind == AWAIT_OVER ||
+            n == AWAIT_KEYS_MAX || !await_next_key(&r).size)
+            return false;
+    return true;
+}
+
 enum status await_decode(const struct operation *o, struct await *out)
 {
     const uint8_t *at = o->value.data;
     bool of_group;
 
-    if (o->flags || o->value.size != AWAIT_BYTES || get_u16(at + 2) ||
+    if (o->flags || o->value.size < AWAIT_BYTES || get_u16(at + 2) ||
         at[0] < AWAIT_ELEMENTS || at[0] > AWAIT_GROUP)
         return STATUS_BAD_MESSAGE;
     *out = (struct await){.kind = (enum await_kind)at[0], .id = o->argument,
@@ -32,9 +56,11 @@ enum status await_decode(const struct operation *o, struct await *out)
         out->consumer_group = get_u64(at + 4);
         out->takes = out->group = 0;
     }
+    out->more_keys = slice_of(at + AWAIT_BYTES, o->value.size - AWAIT_BYTES);
     of_group = out->kind == AWAIT_DEEDS;
     if (of_group != (out->group != 0) || of_group != !o->key.size ||
-        (out->kind == AWAIT_ELEMENTS && !(out->takes && out->type)))
+        (out->kind == AWAIT_ELEMENTS && !(out->takes && out->type)) ||
+        !more_keys_are_valid(out))
         return STATUS_BAD_MESSAGE;
     return STATUS_OK;
 }

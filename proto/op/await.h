@@ -29,6 +29,12 @@
  *             not reached, is answered without key events after a read round
  *   OVER      the wait of this id, for `key`, is not wanted any more. OK
  *
+ * From feature level 7 on, ELEMENTS, CHANGE and GROUP may be a BATCH: the value
+ * continues with more keys of the same group, each a u16 size and the key. A
+ * batch has a place in the queue of each key. It is answered once, for the
+ * first key that is ready, with a version that covers all its keys. It is MOVED
+ * if any key is in another group. Its OVER names only `key`.
+ *
  * The value of a reply to DEEDS:
  *
  *   u8 missing | 3 x 0 | u32 former | u64 until | key events, in their order
@@ -60,6 +66,7 @@ enum await_kind {
 
 enum {
     AWAIT_BYTES = 28,
+    AWAIT_KEYS_MAX = 256,  /* of a batch */
     AWAIT_MS = 60000,      /* the deadline that doors give one */
     AWAIT_CLAIM_MS = 1000,
     AWAIT_EVERY_CHANGE = 1,
@@ -71,6 +78,7 @@ struct await {
     enum await_kind kind;
     uint64_t id;
     struct slice key;
+    struct slice more_keys; /* of a batch, encoded */
     uint8_t type;   /* as records have it: node/store/layout.h */
     uint32_t takes;
     uint32_t group;
@@ -79,9 +87,13 @@ struct await {
     uint64_t after;
 };
 
-/* The operation borrows the key and `room`. */
+/* Without `more_keys`. The operation borrows the key and `room`. */
 struct operation await_encode(const struct await *a, uint8_t room[AWAIT_BYTES]);
-/* The key borrows. BAD_MESSAGE */
+/* Append a key to the value of a batch. */
+void await_append_key(struct buf *value, struct slice key);
+/* The next of `more_keys`; empty after the last. */
+struct slice await_next_key(struct reader *more_keys);
+/* The keys borrow. BAD_MESSAGE */
 MUST_CHECK enum status await_decode(const struct operation *o,
                                     struct await *out);
 

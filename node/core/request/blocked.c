@@ -3,182 +3,24 @@
 
 #include <assert.h>
 #include <stdlib.h>
-#include <sys/queue.h>
-#include <xxhash.h>
 
 #include "node/core/budget.h"
+#include "node/core/request/blocked_queues.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/key_events.h"
 #include "node/core/watch/watches.h"
-#include "proto/base/hash_table.h"
 #include "proto/base/planted.h"
-#include "proto/op/await.h"
+#include "proto/slot.h"
 
 enum {
     SWEEP_MS = 100,   /* between two looks at all deadlines */
     AGAIN_MS = 10,    /* there was no room for a read */
+    TURN_QUEUES = 512, /* read in one turn */
     TOLD_TURN_BYTES = 4 << 20, /* of key events; the rest wait a turn */
 };
-
-/* The waits of one consumer group in a queue. */
-struct consumers {
-    struct hash_table_item by_name;
-    const struct queue *queue;
-    unsigned waits, woken;
-    unsigned served;   /* in a row; as many may be woken at once */
-    uint64_t empty_at; /* the group had nothing to read at this version */
-};
-
-struct wait {
-    struct hash_table_item by_id;
-    TAILQ_ENTRY(wait) in_queue;
-    LIST_ENTRY(wait) in_all;
-    struct queue *queue;
-    struct consumers *consumers; /* of GROUP */
-    struct origin from;
-    struct await asked; /* without its key */
-    bool woken;
-    instant until;
-};
-
-/* Of a key; without a key: of those who wait for the group's key events. */
-struct queue {
-    struct hash_table_item by_key;
-    TAILQ_HEAD(waits, wait) waits;
-    TAILQ_ENTRY(queue) in_dirty;
-    bool dirty;
-    uint64_t claimed; /* by those who are woken */
-    uint64_t news;    /* later changes give consumer groups nothing */
-    unsigned consumer_groups;
-    uint32_t group, keyspace;
-    uint16_t slot, size;
-    uint8_t key[];
-};
-
-struct blocked {
-    struct hash_table queues, ids, consumers;
-    LIST_HEAD(, wait) all;
-    TAILQ_HEAD(, queue) dirty;
-    size_t bytes;
-    bool reowned;     /* the step at hand has changed a group's slots */
-    instant next_look, next_sweep;
-    struct buf *told; /* of this turn; replies borrow from them */
-    unsigned n_told, cap_told;
-    size_t told_bytes;
-};
-
-/* ---- queues ---- */
-
-static struct slice key_of(const struct queue *q)
-{
-    return slice_of(q->key, q->size);
-}
-
-static uint64_t hash_of(const struct shard *s, uint32_t group,
-                        uint32_t keyspace, struct slice key)
-{
-    return XXH3_64bits_withSeed(key.data, key.size,
-                                s->o.seed + ((uint64_t)group << 32 | keyspace));
-}
-
-static struct queue *queue_find(const struct shard *s, uint32_t group,
-                                uint32_t keyspace, struct slice key)
-{
-    struct hash_table_item *x =
-        hash_table_first(&s->blocked->queues, hash_of(s, group, keyspace, key));
-
-    for (; x; x = hash_table_next(x)) {
-        struct queue *q = CONTAINER_OF(x, struct queue, by_key);
-        if (q->group == group && q->keyspace == keyspace &&
-            slice_equal(key_of(q), key))
-            return q;
-    }
-    return NULL;
-}
-
-static struct queue *queue_for(struct shard *s, const struct routed *r)
-{
-    struct slice key = r->operation->key;
-    uint32_t keyspace = key.size ? r->keyspace : 0;
-    struct queue *q = queue_find(s, r->group, keyspace, key);
-
-    if (q)
-        return q;
-    q = xcalloc(1, sizeof *q + key.size);
-    TAILQ_INIT(&q->waits);
-    q->news = UINT64_MAX;
-    q->group = r->group;
-    q->keyspace = keyspace;
-    q->slot = r->slot;
-    q->size = (uint16_t)key.size;
-    if (key.size)
-        memcpy(q->key, key.data, key.size);
-    hash_table_add(&s->blocked->queues, &q->by_key,
-                   hash_of(s, r->group, keyspace, key));
-    s->blocked->bytes += key.size;
-    return q;
-}
-
-static void mark(struct blocked *b, struct queue *q)
-{
-    if (!q || q->dirty)
-        return;
-    q->dirty = true;
-    TAILQ_INSERT_TAIL(&b->dirty, q, in_dirty);
-    b->next_look = (instant){0};
-}
-
-static void unmark(struct blocked *b, struct queue *q)
-{
-    if (q->dirty)
-        TAILQ_REMOVE(&b->dirty, q, in_dirty);
-    q->dirty = false;
-}
-
-/* ---- consumer groups ---- */
-
-/* NULL: it is another kind of wait. */
-static struct consumers *join(struct blocked *b, struct queue *q,
-                              const struct await *a)
-{
-    uint64_t hash = q->by_key.hash ^ a->consumer_group;
-    struct hash_table_item *x;
-    struct consumers *c;
-
-    if (a->kind != AWAIT_GROUP)
-        return NULL;
-    x = hash_table_first(&b->consumers, hash);
-    while (x && CONTAINER_OF(x, struct consumers, by_name)->queue != q)
-        x = hash_table_next(x);
-    c = x ? CONTAINER_OF(x, struct consumers, by_name) : xcalloc(1, sizeof *c);
-    if (!x) {
-        c->queue = q;
-        hash_table_add(&b->consumers, &c->by_name, hash);
-        q->consumer_groups++;
-    }
-    c->waits++;
-    c->served = 0;
-    c->empty_at = MAX_OF(c->empty_at, a->after);
-    return c;
-}
-
-static void leave(struct blocked *b, const struct wait *w)
-{
-    if (!w->consumers || --w->consumers->waits)
-        return;
-    hash_table_remove(&b->consumers, &w->consumers->by_name);
-    w->queue->consumer_groups--;
-    free(w->consumers);
-}
-
-static bool has_turn(const struct consumers *c, uint64_t version)
-{
-    return MIN_OF(version, c->queue->news) > c->empty_at &&
-           c->woken < MAX_OF(c->served, 1u);
-}
 
 /* ---- waits ---- */
 
@@ -188,77 +30,25 @@ static void ends_at(struct blocked *b, struct wait *w, instant until)
     shard_wake_by(&b->next_sweep, until);
 }
 
-/* What it had claimed is for the next one. */
-static void unclaim(struct blocked *b, struct wait *w)
+static bool has_reply(const struct wait *w)
 {
-    if (!w->woken)
-        return;
-    w->woken = false;
-    w->queue->claimed -= w->asked.takes;
-    if (w->consumers) {
-        w->consumers->woken--;
-        w->consumers->served++;
-    }
-    mark(b, w->queue);
-}
-
-/* Its queue goes with the last one. */
-static void drop(struct blocked *b, struct wait *w)
-{
-    struct queue *q = w->queue;
-
-    unclaim(b, w);
-    leave(b, w);
-    TAILQ_REMOVE(&q->waits, w, in_queue);
-    LIST_REMOVE(w, in_all);
-    hash_table_remove(&b->ids, &w->by_id);
-    free(w);
-    if (!TAILQ_EMPTY(&q->waits))
-        return;
-    unmark(b, q);
-    hash_table_remove(&b->queues, &q->by_key);
-    b->bytes -= q->size;
-    free(q);
+    return w->woken || (w->batch && w->batch->answered);
 }
 
 static void refuse(struct shard *s, const struct wait *w, enum status why,
                    struct effects *fx)
 {
-    if (!w->woken)
+    if (!has_reply(w))
         replies_refuse(s, w->from, OP_AWAIT, w->queue->group, why, fx);
+    if (w->batch)
+        w->batch->answered = true;
 }
 
 static void end(struct shard *s, struct wait *w, enum status why,
                 struct effects *fx)
 {
     refuse(s, w, why, fx);
-    drop(s->blocked, w);
-}
-
-static struct wait *wait_find(const struct blocked *b, uint64_t id)
-{
-    struct hash_table_item *x = hash_table_first(&b->ids, id);
-
-    return x ? CONTAINER_OF(x, struct wait, by_id) : NULL;
-}
-
-/* Behind all who have waited as long. */
-static struct wait *wait_new(struct blocked *b, struct queue *q,
-                             const struct await *a)
-{
-    struct wait *w = xcalloc(1, sizeof *w);
-    struct wait *before = TAILQ_LAST(&q->waits, waits);
-
-    while (before && before->asked.since > a->since)
-        before = TAILQ_PREV(before, waits, in_queue);
-    if (before)
-        TAILQ_INSERT_AFTER(&q->waits, before, w, in_queue);
-    else
-        TAILQ_INSERT_HEAD(&q->waits, w, in_queue);
-    LIST_INSERT_HEAD(&b->all, w, in_all);
-    hash_table_add(&b->ids, &w->by_id, a->id);
-    w->queue = q;
-    return w;
+    wait_drop(s->blocked, w);
 }
 
 struct blocked *blocked_new(void)
@@ -281,7 +71,7 @@ void blocked_free(struct blocked *b)
 {
     for (struct wait *w = LIST_FIRST(&b->all), *next; w; w = next) {
         next = LIST_NEXT(w, in_all);
-        drop(b, w);
+        wait_drop(b, w);
     }
     forget_told(b);
     free(b->told);
@@ -290,7 +80,7 @@ void blocked_free(struct blocked *b)
 
 unsigned blocked_count(const struct blocked *b)
 {
-    return (unsigned)b->ids.count;
+    return b->count;
 }
 
 /* ---- who comes ---- */
@@ -310,7 +100,8 @@ static bool is_for(const struct wait *w, const struct routed *q)
 {
     struct slice key = q->operation->key;
 
-    return w->queue->group == q->group && slice_equal(key_of(w->queue), key) &&
+    return w->queue->group == q->group &&
+           slice_equal(queue_key(w->queue), key) &&
            (!key.size || w->queue->keyspace == q->keyspace);
 }
 
@@ -327,20 +118,23 @@ static bool is_answered(const struct shard *s, const struct replica *r,
            (a->kind == AWAIT_DEEDS && a->after > now->version);
 }
 
-void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
-                  struct effects *fx)
+static void begin(struct blocked *b, struct wait *w, const struct routed *q,
+                  const struct await *a)
+{
+    wait_set(b, w, a);
+    w->from = q->from;
+    ends_at(b, w, q->deadline);
+    queue_mark(b, w->queue);
+}
+
+static void take_one(struct shard *s, struct replica *r, const struct routed *q,
+                     const struct await *a, struct effects *fx)
 {
     struct blocked *b = s->blocked;
     struct reply now = {0};
-    struct consumers *consumers;
-    struct await a;
-    struct wait *w;
-    bool answered;
+    bool answered = is_answered(s, r, q, a, &now);
+    struct wait *w = wait_find(b, a->id);
 
-    if (await_decode(q->operation, &a) != STATUS_OK)
-        assert(!"it was decoded to find its group");
-    answered = is_answered(s, r, q, &a, &now);
-    w = wait_find(b, a.id);
     if (w && (answered || !is_for(w, q))) {
         end(s, w, STATUS_CANCELLED, fx);
         w = NULL;
@@ -352,7 +146,7 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
         replies_refuse(s, q->from, OP_AWAIT, r->group, now.status, fx);
         return;
     }
-    if (answered && a.kind == AWAIT_DEEDS && !PLANTED(EVENTS_FROM_OLD_STATE)) {
+    if (answered && a->kind == AWAIT_DEEDS && !PLANTED(EVENTS_FROM_OLD_STATE)) {
         /* A new or a deposed leader has not applied all that is committed. */
         const struct request read = {.from = q->from, .deadline = q->deadline,
                                      .operation = *q->operation};
@@ -365,18 +159,62 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
     }
     if (w) { /* it keeps its place */
         refuse(s, w, STATUS_CANCELLED, fx);
-        unclaim(b, w);
+        wait_unclaim(b, w);
     } else {
-        w = wait_new(b, queue_for(s, q), &a);
+        w = wait_new(b, queue_for(s, q, a->key), a, NULL);
     }
-    consumers = join(b, w->queue, &a);
-    leave(b, w);
-    w->consumers = consumers;
-    w->from = q->from;
-    w->asked = a;
-    w->asked.key = slice_of(NULL, 0);
-    ends_at(b, w, q->deadline);
-    mark(b, w->queue);
+    begin(b, w, q, a);
+}
+
+/* Batches leave room for the waits of commands with few keys. */
+static bool has_room_for_batch(const struct blocked *b)
+{
+    return b->batch_bytes + b->queues.count * sizeof(struct queue) +
+               2 * b->bytes < budget(BUDGET_BLOCKED);
+}
+
+static void take_batch(struct shard *s, const struct replica *r,
+                       const struct routed *q, const struct await *a,
+                       struct effects *fx)
+{
+    struct blocked *b = s->blocked;
+    enum status st = has_room_for_batch(b) ? STATUS_OK : STATUS_BUSY;
+    struct reader more = reader_of(a->more_keys);
+    struct wait_batch *batch;
+
+    for (struct slice key = a->key; key.size && st == STATUS_OK;
+         key = await_next_key(&more))
+        st = absence(s, r, q->keyspace, slot_in(q->keyspace, key));
+    if (st != STATUS_OK) {
+        replies_refuse(s, q->from, OP_AWAIT, r->group, st, fx);
+        return;
+    }
+    batch = wait_batch_new(b, a->id);
+    more = reader_of(a->more_keys);
+    for (struct slice key = a->key; key.size; key = await_next_key(&more))
+        begin(b, wait_new(b, queue_for(s, q, key), a, batch), q, a);
+}
+
+void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
+                  struct effects *fx)
+{
+    struct wait_batch *replaced;
+    struct await a;
+
+    if (await_decode(q->operation, &a) != STATUS_OK)
+        assert(!"it was decoded to find its group");
+    replaced = wait_batch_find(s->blocked, a.id);
+    if (a.more_keys.size)
+        take_batch(s, r, q, &a, fx);
+    else
+        take_one(s, r, q, &a, fx);
+    if (!replaced)
+        return;
+    /* Last, so that its queues keep what they know of consumer groups. */
+    for (struct wait *w = LIST_FIRST(&replaced->waits), *next; w; w = next) {
+        next = LIST_NEXT(w, in_batch);
+        end(s, w, STATUS_CANCELLED, fx);
+    }
 }
 
 void blocked_confirmed(struct shard *s, const struct replica *r,
@@ -413,7 +251,7 @@ static void note_change(struct blocked *b, struct queue *q,
     else if (q->news == UINT64_MAX)
         q->news = c->version - 1;
     if (c->kind == CHANGE_PUT || q->consumer_groups)
-        mark(b, q);
+        queue_mark(b, q);
 }
 
 void blocked_changed(struct shard *s, const struct replica *r,
@@ -421,10 +259,10 @@ void blocked_changed(struct shard *s, const struct replica *r,
 {
     struct blocked *b = s->blocked;
 
-    if (!b->ids.count || r->role != GROUP_LEADER)
+    if (!b->count || r->role != GROUP_LEADER)
         return;
     b->reowned = r->apply.steps[r->apply.step].reowned;
-    mark(b, queue_find(s, r->group, 0, slice_of("", 0)));
+    queue_mark(b, queue_find(s, r->group, 0, slice_of("", 0)));
     for (unsigned i = 0; i < n; i++)
         if (changes[i].kind <= CHANGE_EXPIRE)
             note_change(b, queue_find(s, r->group, changes[i].keyspace,
@@ -448,6 +286,12 @@ static bool is_heard(struct shard *s, const struct wait *w)
     return true;
 }
 
+static bool has_turn(const struct consumers *c, uint64_t version)
+{
+    return MIN_OF(version, c->queue->news) > c->empty_at &&
+           c->woken < MAX_OF(c->served, 1u);
+}
+
 /* Unlike other waits, those of consumer groups end if the stream is gone. */
 static bool is_due(const struct wait *w, const struct layout_value *v)
 {
@@ -458,25 +302,36 @@ static bool is_due(const struct wait *w, const struct layout_value *v)
            (w->asked.kind == AWAIT_ELEMENTS || v->version > w->asked.after);
 }
 
+static void reply_ready(struct shard *s, const struct wait *w, uint64_t version,
+                        struct effects *fx)
+{
+    struct reply reply = {.version = version};
+
+    if (w->batch) {
+        const struct replica *r = shard_find(s, w->queue->group);
+        reply.version = MAX_OF(version, r->watched->recent.through);
+        w->batch->answered = true;
+    }
+    replies_send(s, w->from, OP_AWAIT, &reply, fx);
+}
+
 /* The key holds `v`, which has `count` elements; all zero if it is absent. */
 static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
                  uint64_t count, struct effects *fx)
 {
-    const struct reply reply = {.version = v->version};
-
     for (struct wait *w = TAILQ_FIRST(&q->waits), *next; w; w = next) {
         bool takes = w->asked.kind == AWAIT_ELEMENTS;
         next = TAILQ_NEXT(w, in_queue);
-        if (w->woken || !is_due(w, v))
+        if (has_reply(w) || !is_due(w, v))
             continue;
         if (takes && q->claimed >= count && !PLANTED(WOKEN_TOO_EARLY)) {
             if (!q->consumer_groups)
                 return;
             continue;
         }
-        replies_send(s, w->from, OP_AWAIT, &reply, fx);
+        reply_ready(s, w, v->version, fx);
         if (!(takes || w->consumers) || !is_heard(s, w)) {
-            drop(s->blocked, w);
+            wait_drop(s->blocked, w);
             continue;
         }
         w->woken = true;
@@ -532,7 +387,7 @@ static bool look(struct shard *s, const struct replica *r,
 
     if (!x)
         return false;
-    layout_data_key(x->key, q->keyspace, key_of(q));
+    layout_data_key(x->key, q->keyspace, queue_key(q));
     x->op = OP_AWAIT;
     x->from = (struct origin){.conn = ORIGIN_SELF};
     x->group = q->group;
@@ -577,7 +432,7 @@ static bool tell_key_events(struct shard *s, const struct replica *r,
         reply.value = buf_slice(out);
         b->told_bytes += out->size;
         replies_send(s, w->from, OP_AWAIT, &reply, fx);
-        drop(b, w);
+        wait_drop(b, w);
     }
     return true;
 }
@@ -593,7 +448,7 @@ void blocked_deposed(struct shard *s, const struct replica *r,
             continue;
         if (!PLANTED(WAITER_FORGOTTEN))
             refuse(s, w, STATUS_NOT_LEADER, fx);
-        drop(s->blocked, w);
+        wait_drop(s->blocked, w);
     }
 }
 
@@ -602,7 +457,7 @@ void blocked_peers_changed(struct shard *s)
     for (struct wait *w = LIST_FIRST(&s->blocked->all), *next; w; w = next) {
         next = LIST_NEXT(w, in_all);
         if (w->woken && !is_heard(s, w))
-            drop(s->blocked, w);
+            wait_drop(s->blocked, w);
     }
 }
 
@@ -655,14 +510,18 @@ void blocked_turn(struct shard *s, struct effects *fx)
     if (instant_reached(s->now, b->next_sweep))
         sweep(s, fx);
     b->next_look = INSTANT_NEVER;
-    while ((q = TAILQ_FIRST(&b->dirty))) {
+    for (unsigned n = 0; (q = TAILQ_FIRST(&b->dirty)); n++) {
         const struct replica *r = shard_find(s, q->group);
         bool of_key = q->size;
         assert(r && r->role == GROUP_LEADER);
-        unmark(b, q);
+        if (n == TURN_QUEUES) {
+            b->next_look = s->now;
+            return;
+        }
+        queue_unmark(b, q);
         if (of_key ? look(s, r, q, fx) : tell_key_events(s, r, q, fx))
             continue;
-        mark(b, q);
+        queue_mark(b, q);
         b->next_look = instant_add(s->now, MS(of_key ? AGAIN_MS : 0));
         return;
     }

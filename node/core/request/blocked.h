@@ -19,14 +19,15 @@
  * Nothing of this is in the log, and nothing is lost with it: who is refused
  * asks the next leader with the same `since`.
  *
- * Invariant: a wait is answered once, when it leaves WAITS. */
+ * Invariant: a wait is answered once, when it leaves WAITS. A batch is answered
+ * when the first of its waits does. */
 #ifndef NODE_CORE_REQUEST_BLOCKED_H
 #define NODE_CORE_REQUEST_BLOCKED_H
 
 #include "node/core/event.h"
 
 enum {
-    BLOCKED_MAX = 65536,          /* waits of a shard; above: BUSY */
+    BLOCKED_MAX = 65536,          /* waits outside batches; above: BUSY */
 };
 
 struct blocked;

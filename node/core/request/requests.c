@@ -31,6 +31,7 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
+#include "proto/op/await.h"
 #include "proto/op/download_id.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/round.h"
@@ -48,11 +49,16 @@ static bool leads(const struct replica *r)
     return r && r->raft && r->role == GROUP_LEADER;
 }
 
-/* They stay for long: room is left for what does not. */
-static bool awaits_crowd(const struct shard *s)
+/* They stay for long: room is left for what does not. Batches also leave room
+ * for single keys, and both do for key events and for cancelling waits. */
+static bool awaits_crowd(const struct shard *s, const struct operation *o)
 {
-    return s->awaits_passed_on >= s->forwards.max / 2 ||
-           s->forwards.bytes >= s->forwards.bytes_max / 2;
+    unsigned eighths = o->value.size > AWAIT_BYTES                     ? 3
+                       : o->key.size && o->value.data[0] != AWAIT_OVER ? 4
+                                                                       : 7;
+
+    return s->awaits_passed_on >= s->forwards.max / 8 * eighths ||
+           s->forwards.bytes >= s->forwards.bytes_max / 8 * eighths;
 }
 
 /* A coordinator's large replies may fill the link. Its small requests still
@@ -100,7 +106,7 @@ static void pass_on(struct shard *s, const struct routed *q,
     }
     if (!link_takes(p, q) ||
         (op == OP_SCAN && s->scans_passed_on >= SCANS_MAX) ||
-        (op == OP_AWAIT && awaits_crowd(s))) {
+        (op == OP_AWAIT && awaits_crowd(s, q->operation))) {
         replies_refuse(s, q->from, op, q->group, STATUS_BUSY, fx);
         return;
     }

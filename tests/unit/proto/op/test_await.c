@@ -89,12 +89,31 @@ static void deeds_are_whole_or_refused(void **state UNUSED)
     buf_release(&b);
 }
 
+/* Broken: a leader queues a truncated key, or any number of keys. */
+static void a_batch_is_whole_and_bounded(void **state UNUSED)
+{
+    struct await a = {.kind = AWAIT_CHANGE, .key = slice_str("k")};
+    struct buf value = {0};
+    struct operation o = await_encode(&a, buf_grow(&value, AWAIT_BYTES));
+
+    for (unsigned n = 2; n <= AWAIT_KEYS_MAX + 1; n++) {
+        await_append_key(&value, slice_str("more"));
+        o.value = buf_slice(&value);
+        assert_int_equal(await_decode(&o, &a),
+                         n <= AWAIT_KEYS_MAX ? STATUS_OK : STATUS_BAD_MESSAGE);
+        o.value.size--;
+        assert_int_equal(await_decode(&o, &a), STATUS_BAD_MESSAGE);
+    }
+    buf_release(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_wait_has_its_bytes_and_comes_back),
         cmocka_unit_test(a_wait_names_a_key_or_a_group),
         cmocka_unit_test(deeds_are_whole_or_refused),
+        cmocka_unit_test(a_batch_is_whole_and_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

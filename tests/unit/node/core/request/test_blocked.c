@@ -489,6 +489,76 @@ static void claims_end_when_their_node_is_suspected(void **state UNUSED)
     end();
 }
 
+/* `key` is both the second and the fourth key of the batch. */
+static void batch_waits(struct sim_node *door, unsigned i, uint64_t since,
+                        const char *third)
+{
+    const struct await a = {.kind = AWAIT_ELEMENTS, .id = i, .takes = 1,
+                            .key = slice_str("{jobs}1"), .since = since,
+                            .type = LAYOUT_TYPE_LIST};
+    struct buf value = {0};
+    struct request q = {
+        .from = {.conn = WAIT_CONN, .id = i},
+        .operation = await_encode(&a, buf_grow(&value, AWAIT_BYTES)),
+        .deadline = {t.c.now + AWAIT_MS}};
+
+    await_append_key(&value, key);
+    await_append_key(&value, slice_str(third));
+    await_append_key(&value, key);
+    q.operation.value = buf_slice(&value);
+    waits[i].answers = 0;
+    loop_request(&t.c, &door->loops[0], &q);
+    trial_run(&t, 20);
+    buf_release(&value);
+}
+
+/* Broken: a worker with many queues jumps the line, loses its place, is
+ * answered twice, or leaves waits behind. */
+static void a_batch_queues_like_a_single_wait(void **state UNUSED)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    batch_waits(leader, 2, 30, "{jobs}3");
+    waits_for(leader, 1, 20, 1);
+    batch_waits(other, 0, 10, "{jobs}3");
+    call("rpush", "a");
+    they_are("w--");
+    call("lpop", NULL);
+    batch_waits(other, 0, 10, "{jobs}3");
+    assert_int_equal(kept_by(leader), 9);
+    call("rpush", "b");
+    they_are("w--");
+    call("rpush", "c");
+    they_are("ww-");
+    is_over(leader, 2);
+    is_over(other, 0);
+    they_are("wwx");
+    assert_int_equal(kept_by(leader), 1);
+    end();
+}
+
+/* Broken: one key of a batch is awaited in a group that does not have it. */
+static void a_batch_ends_if_any_of_its_slots_moves(void **state UNUSED)
+{
+    struct sim_node *leader = begin();
+    uint64_t move = moves_map()->next_move;
+    char third[] = "a";
+
+    while (moves_map()->owner[slot_of(slice_str(third))] != group())
+        third[0]++;
+    batch_waits(leader, 0, 10, third);
+    they_are("-");
+    moves_one(slot_of(slice_str(third)), 3 - group());
+    moves_wait(move);
+    batch_waits(leader, 1, 10, third);
+    they_are("xx");
+    assert_int_equal(waits[0].status, STATUS_MOVED);
+    assert_int_equal(waits[1].status, STATUS_MOVED);
+    trial_run(&t, AWAIT_MS);
+    assert_int_equal(kept_by(leader), 0);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -504,6 +574,8 @@ int main(void)
         cmocka_unit_test(now_is_behind_all_that_was_acknowledged),
         cmocka_unit_test(a_place_beyond_the_history_is_a_gap),
         cmocka_unit_test(claims_end_when_their_node_is_suspected),
+        cmocka_unit_test(a_batch_queues_like_a_single_wait),
+        cmocka_unit_test(a_batch_ends_if_any_of_its_slots_moves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
