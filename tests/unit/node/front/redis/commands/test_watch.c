@@ -1,4 +1,6 @@
 /* test_watch.c - WATCH and UNWATCH. */
+#include <stdio.h>
+
 #include "tests/unit/node/front/redis/talk.h"
 
 #define OK "+OK\r\n"
