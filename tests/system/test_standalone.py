@@ -20,6 +20,8 @@ TELLTALE = [line.split() for line in (
     "SELECT 3,SET a 1,DBSIZE,RESET,CLUSTER SLOTS,SPUBLISH a x,"
     "PUBSUB SHARDNUMSUB a b").split(",")] + [
     ["EVAL", "#!lua flags=no-cluster\nreturn redis.call('MGET', 'a', 'b')", 0],
+    ["EVAL", "return redis.call('INFO', 'cluster')", 0],
+    ["EVAL", "return redis.pcall('CLUSTER', 'SLOTS')", 0],
     ["FUNCTION", "LOAD", "#!lua name=l\nredis.register_function{function_name="
      "'f', callback=function(keys) return keys end, flags={'no-cluster'}}"],
     ["FCALL", "f", 2, "a", "b"]]
