@@ -84,7 +84,8 @@ planted_tests(
   WITH node/shell/turns.c)
 planted_tests(
   node/machine/ops/machine_call node/machine/ops/machine_round
-  node/core/txn/participant node/core/txn/pass_time
+  node/core/txn/participant node/core/txn/pass_time node/core/txn/short_round
+  node/machine/txn/remote
   WITH tests/unit/node/machine/calls/caller.c)
 planted_tests(
   raft/group raft/group_forgot raft/group_receive raft/group_send

@@ -17,7 +17,10 @@
  * The source "t" reads a key that is named after the time. Only then does it
  * find out its next step: a PEXPIREAT with its two arguments. "T" first reads
  * six more, one by one: the first argument and a number below 600, by the time.
- * The source "u" reads a key whose name is new in each run. */
+ * The source "u" reads a key whose name is new in each run.
+ *
+ * The source "c" follows a chain from its key, in which each value names the
+ * next key. Its answer is the number of values. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -140,6 +143,28 @@ static void job(struct script_context *c, const struct eval *script,
     command(c, "rpush", to, text);
 }
 
+static int64_t chain(struct script_context *c, struct slice key)
+{
+    struct buf answers[2] = {0};
+    int64_t n = 0;
+
+    for (;; n++) {
+        const struct slice get[] = {slice_str("get"), key};
+        struct buf *answer = &answers[n % 2]; /* the other one holds `key` */
+        struct answer_item item;
+        struct reader r;
+        buf_clear(answer);
+        script_context_command(c, get, ARRAY_LEN(get), false, answer);
+        r = reader_of(buf_slice(answer));
+        if (answer_read(&r, &item) || item.kind != ANSWER_BYTES)
+            break;
+        key = item.bytes;
+    }
+    buf_release(&answers[0]);
+    buf_release(&answers[1]);
+    return n;
+}
+
 static void read_named(struct script_context *c, struct slice prefix,
                        uint64_t number)
 {
@@ -174,6 +199,10 @@ static void run(void *arg, struct script_context *c, const struct eval *script,
 
     if (slice_equal(source, slice_str("j"))) {
         job(c, script, r, answer);
+        return;
+    }
+    if (slice_equal(source, slice_str("c"))) {
+        answer_integer(answer, chain(c, eval_word(&r)));
         return;
     }
     if (call_word_is(source, "T")) {

@@ -166,6 +166,8 @@ void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
     c = coordinator_of(s, r, q->keyspace);
     x = deferred_new_in(sizeof *x, q);
     TAILQ_INSERT_TAIL(&c->queue, x, in_queue);
+    if (c->round && c->round->returning)
+        c->round->returning--;
     all->n_txns++;
     all->bytes += x->request.bytes;
     shard_wake_by(&c->next_sweep, q->deadline);

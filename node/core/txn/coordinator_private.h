@@ -100,6 +100,7 @@ struct txn_round {
     struct round_id id;
     instant began;
     bool slow;
+    bool is_full;           /* it had no room for more members */
     bool locks_all;
     bool ran;               /* its pass has ended */
     unsigned passes;
@@ -122,6 +123,7 @@ struct txn_round {
     unsigned staging;       /* the participant whose segments are staged, */
     size_t staged;          /* ... up to here */
     uint64_t clock_ms;      /* of the entry that has decided it */
+    unsigned returning;     /* members answered, less the arrivals since */
     unsigned n_results;     /* of the OUTCOMEs, so far */
     uint8_t results[TXN_ROUND_MAX]; /* enum status */
 

@@ -343,6 +343,7 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
     s->counts.rounds++;
     s->counts.transactions += executed;
     round->state = TXN_COMMITTING;
+    round->returning = executed;
     /* The next command of its sender would wait long for these locks. */
     if (!round->run.large)
         answer_members(s, c, fx);
@@ -412,13 +413,24 @@ void decide_told(struct shard *s, struct coordinator *c, const struct reply *r,
         leave_undecided(s, c, fx);
 }
 
+/* Should the next round begin before the COMMITs are answered? Clients that
+ * were just answered often ask again. If it began with the first of them, the
+ * others would wait for a whole round. */
+static bool next_is_due(const struct shard *s, const struct coordinator *c)
+{
+    const struct replica *r = coordinator_leader(s, c);
+    const struct txn_round *round = c->round;
+
+    return r && instant_reached(s->now, r->rounds_paused) &&
+           !round->run.large && !TAILQ_EMPTY(&c->queue) &&
+           (round->is_full || !round->returning);
+}
+
 /* Those that are silent hold up only the transactions that need them. */
 static bool waits_for_commit(struct shard *s, const struct coordinator *c)
 {
     const struct txn_round *round = c->round;
-    const struct replica *r = coordinator_leader(s, c);
-    const bool has_next = r && !round->run.large && !TAILQ_EMPTY(&c->queue) &&
-                          instant_reached(s->now, r->rounds_paused);
+    const bool has_next = next_is_due(s, c);
     bool waits = false;
 
     for (unsigned i = 0; i < c->n_partners; i++) {

@@ -173,8 +173,10 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
             named.keys >= NAMED_KEYS_MAX)
             break;
     }
-    if (c->round)
-        peek_begin(s, c);
+    if (!c->round)
+        return;
+    c->round->is_full = x != NULL;
+    peek_begin(s, c);
 }
 
 /* ---- locks and records ---- */

@@ -60,11 +60,13 @@ static inline uint32_t group_of(const char *key)
     return sim.c.initial->owner[slot_of(slice_str(key))];
 }
 
-static inline void crossing_begin(unsigned replicas)
+/* A `level` of 0: the newest. */
+static inline void crossing_begin_at(unsigned replicas, unsigned level)
 {
     struct cluster_options o = trial_three();
     char *const keys[] = {X, Y, Z};
 
+    o.level = level;
     o.groups = 3;
     o.replicas = replicas;
     o.part_bytes = 4096;
@@ -80,6 +82,11 @@ static inline void crossing_begin(unsigned replicas)
     trial_run(&sim, 3000); /* until leadership is where it stays */
     n_asked = 0;
     memset(told, 0, sizeof told);
+}
+
+static inline void crossing_begin(unsigned replicas)
+{
+    crossing_begin_at(replicas, 0);
 }
 
 static inline int crossing_start(void **state UNUSED)

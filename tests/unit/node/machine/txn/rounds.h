@@ -21,6 +21,7 @@ static struct {
     struct lock_grant grant; /* of each group */
     unsigned lost;           /* groups that do not answer, a bit each */
     struct script_run run;   /* the last pass; a test may set its limits */
+    bool peeks;              /* fetches take no locks */
     unsigned passes, n;
     uint64_t now_ms, step_ms; /* each reading of the clock adds a step */
     struct operation asked[TAKES];
@@ -110,12 +111,12 @@ static inline void fetch_row(struct remote_row *row, unsigned number)
     g->lost = w.lost >> g->id & 1;
     if (g->lost)
         return;
-    if (lock_item_key(&item, &key))
+    if (!w.peeks && lock_item_key(&item, &key))
         slot_set_add(&slots, slot_of(key));
     l.locked = lock_slots(r, &slots);
     g->grant = w.grant;
     g->grant.slots = slot_set_count(l.locked);
-    lock_request_begin(w.id, LOCK_NAMED, &request);
+    lock_request_begin(w.id, w.peeks ? LOCK_PEEK : LOCK_NAMED, &request);
     lock_item_encode(&item, &request);
     l.operation.value = buf_slice(&request);
     assert_int_equal(lock_read_run(&l, READ_CALL_ON_WORKER, read_stored,

@@ -235,6 +235,76 @@ static void a_participant_gives_locked_records_up_to_a_size(void **state UNUSED)
     assert_string_equal(states(READ_CALL_ON_WORKER, large, 3), "1");
 }
 
+/* ---- peeks ---- */
+
+static void call_beside(const char *line)
+{
+    struct buf value = {0};
+
+    rig_do(rig_of("a"), NOW, typed_call(line, &value));
+    buf_release(&value);
+}
+
+static void peek(void)
+{
+    w.peeks = true;
+    assert_true(remote_peek(w.run.remote));
+    fetch_wanted_rows();
+}
+
+static void lock_peeked(void)
+{
+    w.peeks = false;
+    remote_drop_peeked(w.run.remote);
+    fetch_wanted_rows();
+}
+
+/* The round has peeked at the key of a long list, and wants its pages. */
+static void peek_at_tree(void)
+{
+    for (unsigned i = 0; i < 400; i++)
+        call_beside("rpush a an-element-that-fills-the-pages-of-a-tree");
+    add_line("lindex a 0");
+    round_begin();
+    assert_false(round_pass());
+    peek();
+    assert_false(round_pass());
+}
+
+static void a_peeked_tree_is_locked_in_one_fetch(void **state UNUSED)
+{
+    peek_at_tree();
+    peek();
+    assert_false(remote_is_torn(w.run.remote));
+    assert_true(round_pass());
+    call_beside("lset a 0 new");
+    lock_peeked();
+    assert_true(round_pass());
+    assert_string_equal(said(0), "'new'");
+}
+
+static void a_tree_that_changes_between_peeks_is_noticed(void **state UNUSED)
+{
+    peek_at_tree();
+    call_beside("lset a 0 AN-ELEMENT-THAT-FILLS-THE-PAGES-OF-A-TREE");
+    peek();
+    assert_true(remote_is_torn(w.run.remote));
+}
+
+/* The keys a and d are in one group, but not in one slot. Broken: a page is
+ * used that has changed since it was fetched. */
+static void a_page_needs_the_lock_of_its_present_key(void **state UNUSED)
+{
+    peek_at_tree();
+    call_beside("rename a d");
+    lock_peeked();
+    call_beside("lset d 0 new");
+    add_line("lindex d 0");
+    while (!round_pass())
+        continue;
+    assert_string_equal(said(1), "'new'");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +317,9 @@ int main(void)
         ROUNDS_TEST(a_list_needs_all_slots),
         ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large),
         ROUNDS_TEST(a_participant_gives_locked_records_up_to_a_size),
+        ROUNDS_TEST(a_peeked_tree_is_locked_in_one_fetch),
+        ROUNDS_TEST(a_tree_that_changes_between_peeks_is_noticed),
+        ROUNDS_TEST(a_page_needs_the_lock_of_its_present_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
