@@ -257,14 +257,25 @@ static bool answer_member(void *arg, const struct element *e)
     return true;
 }
 
+static bool note_text(void *found, const struct element *e)
+{
+    int64_t number;
+
+    *(bool *)found |= !call_word_integer(e->name, &number);
+    return !*(bool *)found;
+}
+
 /* Is the answer one large set as it is? That needs no memory, and can come in
  * pieces. */
 static bool answered_whole(const struct algebra *a)
 {
     struct call *c = a->c;
     uint64_t n = collection_count(a->sets[0]);
+    bool unsorted = n > SORTED_MAX;
 
-    if (c->n != 2 || n <= SORTED_MAX)
+    if (c->n == 2 && c->piece && !unsorted) /* a few members can be large too */
+        collection_walk(a->sets[0], 0, n, false, note_text, &unsorted);
+    if (c->n != 2 || !unsorted)
         return false;
     answer_begin(c->out, ANSWER_SET, (uint32_t)n);
     piece_walk(c, a->sets[0], 0, n, false, answer_member, c->out);
