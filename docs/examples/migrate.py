@@ -3,21 +3,24 @@
 compare  names the keys that differ in their type or value, in having a TTL,
          or in the position or number of pending entries of a consumer group.
 copy     writes each key with DUMP and RESTORE, and names those that fail.
-         A hash whose payload the target refuses is copied field by field.
+         If a payload is too large, refused or unsafe, it uses plain commands.
 
 For a Redis Cluster, give the URL of any node. Stop all writers first.
 Exits with 1 if it names a key, and with 2 if it could not finish."""
 import collections
+import heapq
 import itertools
 import re
 import sys
 import urllib.parse
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterable, Iterator
 
 import redis
 from redis.crc import key_slot
 
 SLOTS = 16384
+PAGE = 200
+Commands = Iterator[tuple]
 Problems = Iterator[tuple[bytes, str]]
 
 READ = {
@@ -35,9 +38,15 @@ class Incomplete(Exception):
     """A server would show only a part of its database."""
 
 
+def pages(items: Iterable, size: int = PAGE) -> Iterator[list]:
+    rest = iter(items)
+    while page := list(itertools.islice(rest, size)):
+        yield page
+
+
 def connect(url: str) -> redis.Redis:
     r = redis.Redis.from_url(url)
-    for command in "xrange", "cluster":
+    for command in "xrange", "xpending", "xclaim", "cluster":
         r.set_response_callback(command, lambda reply, **_: reply)
     return r
 
@@ -94,9 +103,7 @@ class Database:
 
     def batches(self) -> Iterator[list[bytes]]:
         for master in self.masters:
-            keys = master.scan_iter(count=1000)
-            while batch := list(itertools.islice(keys, 100)):
-                yield batch
+            yield from pages(master.scan_iter(count=1000), 100)
 
     def each(self, command: Callable, keys: list[bytes]) -> dict[bytes, Any]:
         """Each key's reply to command(r, key). An error is an Exception."""
@@ -151,49 +158,189 @@ def compare(source: Database, target: Database) -> Problems:
                 yield key, "is only in the target"
 
 
-def copy_fields(source: redis.Redis, target: redis.Redis, key: bytes,
-                ttl: int) -> None:
-    """Valkey has field TTLs, but not Redis' payload format for them."""
-    target.delete(key)
-    pairs = source.hscan_iter(key, count=1000)
-    while batch := dict(itertools.islice(pairs, 1000)):
-        deadlines = source.execute_command("HPEXPIRETIME", key, "FIELDS",
-                                           len(batch), *batch)
-        pipeline = target.pipeline()  # no field is left without its TTL
-        for (field, value), deadline in zip(batch.items(), deadlines):
-            if deadline != -2:  # it has not expired
-                pipeline.hset(key, field, value)
-            if deadline >= 0:
-                pipeline.execute_command("HPEXPIREAT", key, deadline, "FIELDS",
-                                         1, field)
-        pipeline.execute()
-    if ttl:
-        target.pexpire(key, ttl)
+def id_order(entry_id: bytes) -> tuple[int, ...]:
+    return tuple(map(int, entry_id.split(b"-")))
+
+
+class Rebuild:
+    """Copies one key with plain commands, a page at a time."""
+
+    def __init__(self, source: redis.Redis, target: redis.Redis,
+                 key: bytes) -> None:
+        self.source, self.target, self.key = source, target, key
+        self.lost_ttls = 0
+
+    def run(self) -> Problems:
+        try:
+            kind = self.source.type(self.key).decode()
+            self.target.delete(self.key)
+            for commands in pages(self.commands(kind)):
+                pipeline = self.target.pipeline(transaction=False)
+                for command in commands:
+                    pipeline.execute_command(*command)
+                if error := first_error(*pipeline.execute(False)):
+                    raise error
+            if (ttl := self.source.pttl(self.key)) != -1:
+                self.target.pexpire(self.key, ttl)  # -2, expired, deletes it
+        except redis.ResponseError as refusal:
+            self.target.delete(self.key)  # rather than leave a part of it
+            yield self.key, f"was not written: {refusal}"
+            return
+        if self.lost_ttls:
+            yield self.key, (f"was copied, but {self.lost_ttls} of its fields "
+                             "will not expire: the target has no field TTLs")
+
+    def scan(self, scan: Callable) -> Iterator:
+        """Pages become shorter if they exceed the size limit of a reply."""
+        cursor, count = 0, PAGE
+        while True:
+            try:
+                cursor, page = scan(self.key, cursor, count=count)
+            except redis.ResponseError:
+                if not (count := count // 2):
+                    raise
+                continue
+            yield page
+            if not cursor:
+                return
+            count = min(count + 1, PAGE)
+
+    def commands(self, kind: str) -> Commands:
+        r, key = self.source, self.key
+        if kind == "string":
+            if (value := r.get(key)) is not None:
+                yield "SET", key, value
+        elif kind == "list":
+            for at in range(0, r.llen(key), PAGE):
+                for item in r.lrange(key, at, at + PAGE - 1):
+                    yield "RPUSH", key, item
+        elif kind == "set":
+            for page in self.scan(r.sscan):
+                yield from (("SADD", key, member) for member in page)
+        elif kind == "zset":
+            for page in self.scan(r.zscan):
+                yield from (("ZADD", key, score, name) for name, score in page)
+        elif kind == "hash":
+            yield from self.hash()
+        elif kind == "stream":
+            yield from self.stream()
+        elif kind != "none":
+            raise redis.ResponseError(f"no commands for the type {kind}")
+
+    def has_field_ttls(self, r: redis.Redis) -> bool:
+        try:
+            r.execute_command("HPEXPIRETIME", self.key, "FIELDS", 1, "")
+        except redis.ResponseError as error:
+            if "unknown command" in str(error):
+                return False
+            raise
+        return True
+
+    def hash(self) -> Commands:
+        r, key = self.source, self.key
+        has, keeps = map(self.has_field_ttls, (r, self.target))
+        for page in filter(None, self.scan(r.hscan)):
+            deadlines = [-1] * len(page) if not has else r.execute_command(
+                "HPEXPIRETIME", key, "FIELDS", len(page), *page)
+            for (field, value), deadline in zip(page.items(), deadlines):
+                if deadline != -2:  # it has not expired
+                    yield "HSET", key, field, value
+                if deadline >= 0 and keeps:
+                    yield "HPEXPIREAT", key, deadline, "FIELDS", 1, field
+                elif deadline >= 0:
+                    self.lost_ttls += 1
+
+    def rows(self, group: bytes | None = None) -> Iterator[list]:
+        """The stream's entries, or the group's pending entries."""
+        start, ask = b"-", self.source.execute_command
+        while page := (ask("xrange", self.key, start, "+", "COUNT", PAGE)
+                       if group is None else
+                       ask("xpending", self.key, group, start, "+", PAGE)):
+            yield from page
+            if id_order(page[-1][0]) == (2 ** 64 - 1,) * 2:
+                break
+            start = b"(" + page[-1][0]
+
+    def entries(self, groups: list[bytes]) -> Iterator[tuple[bytes, Any]]:
+        """Also those that are deleted but pending, without fields."""
+        deleted = [((row[0], None) for row in self.rows(g)) for g in groups]
+        merged = heapq.merge(self.rows(), *deleted,
+                             key=lambda row: id_order(row[0]))
+        for entry_id, rows in itertools.groupby(merged, lambda row: row[0]):
+            yield entry_id, next(rows)[1]
+
+    def group(self, name: bytes) -> Commands:
+        yield "XGROUP", "CREATE", self.key, name, 0
+        for consumer in self.source.xinfo_consumers(self.key, name):
+            yield "XGROUP", "CREATECONSUMER", self.key, name, consumer["name"]
+        for entry_id, owner, idle, deliveries in self.rows(name):
+            yield ("XCLAIM", self.key, name, owner, 0, entry_id, "IDLE", idle,
+                   "RETRYCOUNT", deliveries, "FORCE", "JUSTID")
+
+    def stream(self) -> Commands:
+        """XCLAIM needs the entry, so a deleted one gets a placeholder."""
+        key, placeholders, length = self.key, [], 0
+        reply = self.source.execute_command("XINFO", "STREAM", key, "FULL",
+                                            "COUNT", 1)
+        info = dict(zip(reply[::2], reply[1::2]))
+        groups = self.source.xinfo_groups(key)
+        yield "XGROUP", "CREATE", key, "", 0, "MKSTREAM"  # it may stay empty
+        yield "XGROUP", "DESTROY", key, ""
+        for entry_id, fields in self.entries([g["name"] for g in groups]):
+            yield "XADD", key, entry_id, *(fields or ("", ""))
+            if fields:
+                length += 1
+            elif length:  # the others are trimmed, which leaves no trace
+                placeholders.append(entry_id)
+        for g in groups:
+            yield from self.group(g["name"])
+        for entry_id in placeholders:
+            yield "XDEL", key, entry_id
+        yield "XTRIM", key, "MAXLEN", length
+        yield ("XSETID", key, info[b"last-generated-id"],
+               "ENTRIESADDED", info[b"entries-added"],
+               "MAXDELETEDID", info[b"max-deleted-entry-id"])
+        for g in groups:
+            read = g["entries-read"]
+            yield ("XGROUP", "SETID", key, g["name"], g["last-delivered-id"],
+                   "ENTRIESREAD", -1 if read is None else read)
+
+
+def is_unsafe(payload: bytes) -> bool:
+    """Servers disagree on how a stream stores a text of these sizes. One that
+    expects the other form accepts the payload, and crashes when it is read."""
+    stream_types = 15, 19, 21
+    return payload[0] in stream_types and any(
+        b"\xf0" + size.to_bytes(4, "little") in payload
+        for size in (16378, 2097146))
+
+
+def says(reply: Any, pattern: str) -> bool:
+    return isinstance(reply, Exception) and bool(re.search(pattern, str(reply)))
 
 
 def copy_batch(source: Database, target: Database,
                keys: list[bytes]) -> Problems:
-    payloads, ttls = source.each(redis.Redis.dump, keys), {}
+    payloads, ttls, rebuilt = source.each(redis.Redis.dump, keys), {}, []
     for key, ttl in source.each(redis.Redis.pttl, keys).items():
-        if error := first_error(payloads[key], ttl):
+        if says(payloads[key], "DUMP returns at most"):
+            rebuilt.append(key)
+        elif error := first_error(payloads[key], ttl):
             yield key, f"was not read from the source: {error}"
+        elif payloads[key] and is_unsafe(payloads[key]):
+            rebuilt.append(key)
         elif payloads[key] and ttl not in (0, -2):  # it has not expired
             ttls[key] = max(ttl, 0)
     replies = target.each(
         lambda r, key: r.restore(key, ttls[key], payloads[key], replace=True),
         list(ttls))
     for key, reply in replies.items():
-        old, new = source.owner(key), target.owner(key)
-        if re.search("payload version|Bad data", str(reply)) and \
-                old.type(key) == b"hash":
-            try:
-                copy_fields(old, new, key, ttls[key])
-                continue
-            except redis.ResponseError as refusal:
-                new.delete(key)  # rather than leave a part of it
-                reply = refusal
-        if isinstance(reply, Exception):
+        if says(reply, "payload version|Bad data|unknown command"):
+            rebuilt.append(key)
+        elif isinstance(reply, Exception):
             yield key, f"was not written: {reply}"
+    for key in rebuilt:
+        yield from Rebuild(source.owner(key), target.owner(key), key).run()
 
 
 def copy(source: Database, target: Database) -> Problems:

@@ -5,8 +5,9 @@ import subprocess
 
 from cluster import Cluster, expect
 from harness import test
-from real_servers import VALKEY_9, RealRedis, real_cluster
+from real_servers import REDIS_7, VALKEY_9, RealRedis, real_cluster
 from resp import Error, Resp
+from test_rdb import fill, run, stream_of, streams
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MIGRATE = os.path.join(HERE, "../../docs/examples/migrate.py")
@@ -73,6 +74,69 @@ def what_redis_shake_sends_has_the_same_effect_as_in_redis():
         expect(problems == ["'a' is missing", "'b' differs", "'hll' differs",
                             "'new' is only in the target", "'y' differs",
                             "'z' differs"], f"{problems}")
+
+
+def timeless(r, key):
+    facts, groups = stream_of(r, key, True)
+    return facts, [(name, last, [(*p[:2], p[3]) for p in rows], read,
+                    [x[0] for x in consumers])
+                   for (name, last, rows, read), consumers in groups]
+
+
+def goes_back(ours, package, reported=()):
+    with RealRedis(package) as real:
+        theirs = Resp(real.port)
+        theirs.ask("SET", "stream 6", "is replaced")
+        problems = migrate("copy", ours, theirs)
+        expect([p.split(":")[0] for p in problems] == list(reported),
+               f"{package}: {problems}")
+        problems = migrate("compare", ours, theirs)
+        expect(not problems, f"{package}: {problems}")
+        for key in ours.ask("KEYS", "stream*"):
+            got, wanted = timeless(theirs, key), timeless(ours, key)
+            expect(got == wanted, f"{package}, {key}: {str(got)[-400:]}, "
+                   f"not {str(wanted)[-400:]}")
+
+
+def idle_consumers():
+    """Of streams whose pending entries were deleted in every way."""
+    for n in 6, 9, 12:
+        yield from streams(n)
+        yield ["XGROUP", "CREATECONSUMER", f"stream {n}", "idle", "new"]
+    yield from (["XDEL", "stream 6", "2-0"], ["EXPIRE", "stream 6", 9999],
+                ["XTRIM", "stream 9", "MAXLEN", 4],
+                ["XTRIM", "stream 12", "MAXLEN", 0])
+
+
+@test(plain=PLAIN)
+def streams_with_idle_consumers_go_back_to_redis_7():
+    """Breaks if copy gives up on their payload, or loses a part of a group."""
+    with Cluster(1, 1) as c:
+        ours = Resp(c.nodes[1].redis_port)
+        run(ours, list(idle_consumers()))
+        goes_back(ours, REDIS_7)
+
+
+@test(full=True, plain=PLAIN)
+def every_key_goes_back_to_every_server():
+    """Breaks if a key is too large for copy, or its payload harms the target,
+    or if field TTLs are dropped without a word."""
+    with Cluster(1, 1) as c:
+        ours = Resp(c.nodes[1].redis_port)
+        fill(ours)
+        run(ours, [["XADD", "stream 2500", "*", "f", "t" * 16378],
+                   ["XADD", "stream 2097146", "*", "f", "t" * 2097146],
+                   ["SETRANGE", "string", (16 << 20) - 1, "x"]])
+        for i in range(2):
+            text = str(i) * (9 << 20)
+            for command in (["RPUSH", "l"], ["SADD", "e"], ["HSET", "h", i],
+                            ["ZADD", "z", i / 7], ["XADD", "x", "*", "f"]):
+                run(ours, [[*command, text]])
+        goes_back(ours, REDIS_7, [
+            f"'fields {n}' was copied, but {n // 2} of its fields will not "
+            "expire" for n in (2500, 6)])
+        goes_back(ours, "redis-server=8")
+        goes_back(ours, VALKEY_9)
 
 
 @test(full=True, plain=PLAIN)
