@@ -43,7 +43,7 @@ add_library(coat_proto STATIC
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c
-  rdb/rdb_writer.c
+  rdb/rdb_template.c rdb/rdb_writer.c
   $<TARGET_OBJECTS:coat_pb>)
 add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)

@@ -31,6 +31,11 @@ uint64_t vitals_expired(const struct shard *s)
     return s->counts.expired;
 }
 
+uint64_t vitals_expired_fields(const struct shard *s)
+{
+    return s->counts.expired_fields;
+}
+
 void vitals_received(struct replica *r, const struct message *m)
 {
     if (m->type == MESSAGE_APPEND && m->term == r->term)
@@ -293,6 +298,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)
         sum->counts.reads[i] += s->counts.reads[i];
     sum->counts.expired += s->counts.expired;
+    sum->counts.expired_fields += s->counts.expired_fields;
     sum->counts.leader_changes += s->counts.leader_changes;
     sum->counts.evicted += s->counts.evicted;
     sum->counts.rounds += s->counts.rounds;

@@ -38,6 +38,7 @@ struct shard_counts {
                                           majority */
     uint64_t reads[CONFIRMED_BY_KINDS]; /* linearizable ones */
     uint64_t expired;            /* keys, in groups that were led here */
+    uint64_t expired_fields;     /* of hashes, likewise */
     uint64_t leader_changes;     /* that replicas here have seen */
     uint64_t evicted;            /* keys, by groups while they were led here */
     uint64_t rounds, transactions; /* across groups, that were decided here */
@@ -126,6 +127,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum);
 
 /* Keys that expired, or were evicted, in groups while this shard led them. */
 uint64_t vitals_expired(const struct shard *s);
+uint64_t vitals_expired_fields(const struct shard *s);
 uint64_t vitals_evicted(const struct shard *s);
 
 /* Entries that the group's replica here has yet to get or to apply; if it

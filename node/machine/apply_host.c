@@ -321,7 +321,7 @@ static enum status clear(struct call *c, struct slice key, struct found *out)
     st = take_away(h, out, CHANGE_EXPIRE);
     if (st != STATUS_OK)
         return st;
-    machine_tell_expiry(&s->made[s->n_made - 1], by_fields);
+    machine_tell_expiry(&s->made[s->n_made - 1], by_fields, out->holds.count);
     out->row->note.change = UINT32_MAX; /* not this call's key event */
     machine_bury(h->doing, &out->holds);
     *out = (struct found){.row = out->row, .key = out->key};
@@ -468,7 +468,10 @@ static void tell_key_event(struct call *c, struct slice key,
     } else {
         call_stop(c, look(h, row, 0, c->clock_ms, &f));
         machine_key_event(h->doing, user_key(row), f.held.type, key_event);
+        made = &s->made[s->n_made - 1];
     }
+    made->expired_fields += c->expired_fields;
+    c->expired_fields = 0;
 }
 
 /* ---- pages ---- */

@@ -115,6 +115,7 @@ struct made_change {
     struct piece value, previous;
     uint64_t version;
     uint8_t key_event, then, type;
+    uint32_t expired_fields; /* for statistics */
 };
 
 /* A row as it was before the transaction that is being executed. */

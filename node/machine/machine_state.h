@@ -208,7 +208,8 @@ static inline void machine_fields_move(struct doing *d, struct slice key,
 bool machine_ends_by_fields(uint16_t flags, struct slice body,
                             uint64_t deadline);
 /* Give the change that removes an expired key its key events. */
-void machine_tell_expiry(struct made_change *c, bool by_fields);
+void machine_tell_expiry(struct made_change *c, bool by_fields,
+                         uint64_t elements);
 
 /* ---- machine_call.c ---- */
 

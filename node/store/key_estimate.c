@@ -103,19 +103,22 @@ static struct slice name_of(const struct key_estimate_key *k)
 }
 
 static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
-                uint32_t state, uint64_t deadline, struct slice name)
+                uint8_t state, uint64_t deadline, bool field_deadlines,
+                struct slice name)
 {
     struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
 
     if (k && k->state && !k->name)
         k->name = copy_name(name);
-    if (k && k->state == state && k->deadline == deadline)
+    if (k && k->state == state && k->deadline == deadline &&
+        k->field_deadlines == field_deadlines)
         return;
     t->changed = true;
     if (k && k->state) {
         t->there += (state == THERE) - (unsigned)(k->state == THERE);
         k->state = state;
         k->deadline = deadline;
+        k->field_deadlines = field_deadlines;
         return;
     }
     while (t->n >= KEY_ESTIMATE_MAX) {
@@ -126,8 +129,8 @@ static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
         return;
     if (4 * t->n >= 3 * t->size)
         rebuild(t, t->size ? 2 * t->size : 16);
-    t->v[place(t, hash)] = (struct key_estimate_key){hash, deadline, keyspace,
-                                                     state, copy_name(name)};
+    t->v[place(t, hash)] = (struct key_estimate_key){
+        hash, deadline, keyspace, field_deadlines, state, copy_name(name)};
     t->n++;
     t->there += state == THERE;
 }
@@ -162,22 +165,20 @@ void key_estimate_expect(const struct key_estimate *t, struct slice key)
         memory_prefetch_line(&t->v[hash & (t->size - 1)]);
 }
 
-static uint64_t deadline_of(struct slice value)
-{
-    struct layout_value v;
-
-    return layout_value_parse(value, &v) == STATUS_OK ? v.expire_at_ms : 0;
-}
-
 void key_estimate_put(struct key_estimate *t, struct slice key,
                       struct slice value)
 {
+    struct layout_value v;
     uint64_t hash;
 
-    if (counts(t, key, &hash))
-        set(t, hash, get_be32(key.data + 1), THERE, deadline_of(value),
-            slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
-                     key.size - LAYOUT_DATA_PREFIX_BYTES));
+    if (!counts(t, key, &hash))
+        return;
+    if (layout_value_parse(value, &v) != STATUS_OK)
+        v = (struct layout_value){0};
+    set(t, hash, get_be32(key.data + 1), THERE, v.expire_at_ms,
+        v.flags & LAYOUT_FIELD_DEADLINES,
+        slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                 key.size - LAYOUT_DATA_PREFIX_BYTES));
 }
 
 void key_estimate_delete(struct key_estimate *t, struct slice key)
@@ -187,7 +188,7 @@ void key_estimate_delete(struct key_estimate *t, struct slice key)
     if (!counts(t, key, &hash))
         return;
     if (t->partial)
-        set(t, hash, get_be32(key.data + 1), GONE, 0, slice_str(""));
+        set(t, hash, get_be32(key.data + 1), GONE, 0, false, slice_str(""));
     else
         unset(t, hash);
 }
@@ -237,7 +238,7 @@ uint64_t key_estimate_keys(const struct key_estimate *t)
 void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
                              uint64_t clock_ms, struct key_counts *sum)
 {
-    uint64_t keys = 0, expiring = 0;
+    uint64_t keys = 0, expiring = 0, hashes = 0;
     double ttl_ms = 0;
 
     for (unsigned i = 0; i < t->size; i++) {
@@ -245,6 +246,7 @@ void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
         if (k->state != THERE || k->keyspace != keyspace)
             continue;
         keys++;
+        hashes += k->field_deadlines;
         if (k->deadline == unknown)
             continue;
         expiring += k->deadline != 0;
@@ -253,6 +255,7 @@ void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
     }
     sum->keys += scaled(t, keys);
     sum->expiring += scaled(t, expiring);
+    sum->with_field_deadlines += scaled(t, hashes);
     sum->ttl_ms += ttl_ms * ((double)UINT64_MAX / (double)t->below);
 }
 
@@ -316,7 +319,8 @@ void key_estimate_merge(struct key_estimate *t,
     for (unsigned i = 0; i < walked->size; i++) {
         const struct key_estimate_key *k = &walked->v[i];
         if (k->state && k->hash <= t->below && !is_known(t, k->hash))
-            set(t, k->hash, k->keyspace, k->state, k->deadline, name_of(k));
+            set(t, k->hash, k->keyspace, k->state, k->deadline,
+                k->field_deadlines, name_of(k));
     }
     t->partial = t->lost;
     t->changed = true;
@@ -341,6 +345,7 @@ void key_estimate_encode(const struct key_estimate *t, struct buf *out)
             buf_u64(out, t->v[i].hash);
             buf_u32(out, t->v[i].keyspace);
             buf_u64(out, t->v[i].deadline);
+            buf_u8(out, t->v[i].field_deadlines);
             buf_u8(out, (uint8_t)name.size);
             buf_append(out, name.data, name.size);
         }
@@ -364,7 +369,8 @@ void key_estimate_decode(struct key_estimate *t, struct slice record,
         uint32_t keyspace = reader_u32(&r);
         uint64_t deadline =
             format < FORMAT_WITH_DEADLINES ? unknown : reader_u64(&r);
-        set(t, hash, keyspace, THERE, deadline,
+        bool field_deadlines = !t->old && reader_u8(&r);
+        set(t, hash, keyspace, THERE, deadline, field_deadlines,
             reader_bytes(&r, t->old ? 0 : reader_u8(&r)));
     }
     t->changed = false;

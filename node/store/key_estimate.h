@@ -32,7 +32,8 @@ struct key_estimate_key {
     uint64_t hash;
     uint64_t deadline; /* 0: none */
     uint32_t keyspace;
-    uint32_t state; /* 0: the place is free */
+    bool field_deadlines;
+    uint8_t state;  /* 0: the place is free */
     uint8_t *name;  /* u8 size | bytes; owned. NULL: deleted, or not known */
 };
 
@@ -67,6 +68,7 @@ struct key_counts {
     uint64_t keys;
     uint64_t expiring; /* of those: with a deadline */
     double ttl_ms;     /* the sum of their times to live */
+    uint64_t with_field_deadlines;
 };
 
 /* How many there are; add those of one keyspace, as of `clock_ms`, to `sum`.
@@ -96,9 +98,9 @@ void key_estimate_merge(struct key_estimate *t,
                         const struct key_estimate *walked);
 
 /* A record of the files: u8 format | u8 partial | u64 seed | u64 below |
- * keys there: u64 hash | u32 keyspace | u64 deadline | u8 size | name. What
- * cannot be read is partial, in every release. Format 2 has no names, and
- * format 1 no deadlines either. */
+ * keys there: u64 hash | u32 keyspace | u64 deadline | u8 field deadlines |
+ * u8 size | name. What cannot be read is partial, in every release. A key ends
+ * after its deadline in format 2, and after its keyspace in format 1. */
 void key_estimate_encode(const struct key_estimate *t, struct buf *out);
 void key_estimate_decode(struct key_estimate *t, struct slice record,
                          uint64_t seed);

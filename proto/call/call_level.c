@@ -1,6 +1,8 @@
 /* call_level.c - see call_level.h. */
 #include "proto/call/call_level.h"
 
+#include "proto/rdb/rdb_io.h"
+
 static uint32_t find(const struct call_words *w, uint32_t from, uint32_t step,
                      const char *word)
 {
@@ -76,8 +78,62 @@ void call_hide_new_option(struct call_words *w, struct buf *room)
     w->words = (const void *)room->data;
 }
 
+/* The options of XADD end at its ID. */
+static bool has_trim_policy(const struct call_words *w)
+{
+    for (uint32_t i = 2; i < w->n; i++) {
+        struct slice word = w->words[i];
+
+        if (call_word_is(word, "MAXLEN") || call_word_is(word, "MINID") ||
+            call_word_is(word, "LIMIT")) {
+            i++;
+            i += i < w->n && (call_word_is(w->words[i], "~") ||
+                              call_word_is(w->words[i], "="));
+        } else if (!call_word_is(word, "NOMKSTREAM")) {
+            return call_word_is(word, "KEEPREF") ||
+                   call_word_is(word, "DELREF") || call_word_is(word, "ACKED");
+        }
+    }
+    return false;
+}
+
+static bool has_new_logic(const struct call_words *w)
+{
+    struct slice word = w->words[1];
+
+    return call_word_is(word, "DIFF") || call_word_is(word, "DIFF1") ||
+           call_word_is(word, "ANDOR") || call_word_is(word, "ONE");
+}
+
+static bool has_new_payload(const struct call_words *w)
+{
+    return rdb_payload_needs_level_7(w->words[3]);
+}
+
+static bool (*const needs_7[CALL_NEXT])(const struct call_words *w) = {
+    [CALL_XADD] = has_trim_policy,
+    [CALL_XTRIM] = has_trim_policy,
+    [CALL_BITOP] = has_new_logic,
+    [CALL_RESTORE] = has_new_payload,
+    [CALL_RESTORE_ASKING] = has_new_payload,
+};
+
+bool call_has_argument_of_7(const struct operation *o)
+{
+    const struct call_kind *k = call_kind_of(o);
+    struct buf room = {0};
+    struct call_words w;
+    bool has = k && needs_7[k->number] &&
+               call_decode(o, &room, &w) == STATUS_OK && needs_7[k->number](&w);
+
+    buf_release(&room);
+    return has;
+}
+
 unsigned call_words_level(const struct call_words *w)
 {
+    if (needs_7[w->kind->number] && needs_7[w->kind->number](w))
+        return SINCE_7;
     return call_new_option(w) ? LEVEL_OF_NEW_OPTIONS : call_kind_level(w->kind);
 }
 

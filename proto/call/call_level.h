@@ -24,6 +24,10 @@ void call_hide_new_option(struct call_words *w, struct buf *room);
 /* The feature level that it needs, with its options. */
 unsigned call_words_level(const struct call_words *w);
 
+/* Has this encoded call an option or payload of level 7? This only serves to
+ * refuse a request whole. The log entry's level decides how it is executed. */
+bool call_has_argument_of_7(const struct operation *o);
+
 /* ---- long members of sorted sets ----
  *
  * They can come from stored data, so the mark that allows them is the level of

@@ -228,6 +228,8 @@
       ZSET, -5, 0, 1, 1, 1, 0)                                                 \
     X(DELIFEQ, 188, "delifeq", string_delifeq,                                 \
       STRING, 3, W | T | F, 1, 1, 1, 0)                                        \
-    X(MSETEX, 189, "msetex", string_msetex, STRING, -4, W | A, 0, 0, 0, 1)
+    X(MSETEX, 189, "msetex", string_msetex, STRING, -4, W | A, 0, 0, 0, 1)     \
+    X(XDELEX, 190, "xdelex", xdelex, STREAM, -5, W | F, 1, 1, 1, 0)            \
+    X(XACKDEL, 191, "xackdel", xdelex, STREAM, -6, W | F, 1, 1, 1, 0)
 
 #endif

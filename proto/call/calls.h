@@ -85,7 +85,9 @@ const struct call_kind *call_kind_named(struct slice name);
 /* The feature level that it came with. */
 static inline unsigned call_kind_level(const struct call_kind *k)
 {
-    return k->number <= CALL_MEMORY ? LEVEL_OF_CALLS : LEVEL_OF_CALLS + 1;
+    return k->number <= CALL_MEMORY   ? SINCE_5
+           : k->number <= CALL_MSETEX ? SINCE_6
+                                      : SINCE_7;
 }
 
 /* Can STORE among its options name a second key? SORT, GEORADIUS ... */

@@ -4,8 +4,13 @@
 #include <stdio.h>
 
 #include "proto/limits.h"
+#include "proto/rdb/rdb_template.h"
 
 enum {
+    OPCODE_LEAST = 100,   /* types count up from 0, and are far from it */
+    OPCODE_RAM_LRU = 107, /* hints of Redis Enterprise, after librdb */
+    OPCODE_SLOT_NUMBER = 121,
+    OPCODE_TEMPLATE = 242,
     OPCODE_KEY_META = 243, /* in Valkey: a slot import */
     OPCODE_SLOT_INFO = 244,
     OPCODE_MODULE_AUX = 247,
@@ -51,8 +56,22 @@ static void read_magic(struct rdb_parser *p)
     }
     for (size_t i = 6; i < sizeof magic; i++)
         p->version = p->version * 10 + magic[i] - '0';
-    if (!rdb_version_is_known(p->version))
-        rdb_fail(&p->in, "this version of the RDB format is not supported");
+    if (rdb_version_is_known(p->version))
+        return;
+    snprintf(p->text, sizeof p->text,
+             "version %u of the RDB format is not supported, only 1 to %d "
+             "and %d", p->version, RDB_VERSION_REDIS_MAX, RDB_VERSION_VALKEY_9);
+    rdb_fail(&p->in, p->text);
+}
+
+/* Records do not state their size, so an unknown one cannot be skipped. */
+static bool fail_unknown(struct rdb_file *f, const char *what)
+{
+    struct rdb_parser *p = &f->parser;
+
+    snprintf(p->text, sizeof p->text, "%s %u is unknown in RDB version %u",
+             what, f->code, p->version);
+    return rdb_fail(&p->in, p->text);
 }
 
 /* `redis-cli --rdb -` leaves the server's end mark of 40 hexadecimal digits. */
@@ -168,9 +187,16 @@ static bool read_record(struct rdb_file *f)
     case OPCODE_SLOT_INFO:
         skip_lengths(&p->in, 3);
         return false;
+    case OPCODE_TEMPLATE:
+        if (!rdb_code_is_known(RDB_CODE_TEMPLATE_PACK_REF, p->version))
+            return fail_unknown(f, "opcode");
+        rdb_template_read(p);
+        return false;
+    case OPCODE_RAM_LRU:
+    case OPCODE_SLOT_NUMBER:
     case OPCODE_IDLE:
     case OPCODE_RESIZE:
-        skip_lengths(&p->in, f->code == OPCODE_IDLE ? 1 : 2);
+        skip_lengths(&p->in, f->code == OPCODE_RESIZE ? 2 : 1);
         return false;
     case OPCODE_FREQ:
         rdb_read_u8(&p->in);
@@ -198,6 +224,8 @@ static bool read_record(struct rdb_file *f)
             f->unsupported = p->unsupported;
         return true;
     default:
+        if (f->code >= OPCODE_LEAST)
+            return fail_unknown(f, "opcode");
         read_text(f, KEY_BYTES_MAX, "the key is longer than 65,535 bytes");
         return true;
     }
@@ -228,8 +256,10 @@ bool rdb_file_next(struct rdb_file *f)
 
 bool rdb_file_value(struct rdb_file *f, rdb_visit *visit, void *arg)
 {
-    bool ok =
-        rdb_value_read(&f->parser, f->code, f->unsupported ? NULL : visit, arg);
+    bool ok = rdb_code_is_known(f->code, f->parser.version)
+                  ? rdb_value_read(&f->parser, f->code,
+                                   f->unsupported ? NULL : visit, arg)
+                  : fail_unknown(f, "value type");
 
     if (!f->unsupported)
         f->unsupported = f->parser.unsupported;

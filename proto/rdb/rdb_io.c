@@ -277,17 +277,47 @@ void rdb_payload_finish(struct buf *out, size_t start, unsigned version)
     buf_u64(out, rdb_crc64(0, out->data + start, out->size - start));
 }
 
+/* 0: it is too short to have one. */
+static unsigned version_of(struct slice payload)
+{
+    return payload.size < RDB_FOOTER_BYTES
+               ? 0
+               : get_u16(payload.data + payload.size - RDB_FOOTER_BYTES);
+}
+
+static uint64_t checksum_of(struct slice payload)
+{
+    return get_u64(payload.data + payload.size - 8);
+}
+
+static bool is_intact(struct slice payload)
+{
+    return !checksum_of(payload) ||
+           checksum_of(payload) == rdb_crc64(0, payload.data, payload.size - 8);
+}
+
 bool rdb_payload_open(struct slice payload, struct slice *body,
                       unsigned *version)
 {
-    size_t size;
-
-    if (payload.size < RDB_FOOTER_BYTES)
+    *version = version_of(payload);
+    if (!rdb_version_is_known(*version))
         return false;
-    size = payload.size - RDB_FOOTER_BYTES;
-    *body = slice_of(payload.data, size);
-    *version = get_u16(payload.data + size);
-    return rdb_version_is_known(*version) &&
-           rdb_crc64(0, payload.data, size + 2) ==
-               get_u64(payload.data + size + 2);
+    *body = slice_of(payload.data, payload.size - RDB_FOOTER_BYTES);
+    return is_intact(payload);
+}
+
+bool rdb_payload_is_too_new(struct slice payload)
+{
+    unsigned version = version_of(payload);
+
+    return version && !rdb_version_is_known(version) && is_intact(payload);
+}
+
+bool rdb_payload_needs_level_7(struct slice payload)
+{
+    unsigned version = version_of(payload);
+
+    return version == RDB_VERSION_REDIS_8_10 ||
+           (rdb_version_is_known(version) && !checksum_of(payload) &&
+            rdb_crc64(0, payload.data, payload.size - 8));
 }

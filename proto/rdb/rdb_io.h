@@ -15,7 +15,8 @@ enum {
     RDB_VERSION_REDIS_7 = 10,
     RDB_VERSION_REDIS_7_2 = 11, /* also Valkey 7 and 8 */
     RDB_VERSION_REDIS_7_4 = 12,
-    RDB_VERSION_REDIS_MAX = 14, /* Redis 8.8 */
+    RDB_VERSION_REDIS_8_10 = 15,
+    RDB_VERSION_REDIS_MAX = RDB_VERSION_REDIS_8_10,
     RDB_VERSION_VALKEY_9 = 80,
 };
 
@@ -45,7 +46,7 @@ struct rdb_in {
     uint64_t chunk_crc;    /* their checksum */
     /* Compressed strings may still expand to this many bytes, in total. */
     uint64_t expand_budget;
-    const char *error; /* static text; NULL while there is none */
+    const char *error; /* NULL while there is none */
 };
 
 /* Errors that callers tell from the others, by address. */
@@ -86,8 +87,13 @@ enum { RDB_FOOTER_BYTES = 10 };
 
 /* Appends the footer for the body that starts at `start` in `out`. */
 void rdb_payload_finish(struct buf *out, size_t start, unsigned version);
-/* Fails if the version is unknown or the checksum is wrong. */
+/* Fails if the version is unknown or the checksum is wrong. As in Redis 8.8, a
+ * checksum of zero is not verified. */
 MUST_CHECK bool rdb_payload_open(struct slice payload, struct slice *body,
                                  unsigned *version);
+/* Does only its unknown version keep it from being opened? */
+bool rdb_payload_is_too_new(struct slice payload);
+/* Has it a footer that is refused below feature level 7? */
+bool rdb_payload_needs_level_7(struct slice payload);
 
 #endif

@@ -8,6 +8,7 @@
 #include "proto/limits.h"
 #include "proto/rdb/rdb_pack.h"
 #include "proto/rdb/rdb_stream.h"
+#include "proto/rdb/rdb_template.h"
 
 const char rdb_cancelled[] = "reading was stopped";
 const char rdb_damaged_pack[] = "a listpack or ziplist is damaged";
@@ -52,7 +53,19 @@ static const struct encoding {
     [RDB_CODE_STREAM_4] = {true, RDB_STREAM},
     [RDB_CODE_STREAM_5] = {true, RDB_STREAM},
     [RDB_CODE_ARRAY] = {true, RDB_OTHER},
+    [RDB_CODE_TEMPLATE_PACK] = {true, RDB_HASH},
+    [RDB_CODE_TEMPLATE_PACK_REF] = {true, RDB_HASH},
+    [RDB_CODE_TEMPLATE_PLAIN] = {true, RDB_HASH},
+    [RDB_CODE_TEMPLATE_PLAIN_REF] = {true, RDB_HASH},
 };
+
+bool rdb_code_is_known(uint8_t code, unsigned version)
+{
+    if (version >= RDB_VERSION_VALKEY_9 && code > RDB_CODE_HASH_VALKEY)
+        return false;
+    return encodings[code].known &&
+           (code <= RDB_CODE_ARRAY || version >= RDB_VERSION_REDIS_8_10);
+}
 
 enum rdb_type rdb_type_of(uint8_t code)
 {
@@ -73,6 +86,8 @@ void rdb_parser_release(struct rdb_parser *p)
     buf_release(&p->value);
     buf_release(&p->pack);
     buf_release(&p->pending);
+    buf_release(&p->templates);
+    buf_release(&p->fields);
 }
 
 void rdb_emit(struct rdb_parser *p, const struct rdb_item *item)
@@ -273,13 +288,14 @@ bool rdb_value_read(struct rdb_parser *p, uint8_t code, rdb_visit *visit,
     p->visit = visit;
     p->arg = arg;
     p->unsupported = NULL;
-    if (!e->known ||
-        (p->version >= RDB_VERSION_VALKEY_9 && code > RDB_CODE_HASH_VALKEY))
+    if (!rdb_code_is_known(code, p->version))
         rdb_fail(&p->in, "the type of the value is unknown");
     else if (code == RDB_CODE_MODULE)
         skip_module_value(p);
     else if (code == RDB_CODE_ARRAY)
         skip_array(p);
+    else if (code >= RDB_CODE_TEMPLATE_PACK)
+        rdb_template_read_hash(p, code);
     else if (e->type == RDB_STREAM)
         rdb_stream_read(p, code);
     else if (e->type == RDB_STRING)

@@ -42,6 +42,10 @@ enum rdb_code {
     RDB_CODE_STREAM_4 = 26,      /* adds the IDs of XADD IDMP */
     RDB_CODE_STREAM_5 = 27,      /* adds the entries that XNACK released */
     RDB_CODE_ARRAY = 28,
+    RDB_CODE_TEMPLATE_PACK = 29, /* hashes: rdb_template.h */
+    RDB_CODE_TEMPLATE_PACK_REF = 30,
+    RDB_CODE_TEMPLATE_PLAIN = 31,
+    RDB_CODE_TEMPLATE_PLAIN_REF = 32,
 };
 
 enum {
@@ -95,11 +99,14 @@ struct rdb_parser {
     rdb_visit *visit;
     void *arg;
     struct buf name, value, pack, pending;
-    char text[48];
+    struct buf templates, fields; /* rdb_template.c */
+    bool templates_sorted;
+    char text[128]; /* `unsupported` or `in.error` may point here */
 };
 
 void rdb_parser_release(struct rdb_parser *p);
 
+bool rdb_code_is_known(uint8_t code, unsigned version);
 enum rdb_type rdb_type_of(uint8_t code);
 /* As TYPE reports it; "other". */
 const char *rdb_type_name(enum rdb_type type);

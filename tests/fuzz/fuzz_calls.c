@@ -36,6 +36,7 @@ static const char *const vocabulary[] = {
     "SAT", "FAIL", "u8", "i64", "#1", "m", "km", "180", "FROMMEMBER",
     "FROMLONLAT", "BYRADIUS", "BYBOX", "BYPOLYGON", "ANY", "STOREDIST",
     "WITHDIST", "WITHHASH", "WITHCOORD",
+    "KEEPREF", "DELREF", "ACKED", "IDS", "DIFF", "DIFF1", "ANDOR", "ONE",
     "ENCODING", "IDX", "LEN", "BIT"};
 
 static struct slice long_word(size_t size)

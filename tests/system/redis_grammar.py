@@ -134,7 +134,18 @@ XINFO CONSUMERS queue group; XINFO GROUPS queue; XRANGE queue - +
 XSETID queue entry [ENTRIESADDED index] [MAXDELETEDID entry]
 XREAD [COUNT count] STREAMS queue queue + (+|entry); COPY queue queue REPLACE
 """) if p.strip()]
-NAMES = {p.split()[0].replace("-", "_") for p in PATTERNS + NEWER + CONSUMING}
+# What only Redis 8 has, and commands that prepare and show its effects.
+REDIS_8_ONLY = [p.strip() for p in re.split(r"[;\n]", """
+XADD queue next name 1; XADD queue next name 2; XRANGE queue - +
+XADD queue policy MAXLEN 8 next name 3; XGROUP CREATE queue group 0 MKSTREAM
+XTRIM queue [policy] (MAXLEN count|MINID entry) policy; XACK queue group ids
+XREADGROUP GROUP group consumer STREAMS queue >; XPENDING queue group - + 99
+XDELEX queue [policy] IDS numbered; XACKDEL queue group [policy] IDS numbered
+XACKDEL queue group IDS numbered policy; SET string text
+BITOP (DIFF|DIFF1|ANDOR|ONE) string string [string] [string]; GET string
+""") if p.strip()]
+NAMES = {p.split()[0].replace("-", "_")
+         for p in PATTERNS + NEWER + CONSUMING + REDIS_8_ONLY}
 
 TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
          "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
@@ -335,6 +346,13 @@ class Grammar:
 
     def ids(self):
         return [self.entry() for _ in range(self.r.randrange(1, 9))]
+
+    def numbered(self):
+        ids = self.ids()
+        return [len(ids), *ids]
+
+    def policy(self):
+        return self.r.choice(["KEEPREF", "DELREF", "ACKED", "acked"])
 
     def id(self):
         r = self.r

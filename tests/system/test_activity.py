@@ -104,17 +104,26 @@ def counts_hits_and_misses(r):
 
 def counts_deadlines(c, r):
     each = [Resp(n.redis_port) for n in c.nodes.values()]
-    r.pipeline([("SELECT", 2), ("SET", "forever", 1),
+    r.pipeline([("SELECT", 2), ("HSET", "forever", *"aabbcc"),
+                ("HEXPIRE", "forever", 1000, "FIELDS", 1, "a"),
+                ("HPEXPIRE", "forever", 1, "FIELDS", 2, "b", "c"),
+                ("HSETEX", "gone", "PX", 1, "FIELDS", 3, *"aabbcc"),
                 ("SET", "large", "x" * 100000), ("EXPIRE", "large", 1000),
                 *[("SET", f"brief{i}", 1, "PX", 1) for i in range(10)],
                 ("SELECT", 0)])
 
     def is_settled(got):
         return (got.get("db2.keys") == "2" and got["db2.expires"] == "1" and
+                got["db2.keys_with_volatile_items"] == "1" and
                 500000 < int(got["db2.avg_ttl"]) <= 1005000)
     wait_until(lambda: all(is_settled(info(x)) for x in each), 60,
                "every node has two keys left, one with a deadline")
     same(sum(int(info(x)["expired_keys"]) for x in each), 10)
+    wait_until(lambda: sum(int(info(x)["expired_fields"]) for x in each) == 5,
+               60, "five fields have expired")
+    got = info(r)
+    share = 100 * int(got["used_memory"]) / int(got["used_memory_peak"])
+    same(got["used_memory_peak_perc"], f"{share:.2f}%")
 
 
 def keeps_a_slow_log(c, r):

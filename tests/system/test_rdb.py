@@ -254,6 +254,8 @@ def a_wrong_file_is_named():
         base, incr, manifest = sorted(glob.glob(f"{real.folder}/append*/*"))
         for options in [], ["--dry-run"]:
             load(c, base, *options, says=".incr.aof files")
+            for folder in os.path.dirname(base), real.folder:
+                load(c, folder, *options, code=2, says="run SAVE")
         load(c, incr, code=2, says="it is an append-only file")
         load(c, manifest, code=2, says="manifest of an append-only file")
         backup = f"{real.folder}/backup"
@@ -429,11 +431,24 @@ def record(key, value, deadline=None):
         kind + text(key) + body
 
 
-def file_of(c, *records):
+def file_of(c, *records, version=12):
     path = os.path.join(c.folder, "made.rdb")
     with open(path, "wb") as f:
-        f.write(b"REDIS0012" + b"".join(records) + b"\xff" + bytes(8))
+        f.write(b"".join([b"REDIS%04d" % version, *records, b"\xff", bytes(8)]))
     return path
+
+
+@test
+def hash_templates_are_loaded_and_unknown_types_named():
+    """Breaks if a file of Redis 8.10 is refused, or a later one half loaded."""
+    records = b"\xf2\7\2\1a\1b", b"\x20\1h\7\1x\1y", record("s", "v")
+    with Cluster(1, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        load(c, file_of(c, *records, b"\x28\3new", version=15), code=2,
+             says='"new" in database 0: value type 40 is unknown')
+        expect(r.ask("DBSIZE") == 0, "nothing is written")
+        load(c, file_of(c, *records, version=15))
+        expect(r.ask("HMGET", "h", "a", "b") == [b"x", b"y"], "the hash")
 
 
 @test

@@ -33,6 +33,7 @@ NEWER = {
     "scripting": "SCRIPT SHOW",
     "server": "COMMANDLOG GET, COMMANDLOG HELP, COMMANDLOG LEN, "
               "COMMANDLOG RESET",
+    "stream": "XACKDEL, XDELEX",  # of Redis 8.2
     "string": "DELIFEQ, MSETEX",
 }
 

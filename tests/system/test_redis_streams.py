@@ -1,9 +1,11 @@
 """test_redis_streams.py - consumer groups: waits, quotas and batches."""
 from cluster import Cluster, expect, wait_until
 from harness import test
+from redis_grammar import REDIS_8_ONLY
 from resp import Error, Resp
 from test_backup import ask
 from test_redis_blocking import blocked
+from test_redis_types import SPREAD, compare
 
 WORKERS = 30
 
@@ -53,6 +55,12 @@ def blocked_consumers_share_a_burst_and_hear_of_failures():
         wait_until(lambda: blocked(r) == 1, 30, "one waits")
         ask(c, "keyspace", "drop", "db1")
         is_error(worker.read(), "NOGROUP")
+
+
+@test(full=True)
+def deletions_and_bitop_are_answered_as_redis_8_does():
+    """Breaks if XDELEX, XACKDEL, a trimming policy or a newer BITOP differs."""
+    compare(SPREAD, [8, 9], 400, "redis-server=8", REDIS_8_ONLY)
 
 
 def read(r, group, name, *keys):

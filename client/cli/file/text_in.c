@@ -1,6 +1,7 @@
 /* text_in.c - see text_in.h. */
 #include "client/cli/file/text_in.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <inttypes.h>
@@ -154,6 +155,21 @@ static bool choose_decoder(struct text_in *t)
 
 /* ---- reading ---- */
 
+static bool holds_aof(int directory)
+{
+    struct dirent **names = NULL;
+    int n = scandirat(directory, ".", &names, NULL, NULL);
+    bool found = false;
+
+    for (int i = 0; i < n; i++) {
+        found |= !fnmatch("*.aof", names[i]->d_name, 0) ||
+                 !strcmp("appendonlydir", names[i]->d_name);
+        free(names[i]);
+    }
+    free(names);
+    return found;
+}
+
 /* What there is, at most a piece: a pipe's writer may take its time. */
 static bool read_piece(struct text_in *t, struct buf *to)
 {
@@ -164,6 +180,9 @@ static bool read_piece(struct text_in *t, struct buf *to)
     do
         n = read(t->fd, buf_reserve(to, TEXT_IN_PIECE), TEXT_IN_PIECE);
     while (n < 0 && errno == EINTR);
+    if (n < 0 && errno == EISDIR && holds_aof(t->fd))
+        return fail(t, "it holds append-only files of Redis: run SAVE on a "
+                       "server that has read them, and load its dump.rdb");
     if (n <= 0)
         return n < 0 ? fail(t, strerror(errno)) : false;
     to->size += (size_t)n;

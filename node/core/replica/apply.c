@@ -188,9 +188,11 @@ static void execute(struct shard *s, struct replica *r, struct effects *fx)
             a->change_index = a->next;
     }
     machine_step_end(step);
-    for (unsigned i = 0; r->role == GROUP_LEADER && i < step->n_made; i++)
+    for (unsigned i = 0; r->role == GROUP_LEADER && i < step->n_made; i++) {
         s->counts.expired += step->made[i].kind == CHANGE_EXPIRE &&
                              step->made[i].key_event == KEY_EVENT_EXPIRED;
+        s->counts.expired_fields += step->made[i].expired_fields;
+    }
     if (a->halved &&
         view_fetched_bytes(&step->view) <= s->o.view_bytes_max / 4)
         a->halved--; /* twice as many would do */

@@ -109,6 +109,7 @@ struct call {
     struct arena memory;
     bool failed;               /* its answer is an error. Not beside `stop`: one
                                   load of both would wait for a store to that */
+    uint32_t expired_fields;   /* removed since the last key event */
     struct collection *opened; /* collection.c's list */
     struct call_piece *piece;  /* of its answer: piece.h; NULL: all of it */
 };
@@ -153,6 +154,12 @@ void call_arity_error(struct call *c);
 static inline bool call_is(const struct call *c, uint32_t i, const char *word)
 {
     return i < c->n && call_word_is(c->words[i], word);
+}
+
+/* See the host's `allows`. Ask only when the call uses the feature. */
+static inline bool call_allows(struct call *c, unsigned level)
+{
+    return !c->host->allows || c->host->allows(c, level);
 }
 
 /* Is a hash's field with this deadline (0: none) still there? */

@@ -256,6 +256,7 @@ void collection_end(struct collection *k, enum key_event key_event)
     if (k->expiring)
         fields = field_bounds_of(&k->packed, k->paged);
     if (fields.end && fields.end <= c->clock_ms) { /* only expired ones stay */
+        c->expired_fields += (uint32_t)collection_count(k);
         abandon(k);
         k->dropped = true;
     }
@@ -437,7 +438,7 @@ static bool may_be_long(const struct collection *k)
 
     if (k->packed.type != LAYOUT_TYPE_ZSET)
         return k->packed.type != LAYOUT_TYPE_STREAM;
-    return !c->host->allows || c->host->allows(c, LEVEL_OF_LONG_MEMBERS);
+    return call_allows(c, LEVEL_OF_LONG_MEMBERS);
 }
 
 bool collection_put(struct collection *k, const struct element *given)
@@ -453,6 +454,7 @@ bool collection_put(struct collection *k, const struct element *given)
         return false;
     }
     k->dropped |= expired;
+    k->call->expired_fields += expired;
     k->expiring |= e.deadline != 0;
     if (!k->paged) {
         bool there = packed_find(&k->packed, e.name, &place);
@@ -523,6 +525,7 @@ uint64_t collection_remove_expired(struct collection *k, uint64_t most)
     uint32_t n = (uint32_t)(k->paged ? MIN_OF(expired, most) : expired);
 
     k->changed |= n > 0;
+    k->call->expired_fields += n;
     field_remove_expired(&k->packed, k->paged, n);
     return expired - n;
 }

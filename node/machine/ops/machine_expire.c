@@ -77,8 +77,10 @@ bool machine_ends_by_fields(uint16_t flags, struct slice body,
     return end && (!deadline || end < deadline);
 }
 
-void machine_tell_expiry(struct made_change *c, bool by_fields)
+void machine_tell_expiry(struct made_change *c, bool by_fields,
+                         uint64_t elements)
 {
+    c->expired_fields = by_fields ? (uint32_t)elements : 0;
     c->key_event = by_fields ? KEY_EVENT_HEXPIRED : KEY_EVENT_EXPIRED;
     c->then = by_fields ? KEY_EVENT_DEL : KEY_EVENT_NONE;
 }
@@ -94,7 +96,7 @@ void machine_expired(struct doing *d, struct slice key,
     if (!PLANTED(EXPIRY_UNTOLD))
         machine_tell_expiry(
             machine_change(d, CHANGE_EXPIRE, key, (struct piece){0}, c),
-            by_fields);
+            by_fields, c->holds.count);
 }
 
 /* ---- EXPIRE ---- */

@@ -77,7 +77,7 @@ void call_bitpos(struct call *c)
 
 /* ---- BITOP ---- */
 
-enum logic { AND, OR, XOR, NOT, LOGICS };
+enum logic { AND, OR, XOR, NOT, DIFF, DIFF1, ANDOR, ONE, LOGICS };
 
 static uint64_t combined(enum logic how, uint64_t a, uint64_t b)
 {
@@ -95,17 +95,77 @@ static void combine(enum logic how, uint8_t *result, struct slice source)
         result[i] = (uint8_t)combined(how, result[i], source.data[i]);
 }
 
+static void combine_from(struct call *c, uint32_t first, enum logic how,
+                         uint8_t *result)
+{
+    struct held h;
+
+    for (uint32_t i = first; i < c->n && !call_over(c); i++)
+        if (string_read(c, c->words[i], HELD_WHOLE, &h))
+            combine(how, result, h.body);
+}
+
+/* DIFF, DIFF1 and ANDOR compare the first source with the union of the rest. */
+static void compare_first(struct call *c, enum logic how, uint8_t *result,
+                          size_t size)
+{
+    struct held h;
+
+    combine_from(c, 4, OR, result);
+    if (call_over(c) || !string_read(c, c->words[3], HELD_WHOLE, &h))
+        return;
+    combine(how == DIFF1 ? OR : AND, result, h.body);
+    if (how != ANDOR)
+        combine(XOR, result, h.body);
+    if (how != DIFF1)
+        memset(result + h.body.size, 0, size - h.body.size);
+}
+
+/* Adds the source's bits to `seen`; `once` keeps those seen only once. */
+static void count_bits(uint8_t *once, uint8_t *seen, struct slice source)
+{
+    size_t i = 0;
+
+    for (; i + 8 <= source.size; i += 8) {
+        uint64_t bits = get_u64(source.data + i);
+
+        put_u64(once + i,
+                (get_u64(once + i) & ~bits) | (bits & ~get_u64(seen + i)));
+    }
+    for (; i < source.size; i++)
+        once[i] = (once[i] & ~source.data[i]) | (source.data[i] & ~seen[i]);
+    combine(OR, seen, source);
+}
+
+static void exactly_one(struct call *c, uint8_t *result, size_t size)
+{
+    uint8_t *seen = call_alloc(c, size);
+    struct held h;
+
+    if (!seen)
+        return;
+    memset(seen, 0, size);
+    for (uint32_t i = 3; i < c->n && !call_over(c); i++)
+        if (string_read(c, c->words[i], HELD_WHOLE, &h))
+            count_bits(result, seen, h.body);
+}
+
 void call_bitop(struct call *c)
 {
-    static const char *const names[] = {"AND", "OR", "XOR", "NOT"};
+    static const char *const names[] = {"AND",  "OR",    "XOR",   "NOT",
+                                        "DIFF", "DIFF1", "ANDOR", "ONE"};
     enum logic how = choice(c, 1, names, LOGICS);
+    bool compares = how == DIFF || how == DIFF1 || how == ANDOR;
     struct slice key = c->words[2];
     struct held h, old;
     uint8_t *result;
     size_t size = 0, shortest = SIZE_MAX;
 
-    if (how == LOGICS)
+    if (how == LOGICS || (how > NOT && !call_allows(c, SINCE_7)))
         call_syntax_error(c);
+    if (compares && c->n < 5)
+        call_error(c, "ERR BITOP %s must be called with at least two source "
+                      "keys.", names[how]);
     if (how == NOT && c->n != 4)
         call_error(c, "ERR BITOP NOT must be called with a single source key.");
     for (uint32_t i = 3; i < c->n && !c->failed; i++)
@@ -127,9 +187,12 @@ void call_bitop(struct call *c)
     memset(result, 0, size); /* a short source continues with zeroes */
     if (how == AND)
         memset(result, UINT8_MAX, shortest);
-    for (uint32_t i = 3; i < c->n && !call_over(c); i++)
-        if (string_read(c, c->words[i], HELD_WHOLE, &h))
-            combine(how, result, h.body);
+    if (compares)
+        compare_first(c, how, result, size);
+    else if (how == ONE)
+        exactly_one(c, result, size);
+    else
+        combine_from(c, 3, how, result);
     string_write(c, key, slice_of(result, size), 0, KEY_EVENT_SET);
 }
 

@@ -116,7 +116,7 @@ static int expire(struct call *c, struct collection *k, struct slice field,
                   uint64_t deadline)
 {
     if (deadline <= c->clock_ms) {
-        collection_remove(k, field);
+        c->expired_fields += collection_remove(k, field);
         return REMOVED;
     }
     collection_set_field_deadline(k, field, deadline);
@@ -309,7 +309,7 @@ void call_hsetex(struct call *c)
     if (!deadline || deadline > c->clock_ms)
         return;
     for (uint32_t i = o.first; i < c->n && !call_lost(c); i += 2)
-        collection_remove(k, c->words[i]);
+        c->expired_fields += collection_remove(k, c->words[i]);
     collection_end(k, KEY_EVENT_HEXPIRED_AT_ONCE);
 }
 

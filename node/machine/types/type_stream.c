@@ -20,6 +20,7 @@ struct trim {
     bool about, limited, only_existing;
     int64_t length, limit; /* limit 0: none */
     stream_id least;
+    enum stream_policy policy;
 };
 
 /* MAXLEN or MINID stands at `i`; gives the place of its last word. */
@@ -54,6 +55,9 @@ static uint32_t parse_trim(struct call *c, struct trim *t)
         } else if (c->kind->number == CALL_XADD &&
                    call_is(c, i, "NOMKSTREAM")) {
             t->only_existing = true;
+        } else if (!t->policy && stream_policy_at(c, i) &&
+                   call_allows(c, SINCE_7)) {
+            t->policy = stream_policy_at(c, i);
         } else {
             break;
         }
@@ -74,26 +78,31 @@ static void check_trim(struct call *c, const struct trim *t)
                       "special ~ option");
 }
 
-/* With ~ entries go by hundreds, as they do in Redis. */
+/* With ~ entries go by hundreds, as in Redis, unless groups matter. */
 static uint64_t trim(struct stream_state *s, const struct trim *t)
 {
     enum { AT_ONCE = 100, LIMIT_USUAL = 100 * AT_ONCE };
-    uint64_t count = s->length, n = 0;
+    uint64_t count = s->length, among = count, n = 0;
     uint64_t limit = t->limited ? (uint64_t)t->limit : LIMIT_USUAL;
 
     if (t->by == TRIM_ID)
-        n = stream_entries(s, t->least, STREAM_ID_MAX).at;
+        n = among = stream_entries(s, t->least, STREAM_ID_MAX).at;
     else if (t->by == TRIM_LENGTH && count > (uint64_t)t->length)
         n = count - (uint64_t)t->length;
     if (t->about && limit)
         n = MIN_OF(n, limit);
-    if (t->about && n < count)
+    if (t->about && n < count && t->policy <= STREAM_KEEPREF)
         n -= n % AT_ONCE;
-    if (n) {
+    if (n && t->policy == STREAM_DELREF)
+        stream_drop_references(s, n);
+    if (n && t->policy == STREAM_ACKED) {
+        n = stream_trim_acked(s, among, n);
+    } else if (n) {
         collection_cut(s->k, 0, n);
         s->length -= n;
-        stream_end(s, KEY_EVENT_XTRIM);
     }
+    if (n)
+        stream_end(s, KEY_EVENT_XTRIM);
     return n;
 }
 
@@ -197,7 +206,6 @@ void call_xadd(struct call *c)
 
 void call_xdel(struct call *c)
 {
-    uint8_t name[STREAM_ID_BYTES];
     struct stream_state s;
     int64_t gone = 0;
     stream_id id;
@@ -207,11 +215,7 @@ void call_xdel(struct call *c)
     for (uint32_t i = 2; i < c->n && collection_exists(s.k); i++) {
         if (!stream_parse_id(c, c->words[i], 0, &id))
             return;
-        if (collection_remove(s.k, stream_id_name(name, id))) {
-            s.deleted = MAX_OF(s.deleted, id);
-            s.length--;
-            gone++;
-        }
+        gone += stream_remove_entry(&s, id);
     }
     if (gone)
         stream_end(&s, KEY_EVENT_XDEL);

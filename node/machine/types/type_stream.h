@@ -35,6 +35,25 @@ static inline int64_t stream_idle(const struct call *c, int64_t time)
     return (uint64_t)time < c->clock_ms ? (int64_t)c->clock_ms - time : 0;
 }
 
+/* ---- stream_delete.c ---- */
+
+/* What a deletion does about groups that still need the entry. */
+enum stream_policy {
+    STREAM_NO_POLICY,
+    STREAM_KEEPREF, /* it stays pending; the default */
+    STREAM_DELREF,  /* it also leaves their pending lists */
+    STREAM_ACKED,   /* it is not deleted */
+};
+
+/* The policy that argument `i` names, if any. */
+enum stream_policy stream_policy_at(const struct call *c, uint32_t i);
+/* Removes the first `n` entries, at least one, from all pending lists. */
+void stream_drop_references(struct stream_state *s, uint64_t n);
+/* Of the first `among` entries, removes up to `most` that all groups have read
+ * and acknowledged. Returns their number. */
+uint64_t stream_trim_acked(struct stream_state *s, uint64_t among,
+                           uint64_t most);
+
 /* ---- stream_group.c ---- */
 
 struct stream_subcommand {

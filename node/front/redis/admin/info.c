@@ -86,7 +86,7 @@ static void memory_lines(struct buf *b, const char *name, unsigned long bytes)
 
 static void info_memory(struct redis_client *c, struct buf *b)
 {
-    unsigned long resident = activity_resident_bytes();
+    unsigned long resident = activity_resident_bytes(), peak;
     struct rusage usage = {0};
     uint64_t limit;
     const char *policy = redis_maxmemory(c, &limit);
@@ -94,8 +94,10 @@ static void info_memory(struct redis_client *c, struct buf *b)
     getrusage(RUSAGE_SELF, &usage);
     memory_lines(b, "used_memory", resident);
     memory_lines(b, "used_memory_rss", resident);
-    memory_lines(b, "used_memory_peak",
-                 MAX_OF(resident, (unsigned long)usage.ru_maxrss * 1024));
+    peak = MAX_OF(resident, (unsigned long)usage.ru_maxrss * 1024);
+    memory_lines(b, "used_memory_peak", peak);
+    line(b, "used_memory_peak_perc:%.2f%%",
+         peak ? 100.0 * (double)resident / (double)peak : 0);
     memory_lines(b, "total_system_memory", uv_get_total_memory());
     line(b, "maxmemory:%" PRIu64, limit);
     line(b, "maxmemory_policy:%s", policy);
@@ -138,6 +140,7 @@ static void total_stats(const struct redis_totals *t, struct buf *b)
         [REDIS_COUNT_ACCEPTED] = "total_connections_received",
         [REDIS_COUNT_TURNED_AWAY] = "rejected_connections",
         [REDIS_COUNT_EXPIRED] = "expired_keys",
+        [REDIS_COUNT_EXPIRED_FIELDS] = "expired_fields",
         [REDIS_COUNT_EVICTED] = "evicted_keys",
     };
 
@@ -281,6 +284,9 @@ void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
         buf_u64(&row, keys[n].expiring);
         buf_u64(&row, mean_ttl_ms(&keys[n]));
     }
+    /* Last: earlier releases neither send nor read these. */
+    for (unsigned n = 0; n < REDIS_DATABASES; n++)
+        buf_u64(&row, keys[n].with_field_deadlines);
     tally_name(tally, buf_slice(&row));
     buf_release(&row);
 }
@@ -306,13 +312,17 @@ static void on_key_counts(struct redis *d,
             keys[n].expiring += expiring;
             keys[n].ttl_ms += (double)expiring * (double)reader_u64(&r);
         }
+        for (unsigned n = 0; n < REDIS_DATABASES; n++)
+            keys[n].with_field_deadlines += reader_u64(&r);
     }
     begin_section(&cmd->gathered, "Keyspace");
     for (unsigned n = 0; n < REDIS_DATABASES; n++)
         if (keys[n].keys)
             line(&cmd->gathered,
-                 "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64,
-                 n, keys[n].keys, keys[n].expiring, mean_ttl_ms(&keys[n]));
+                 "db%u:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64
+                 ",keys_with_volatile_items=%" PRIu64,
+                 n, keys[n].keys, keys[n].expiring, mean_ttl_ms(&keys[n]),
+                 keys[n].with_field_deadlines);
     info_end(cmd);
 }
 

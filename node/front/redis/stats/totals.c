@@ -30,6 +30,8 @@ static void read_counters(const struct redis *d, uint64_t out[REDIS_COUNTERS])
     out[REDIS_COUNT_ACCEPTED] = d->accepted;
     out[REDIS_COUNT_TURNED_AWAY] = look.turned_away;
     out[REDIS_COUNT_EXPIRED] = d->l->shard ? vitals_expired(d->l->shard) : 0;
+    out[REDIS_COUNT_EXPIRED_FIELDS] =
+        d->l->shard ? vitals_expired_fields(d->l->shard) : 0;
     out[REDIS_COUNT_EVICTED] = d->l->shard ? vitals_evicted(d->l->shard) : 0;
 }
 

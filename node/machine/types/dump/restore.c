@@ -250,7 +250,13 @@ static void restore(struct restoring *r, struct rdb_parser *p, bool exists)
     uint8_t code = rdb_read_u8(&p->in);
     bool is_collection;
 
-    r->type = rdb_type_of(code);
+    if (!rdb_code_is_known(code, p->version) && call_allows(c, SINCE_7))
+        call_error(c, "ERR Bad data format: value type %u is unknown in RDB "
+                      "version %u", code, p->version);
+    /* Below level 7, the codes of templates must fail as unknown types do. */
+    r->type = code <= RDB_CODE_ARRAY || rdb_code_is_known(code, p->version)
+                  ? rdb_type_of(code)
+                  : RDB_OTHER;
     is_collection = r->type != RDB_STRING && r->type != RDB_OTHER;
     if (r->append && r->type == RDB_STRING)
         call_error(c, "ERR RESTORE APPEND needs the payload of a collection");
@@ -275,6 +281,22 @@ static void restore(struct restoring *r, struct rdb_parser *p, bool exists)
     answer_ok(c->out);
 }
 
+#define WRONG_FOOTER "ERR DUMP payload version or checksum are wrong"
+
+static bool open_payload(struct call *c, struct slice *body, unsigned *version)
+{
+    struct slice payload = c->words[3];
+
+    if (rdb_payload_open(payload, body, version) &&
+        (!rdb_payload_needs_level_7(payload) || call_allows(c, SINCE_7)))
+        return true;
+    if (rdb_payload_is_too_new(payload) && call_allows(c, SINCE_7))
+        call_error(c, WRONG_FOOTER ": RDB version %u is unknown", *version);
+    else
+        call_error(c, WRONG_FOOTER);
+    return false;
+}
+
 void call_key_restore(struct call *c)
 {
     struct restoring r = {.c = c};
@@ -286,12 +308,8 @@ void call_key_restore(struct call *c)
         return;
     if (call_read(c, c->words[1], 0, &h) && !r.replace && !r.append)
         call_error(c, "BUSYKEY Target key name already exists.");
-    if (call_over(c) || !parse_ttl(&r))
+    if (call_over(c) || !parse_ttl(&r) || !open_payload(c, &body, &p.version))
         return;
-    if (!rdb_payload_open(c->words[3], &body, &p.version)) {
-        call_error(c, "ERR DUMP payload version or checksum are wrong");
-        return;
-    }
     p.in = rdb_in_of(body);
     p.in.expand_budget = /* with framing */
         VALUE_BYTES_MAX + MAX_OF(c->host->assign_max, (size_t)VALUE_BYTES_MAX);

@@ -286,6 +286,17 @@ void stream_append(struct stream_state *s, const struct stream_entry *e)
     s->added++;
 }
 
+bool stream_remove_entry(struct stream_state *s, stream_id id)
+{
+    uint8_t name[STREAM_ID_BYTES];
+
+    if (!collection_remove(s->k, stream_id_name(name, id)))
+        return false;
+    s->deleted = MAX_OF(s->deleted, id);
+    s->length--;
+    return true;
+}
+
 /* ---- groups ---- */
 
 static bool read_group(const struct stream_state *s, struct slice value,

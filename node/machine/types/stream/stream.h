@@ -124,6 +124,8 @@ bool stream_find_entry(struct stream_state *s, stream_id id,
 stream_id stream_id_at(struct stream_state *s, uint64_t place);
 /* Adds an entry whose id is above `last`; updates `last` and `added`. */
 void stream_append(struct stream_state *s, const struct stream_entry *e);
+/* Updates `deleted`, and leaves it pending. True: it was there. */
+bool stream_remove_entry(struct stream_state *s, stream_id id);
 
 /* ---- groups and consumers ----
  *

@@ -28,7 +28,6 @@ coat_unit_tests(
   types/type_hash types/type_key types/type_list types/type_members
   types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
-  types/dump/restore
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
@@ -39,7 +38,7 @@ coat_unit_tests(
 coat_unit_tests(
   apply_host overlay page_prefetch
   calls/piece calls/read_call collection/long_member
-  ops/machine_sweep_fields
+  ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   ops/machine_call ops/machine_evict ops/machine_round
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)

@@ -192,7 +192,7 @@ static void deadlines_follow_the_last_write(void **state UNUSED)
 /* Would break: INFO reports too few keys after an upgrade, or no deadlines. */
 static void format_1_counts_until_a_walk_adds_deadlines(void **state UNUSED)
 {
-    enum { HEADER = 18, KEY = 25, OLD_KEY = 12 };
+    enum { HEADER = 18, KEY = 26, OLD_KEY = 12 };
     struct key_estimate t, walked;
     struct buf b = {0}, old = {0};
 
@@ -231,7 +231,7 @@ static void format_2_gets_its_names_from_a_walk(void **state UNUSED)
     put(&walked, key_of(FIRST, 77), 1500);
     key_estimate_encode(&walked, &b);
     b.data[0] = 2;
-    key_estimate_decode(&t, slice_of(b.data, b.size - 5), 1);
+    key_estimate_decode(&t, slice_of(b.data, b.size - 6), 1);
     assert_true(key_estimate_wants_walk(&t));
     key_estimate_begin_walk(&t);
     assert_int_equal(key_estimate_draw(&t, FIRST, 0, 9, &name).keys, 1);
@@ -252,6 +252,28 @@ static void format_2_gets_its_names_from_a_walk(void **state UNUSED)
     key_estimate_release(&walked);
 }
 
+/* Would break: `keys_with_volatile_items` of INFO, also after a restart. */
+static void hashes_with_field_deadlines_are_counted(void **state UNUSED)
+{
+    const struct layout_value v = {.type = LAYOUT_TYPE_HASH,
+                                   .flags = LAYOUT_FIELD_DEADLINES};
+    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
+    struct key_estimate t, again;
+    struct buf b = {0};
+
+    layout_value_header(header, &v);
+    key_estimate_init(&t, 1, false);
+    for (unsigned i = 0; i < 3; i++)
+        key_estimate_put(&t, key_of(FIRST, i), slice_of(header, sizeof header));
+    put(&t, key_of(FIRST, 0), 0);
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_int_equal(counts_in(&again, FIRST).with_field_deadlines, 2);
+    buf_release(&b);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +282,7 @@ int main(void)
         cmocka_unit_test(a_walk_makes_a_partial_census_whole),
         cmocka_unit_test(a_census_reads_back),
         cmocka_unit_test(deadlines_follow_the_last_write),
+        cmocka_unit_test(hashes_with_field_deadlines_are_counted),
         cmocka_unit_test(format_1_counts_until_a_walk_adds_deadlines),
         cmocka_unit_test(format_2_gets_its_names_from_a_walk),
     };

@@ -161,9 +161,10 @@ static void a_stream_gets_the_oldest_format_that_holds_it(void **state UNUSED)
 /* Its keys, or the error. */
 static const char *file(struct slice bytes)
 {
-    struct rdb_file f = {.parser.in = rdb_in_of(bytes)};
+    static struct rdb_file f; /* the error may be in it */
     size_t n = 0;
 
+    f = (struct rdb_file){.parser.in = rdb_in_of(bytes)};
     seen[0] = 0;
     while (rdb_file_next(&f) &&
            (f.kind != RDB_RECORD_KEY || rdb_file_value(&f, NULL, NULL)))
@@ -201,6 +202,38 @@ static void the_end_of_a_file_is_verified(void **state UNUSED)
                                    "0123456789abcdef0123")), "");
 }
 
+#define PACK_A_B "\15\15\0\0\0\2\0\201a\2\201b\2\xff"
+#define PACK_7_X_5 "\16\16\0\0\0\3\0\7\1\201x\2\5\1\xff"
+
+static void hashes_take_their_fields_from_templates(void **state UNUSED)
+{
+    const char *const hash = "a=x/0@0 b=5/0@0 ";
+
+    assert_string_equal(value(15, BYTES("\35\0" PACK_A_B PACK_7_X_5)), hash);
+    assert_string_equal(value(15, BYTES("\37\1\2\1a\1b\1x\xc0\5")), hash);
+    assert_string_equal(
+        file(BYTES("REDIS0015\xf2\11\1\1f\xf2\7\2\1a\1b\36\1p" PACK_7_X_5
+                   "\37\1q\1\1\1f\1v\40\1r\11\1v\xff" ZEROS)),
+        "0:p@0 0:q@0 0:r@0 ");
+    assert_non_null(strstr(value(15, BYTES("\36" PACK_7_X_5)), "missing"));
+    assert_non_null(strstr(value(15, BYTES("\35\1\1\1a" PACK_7_X_5)), "match"));
+    assert_non_null(
+        strstr(value(15, BYTES("\35\1\3\1a\1b\1c" PACK_7_X_5)), "match"));
+    assert_non_null(strstr(
+        file(BYTES("REDIS0015\xf2\7\1\1f\xf2\7\1\1g\40\1r\7\1v")), "same ID"));
+}
+
+static void what_is_unknown_is_named(void **state UNUSED)
+{
+    assert_non_null(strstr(file(BYTES("REDIS0016")), "version 16 "));
+    assert_non_null(strstr(file(BYTES("REDIS0015\xf1")), "opcode 241 "));
+    assert_non_null(strstr(file(BYTES("VALKEY080\xf2")), "opcode 242 "));
+    assert_non_null(strstr(file(BYTES("REDIS0014\35\1k")), "type 29 "));
+    /* The hints of Redis Enterprise are known. */
+    assert_string_equal(file(BYTES("REDIS0012\171\1\153\1\0\1a\1v\xff" ZEROS)),
+                        "0:a@0 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +244,8 @@ int main(void)
         cmocka_unit_test(a_stream_gets_the_oldest_format_that_holds_it),
         cmocka_unit_test(a_file_has_hints_and_deadlines_between_keys),
         cmocka_unit_test(the_end_of_a_file_is_verified),
+        cmocka_unit_test(hashes_take_their_fields_from_templates),
+        cmocka_unit_test(what_is_unknown_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

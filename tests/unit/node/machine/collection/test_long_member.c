@@ -235,7 +235,7 @@ static void add_restore(struct rig *r)
 
     buf_append(&payload, "\5\1\x50\1", 4); /* one member of 4,097 bytes */
     memset(buf_grow(&payload, 4097 + 8), 0, 4097 + 8);
-    rdb_payload_finish(&payload, 0, RDB_VERSION_REDIS_MAX);
+    rdb_payload_finish(&payload, 0, RDB_VERSION_REDIS_7_4);
     words[3] = buf_slice(&payload);
     call_encode(&(struct call_words){call_kind(CALL_RESTORE), words, 4}, 0,
                 &value, &o);

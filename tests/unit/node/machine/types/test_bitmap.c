@@ -74,9 +74,26 @@ static void a_bad_field_changes_nothing(void **state)
     assert_says(c, "exists k", "0");
 }
 
+/* Digits are 0x30 and a number, so the high bits of a result count too. */
+static void bitop_compares_sources_of_different_sizes(void **state)
+{
+    static const char *const cases[][2] = {{"DIFF", "[2 2 0]"},
+                                           {"DIFF1", "[12 4 53]"},
+                                           {"ANDOR", "[49 49 0]"},
+                                           {"ONE", "[14 6 53]"}};
+    struct caller *c = *state;
+
+    caller_says(c, "MSET x 333333333 y 5555555555 z 9");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        caller_says(c, "BITOP %s d x y none z", cases[i][0]);
+        assert_says(c, "BITFIELD d GET u8 #0 GET u8 #8 GET u8 #9", cases[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        CALLER_TEST(bitop_compares_sources_of_different_sizes),
         CALLER_TEST(bits_are_found_within_their_range),
         CALLER_TEST(strings_are_combined),
         CALLER_TEST(fields_overflow_as_asked),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "proto/rdb/rdb_io.h"
+#include "tests/unit/node/machine/calling.h"
 #include "tests/unit/node/machine/calls/caller.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
@@ -100,7 +101,7 @@ static void a_refused_payload_changes_nothing(void **state)
     restores(c, "0", BYTES("\1\0"), "REPLACE", "is empty");
     restores(c, "0", BYTES("\0\1vv"), "REPLACE", "more data");
     restores(c, "0", BYTES("\7\1\0"), "REPLACE", "module data");
-    restores(c, "0", BYTES("\100"), "REPLACE", "type of the value is unknown");
+    restores(c, "0", BYTES("\100"), "REPLACE", "value type 64 is unknown");
     restores(c, "0", BYTES("\1\1\1a"), "APPEND", "-WRONGTYPE");
     restores(c, "-1", BYTES("\0\1v"), "REPLACE", "Invalid TTL");
     assert_says(c, "GET k", "'old'");
@@ -179,9 +180,52 @@ static void compression_cannot_make_unbounded_work(void **state)
     buf_release(&body);
 }
 
+static const char *logged(struct rig *r, struct slice body, unsigned version,
+                          bool checksum)
+{
+    struct slice words[] = {slice_str("RESTORE"), slice_str("k"),
+                            slice_str("0"), {0}, slice_str("REPLACE")};
+    struct buf payload = {0}, value = {0};
+    struct operation o;
+
+    buf_append(&payload, body.data, body.size);
+    rdb_payload_finish(&payload, 0, version);
+    if (!checksum)
+        put_u64(payload.data + payload.size - 8, 0);
+    words[3] = buf_slice(&payload);
+    call_encode(&(struct call_words){call_kind(CALL_RESTORE), words, 5}, 0,
+                &value, &o);
+    rig_add(r, &o);
+    buf_release(&payload);
+    buf_release(&value);
+    return rig_ends(r);
+}
+
+/* Broken: a replica has another result than one of the previous release. */
+static void newer_payloads_need_a_marked_entry(void **state)
+{
+    const char *const wrong = "-ERR DUMP payload version or checksum are wrong";
+    const struct slice hash = BYTES("\37\1\1\1f\1v"), text = BYTES("\0\1v");
+    struct rig *r = *state;
+
+    r->level = SINCE_6;
+    assert_string_equal(logged(r, text, 15, true), wrong);
+    assert_string_equal(logged(r, text, 16, true), wrong);
+    assert_string_equal(logged(r, text, 14, false), wrong);
+    assert_string_equal(
+        logged(r, hash, 14, true),
+        "-ERR Bad data format: the type of the value is unknown");
+    r->level = SINCE_7;
+    assert_non_null(strstr(logged(r, text, 14, false), "OK"));
+    assert_non_null(strstr(logged(r, hash, 15, true), "OK"));
+    assert_non_null(strstr(logged(r, text, 16, true), "version 16"));
+    assert_string_equal(rig_says(r, "HGET k f"), "'v'");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        RIG_TEST(newer_payloads_need_a_marked_entry),
         CALLER_TEST(every_type_is_restored_from_its_dump),
         CALLER_TEST(a_refused_payload_changes_nothing),
         CALLER_TEST(what_has_expired_is_not_restored),

@@ -1,0 +1,79 @@
+/* test_stream_delete.c - deleting entries that groups may still need. */
+#include "tests/unit/node/machine/calling.h"
+
+#define SAYS(line, reply) assert_string_equal(rig_says(r, line), reply)
+
+/* Entries 1 to 6. Group a has 1 to 5 pending, and group b 1 to 4. */
+static struct rig *queue(void **state, unsigned level)
+{
+    struct rig *r = *state;
+
+    r->level = level;
+    for (unsigned i = 0; i < 6; i++)
+        rig_says(r, "XADD s 0-* f v");
+    rig_says(r, "XGROUP CREATE s a 0");
+    rig_says(r, "XGROUP CREATE s b 0");
+    rig_says(r, "XREADGROUP GROUP a c COUNT 5 STREAMS s >");
+    rig_says(r, "XREADGROUP GROUP b c COUNT 4 STREAMS s >");
+    return r;
+}
+
+/* Broken: a job is deleted before a slower group has done it. */
+static void the_last_acknowledgment_deletes(void **state)
+{
+    struct rig *r = queue(state, SINCE_7);
+
+    SAYS("XACKDEL s a ACKED IDS 3 0-1 0-5 0-6", "[2 2 -1]");
+    assert_null(strstr(rig_key_events(r), "xdel"));
+    SAYS("XACKDEL s b ACKED IDS 2 0-1 0-1", "[1 -1]");
+    assert_non_null(strstr(rig_key_events(r), "xdel"));
+    SAYS("XDELEX s ACKED IDS 3 0-1 0-2 0-6", "[-1 2 2]");
+    SAYS("XLEN s", "5");
+}
+
+static void only_delref_clears_the_pending_lists(void **state)
+{
+    struct rig *r = queue(state, SINCE_7);
+
+    assert_non_null(strstr(rig_says(r, "XDELEX s IDS 2 0-1 x"), "Invalid"));
+    SAYS("XDELEX s IDS 2 0-1 0-2", "[1 1]");
+    SAYS("XDELEX s DELREF IDS 1 0-2", "[-1]");
+    SAYS("XTRIM s DELREF MAXLEN 2", "2");
+    SAYS("XPENDING s a", "[2 '0-1' '0-5' [['c' '2']]]");
+    SAYS("XPENDING s b", "[1 '0-1' '0-1' [['c' '1']]]");
+}
+
+static void trimming_passes_over_what_is_needed(void **state)
+{
+    struct rig *r = queue(state, SINCE_7);
+
+    SAYS("XACK s a 0-1 0-2 0-3 0-4 0-5", "5");
+    SAYS("XACK s b 0-1 0-3 0-4", "3");
+    SAYS("XTRIM s MINID 0-4 ACKED", "2");
+    SAYS("XADD s ACKED MAXLEN 0 0-* f v", "'0-7'");
+    SAYS("XDELEX s IDS 3 0-2 0-4 0-5", "[1 -1 1]");
+}
+
+/* Broken: a replica executes what a released leader has logged and refused. */
+static void an_unmarked_entry_has_no_new_options(void **state)
+{
+    struct rig *r = queue(state, SINCE_6);
+
+    SAYS("XTRIM s MAXLEN 0 DELREF", "-ERR syntax error");
+    SAYS("XADD s KEEPREF * f v",
+         "-ERR Invalid stream ID specified as stream command argument");
+    SAYS("BITOP DIFF d x", "-ERR syntax error");
+    SAYS("BITOP ONE d x", "-ERR syntax error");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        RIG_TEST(the_last_acknowledgment_deletes),
+        RIG_TEST(only_delref_clears_the_pending_lists),
+        RIG_TEST(trimming_passes_over_what_is_needed),
+        RIG_TEST(an_unmarked_entry_has_no_new_options),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
