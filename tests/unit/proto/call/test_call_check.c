@@ -30,7 +30,7 @@ static struct operation list(const char *lines)
 
 static void every_key_of_a_call_is_looked_at(void **state UNUSED)
 {
-    static char line[KEY_BYTES_MAX + 16] = "DEL a ";
+    static char line[KEY_BYTES_MAX + 16] = "COPY a ";
     struct operation o = call("SMOVE a b m");
 
     assert_int_equal(checked(o), STATUS_OK);
@@ -41,9 +41,9 @@ static void every_key_of_a_call_is_looked_at(void **state UNUSED)
     assert_int_equal(checked(call("HSET a \"\" \"\"")), STATUS_OK);
     assert_int_equal(checked(call("ZUNION x a")), STATUS_OK); /* it has none */
     assert_int_equal(checked(list("GET a; INCR \"\"")), STATUS_KEY_EMPTY);
-    memset(line + 6, 'k', KEY_BYTES_MAX);
+    memset(line + 7, 'k', KEY_BYTES_MAX);
     assert_int_equal(checked(call(line)), STATUS_OK);
-    line[6 + KEY_BYTES_MAX] = 'k';
+    line[7 + KEY_BYTES_MAX] = 'k';
     assert_int_equal(checked(call(line)), STATUS_KEY_TOO_LARGE);
 }
 
