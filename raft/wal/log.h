@@ -45,7 +45,8 @@ struct wal {
 
     bool dead;
     bool unsealed; /* the last durable batch was no seal */
-    wal_instant ended_at; /* when the last write ended */
+    wal_instant began_at; /* when the last write began, */
+    wal_instant ended_at; /* ... and ended */
 
     uint64_t ready_last; /* the newest segment that has a file */
     uint64_t creating;   /* 0: none */

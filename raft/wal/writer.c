@@ -141,6 +141,15 @@ void wal_on_created(struct wal *w, uint64_t segment, enum status status,
 
 /* ---- writes ---- */
 
+/* A record must not wait for longer than a write takes. The caller's timers
+ * count whole milliseconds, so a faster disk is not paced at all. */
+static uint32_t pace_us(const struct wal *w)
+{
+    uint64_t took_us = w->ended_at.us - w->began_at.us;
+
+    return took_us < w->options.pace_us ? 0 : w->options.pace_us;
+}
+
 /* When the batch at the head may start, if nothing is in flight. */
 static wal_instant start_at(const struct wal *w)
 {
@@ -150,7 +159,7 @@ static wal_instant start_at(const struct wal *w)
         return WAL_NEVER; /* its segment has no file yet */
     if (b->closed || !b->paced || wal_batch_body(b) >= w->options.pace_bytes)
         return (wal_instant){0};
-    return after(b->first_at, w->options.pace_us);
+    return after(b->first_at, pace_us(w));
 }
 
 static bool seal_wanted(const struct wal *w)
@@ -176,6 +185,7 @@ static bool next_write(struct wal *w, wal_instant now, struct wal_effect *out)
     if (!w->head)
         w->last = NULL;
     w->flying = b;
+    w->began_at = now;
     *out = (struct wal_effect){
         .kind = WAL_WRITE,
         .segment = b->segment,

@@ -66,8 +66,8 @@ static void loaded_log_waits_a_millisecond(void **state)
     (void)state;
     begin();
     disk.hold_writes = true;
-    append(10, 1000000);
-    assert_true(writing(1000000));
+    append(10, 999000);
+    assert_true(writing(999000));
     append(10, 1000100);
     append(10, 1000200);
     disk_finish(&disk, wal, &options, STATUS_OK, at_us(1000300));
@@ -82,6 +82,19 @@ static void loaded_log_waits_a_millisecond(void **state)
     assert_true(writing(1002100));
 }
 
+/* Broken: a record waits for several times as long as a sync takes. */
+static void fast_disk_is_not_paced(void **state)
+{
+    (void)state;
+    begin();
+    disk.hold_writes = true;
+    append(10, 1000000);
+    assert_true(writing(1000000));
+    append(10, 1000100);
+    disk_finish(&disk, wal, &options, STATUS_OK, at_us(1000300));
+    assert_true(disk.has_flying);
+}
+
 static void loaded_log_does_not_wait_with_enough(void **state)
 {
     (void)state;
@@ -90,8 +103,8 @@ static void loaded_log_does_not_wait_with_enough(void **state)
     wal = wal_new(&options, NULL);
     begin();
     disk.hold_writes = true;
-    append(10, 1000000);
-    assert_true(writing(1000000));
+    append(10, 999000);
+    assert_true(writing(999000));
     append(8000, 1000100);
     disk_finish(&disk, wal, &options, STATUS_OK, at_us(1000200));
     assert_false(disk.has_flying);
@@ -485,6 +498,7 @@ int main(void)
         TEST(idle_log_writes_at_once),
         TEST(one_write_is_in_flight),
         TEST(loaded_log_waits_a_millisecond),
+        TEST(fast_disk_is_not_paced),
         TEST(loaded_log_does_not_wait_with_enough),
         TEST(idle_log_is_sealed_once),
         TEST(recovered_log_is_sealed),
