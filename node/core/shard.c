@@ -488,6 +488,7 @@ static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
         s->free_bytes = 0;
     fitness_on_disk(s, e);
     detector_on_disk(s, e->disk.write_age);
+    large_write_on_disk(s, e->disk.sync_us);
     leader_transfer_on_disk(s, e->disk.write_age, fx);
 }
 

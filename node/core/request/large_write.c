@@ -7,13 +7,18 @@
  * the client's own request, with its session. From then on it is handled like a
  * small write.
  *
- *   taken -> parts: WINDOW in flight -> all there: JOIN -> the group replies
+ *   taken -> parts: a window in flight -> all there: JOIN -> the reply
  *                  \-> deadline, or a lasting rejection (a full disk):
  *                      rejected, certainly not executed
  *
  * Parts do not move with their slot: the write restarts at the new group. A
  * JOIN may also coincide with the handover, so while the slot is due to move,
  * the write is kept until its JOIN is answered.
+ *
+ * Each window costs a commit, and a small write may wait for a whole window.
+ * The window therefore follows the sync time: it is small on a fast disk, and
+ * holds a value of 1 MiB where a sync takes 2 ms. This node's disk stands in
+ * for those of the group.
  *
  * Consecutive parts keep the logs and disks of three nodes busy, and every
  * other write waits for some of them. While there are other writers, large
@@ -47,7 +52,10 @@
 #include "proto/map/map_move.h"
 
 enum {
-    WINDOW = 2,        /* parts of one write that have no answer yet */
+    ENTRY_PARTS = 2,   /* fill one log entry: the smallest window */
+    ENTRY_US = 400,    /* of sync time, for each entry of the window */
+    WINDOW_ENTRIES_MAX = 5, /* of all writes together */
+    SYNC_SAMPLES = 10, /* one second */
     ACTIVE = 4,        /* writes that send parts, the oldest ones */
     AGAIN_MS = 5,      /* after a refusal, */
     ROOM_MS = 250,     /* ... by the group, which has too many: each try is an
@@ -87,6 +95,7 @@ struct large_write {
     instant again;     /* after a refusal: not before */
     enum status why;   /* the last refusal, */
     bool refused;      /* ... which lasts */
+    bool part_failed;  /* one was refused or late */
 };
 
 struct large_writes {
@@ -96,6 +105,8 @@ struct large_writes {
     size_t bytes;               /* of them and what waits behind them */
     struct buf part;            /* scratch */
     instant next;
+    uint32_t sync_us[SYNC_SAMPLES]; /* a ring */
+    unsigned next_sample;
 };
 
 struct large_writes *large_write_new(void)
@@ -272,10 +283,35 @@ static bool others_write(const struct shard *s)
     return instant_since(s->now, s->asked_at).ms < OTHERS_MS;
 }
 
+static unsigned sending_together(const struct shard *s)
+{
+    return MIN_OF(s->large_writes->n, (unsigned)ACTIVE);
+}
+
+void large_write_on_disk(struct shard *s, uint32_t sync_us)
+{
+    struct large_writes *l = s->large_writes;
+
+    l->sync_us[l->next_sample] = sync_us;
+    l->next_sample = (l->next_sample + 1) % SYNC_SAMPLES;
+}
+
+/* How many parts of `x` may be unanswered. The fastest recent sync counts, so
+ * that a disk that is merely busy does not get more. After a failure, a wide
+ * window would only be sent again to a full group or over a slow link. */
+static unsigned window(const struct shard *s, const struct large_write *x)
+{
+    uint32_t entries = x->part_failed ? 1 : WINDOW_ENTRIES_MAX;
+
+    for (unsigned i = 0; i < SYNC_SAMPLES; i++)
+        entries = MIN_OF(entries, s->large_writes->sync_us[i] / ENTRY_US);
+    return ENTRY_PARTS * MAX_OF(entries / sending_together(s), 1u);
+}
+
 /* Its parts were answered. */
 static void rest(const struct shard *s, struct large_write *x)
 {
-    unsigned together = MIN_OF(s->large_writes->n, (unsigned)ACTIVE);
+    unsigned together = sending_together(s);
     uint64_t took = instant_since(s->now, x->sent_at).ms;
     uint64_t gone = instant_since(s->now, x->begun).ms;
     uint64_t all = instant_since(x->write->q.deadline, x->begun).ms;
@@ -310,6 +346,7 @@ void large_write_told(struct shard *s, uint64_t id, const struct reply *r)
             rest(s, x);
     } else if (!x->refused) {
         wait_longer_if_late(s, x);
+        x->part_failed = true;
         x->refused = lasts(r->status);
         pause_after(s, x, r);
     }
@@ -371,7 +408,7 @@ static void send_parts(struct shard *s, struct large_write *x,
         x->sent = x->have; /* what got lost is sent again */
         x->sent_at = x->told_at = s->now;
     }
-    while (x->under_way < WINDOW && x->sent < value_of(x).size &&
+    while (x->under_way < window(s, x) && x->sent < value_of(x).size &&
            instant_reached(s->now, x->again))
         send_part(s, x, fx);
     if (!instant_reached(s->now, x->again))

@@ -32,6 +32,8 @@ bool large_write_keeps(struct shard *s, struct origin to,
  * take its room, they are dropped before it. */
 void large_write_make_room(struct shard *s, struct replica *r,
                            const struct operation *part, struct effects *fx);
+/* Ten times a second: how long the disk's last small sync took. */
+void large_write_on_disk(struct shard *s, uint32_t sync_us);
 void large_write_turn(struct shard *s, struct effects *fx);
 /* When it wants a turn. */
 instant large_write_wake_at(const struct shard *s);

@@ -7,7 +7,7 @@
 #include "node/core/request/slot_hints.h"
 #include "proto/slot.h"
 
-enum { PART = 200, SIZE = 9000 };
+enum { PART = 200, SIZE = 9000, SMALL_PART = SIZE / 137, SYNC_MS = 40 };
 
 static struct trial t;
 static struct buf value;
@@ -209,6 +209,63 @@ static void it_leaves_half_of_the_time_to_others(void **state)
     beside = time_taken(n, true);
     assert_in_range(beside, alone * 3 / 2, alone * 5);
     assert_true(time_taken(n, false) < alone * 5 / 4);
+    end();
+}
+
+static void run_with_syncs(unsigned sync_ms, unsigned ms)
+{
+    t.c.disk_max = t.c.delay_max = t.c.store_max = t.c.mail_max = 0;
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].disk.lag_ms = sync_ms;
+    trial_run(&t, ms);
+}
+
+/* The time counts syncs; a commit takes two if it meets one in flight. 1 MiB
+ * has 9 parts, and 16 MiB 137. Broken: 6 and 70 commits instead of 2 and 15. */
+static void slow_syncs_are_shared_by_many_parts(void **state UNUSED)
+{
+    start(SMALL_PART);
+    run_with_syncs(SYNC_MS, 1000);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        value.size = (size_t)9 * SMALL_PART;
+        assert_in_range(time_taken(n, false) / SYNC_MS, 2, 4);
+        assert_in_range(time_taken(n, true) / SYNC_MS, 2, 4);
+        value.size = (size_t)137 * SMALL_PART;
+        assert_in_range(time_taken(n, false) / SYNC_MS, 15, 30);
+        is_there(n, "k");
+    }
+    end();
+}
+
+/* The most parts in flight at a follower, `ms` after its syncs have changed. */
+static unsigned window_after(unsigned sync_ms, unsigned ms, bool lose_first)
+{
+    struct sim_node *leader = trial_elect(&t, 1), *n = trial_other(&t, leader);
+    struct operation o = set("k");
+    unsigned widest = 0;
+
+    run_with_syncs(sync_ms, ms);
+    asking_send(n, "", &o, NULL);
+    if (lose_first) {
+        trial_run(&t, 1);
+        network_break(&t.c, n->place, leader->place, CHANNEL_BULK);
+        trial_run(&t, 20);
+    }
+    for (; !asking.answered; trial_run(&t, 1))
+        widest = MAX_OF(widest, n->loops[0].shard->forwards.count);
+    return widest;
+}
+
+/* Broken: on a fast disk, small writes wait behind a MiB of parts. */
+static void only_lasting_slow_syncs_widen_the_window(void **state UNUSED)
+{
+    start(PART);
+    assert_int_equal(window_after(0, 200, false), 2);
+    assert_int_equal(window_after(2, 200, false), 2);
+    assert_int_equal(window_after(2, 1000, false), 10);
+    assert_int_equal(window_after(20, 1000, false), 10);
+    assert_int_equal(window_after(20, 0, true), 2);
     end();
 }
 
@@ -625,6 +682,8 @@ int main(void)
         cmocka_unit_test(who_does_not_know_parts_gets_none),
         cmocka_unit_test(others_go_between_the_parts),
         cmocka_unit_test(it_leaves_half_of_the_time_to_others),
+        cmocka_unit_test(slow_syncs_are_shared_by_many_parts),
+        cmocka_unit_test(only_lasting_slow_syncs_widen_the_window),
         cmocka_unit_test(the_same_connection_keeps_its_order),
         cmocka_unit_test(nobody_is_waited_for_who_is_not_there),
         cmocka_unit_test(another_leader_goes_on),
