@@ -125,10 +125,11 @@ def processes(c):
 
 
 @contextlib.contextmanager
-def running(command, output=subprocess.PIPE):
+def running(command, output=subprocess.PIPE, environment=None):
     """A process that is killed behind the block, or when we die."""
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output,
                           stderr=subprocess.STDOUT,
+                          env={**os.environ, **(environment or {})},
                           preexec_fn=cluster.die_with_parent) as process:
         try:
             yield process

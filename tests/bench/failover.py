@@ -26,7 +26,7 @@ from collections.abc import Callable, Iterator
 import common
 from cluster import (Cluster, Hammer, data_folder, die_with_parent, expect,
                      program)
-from delay import delayed
+from emulation.delay import delayed
 from resp import Resp
 
 SECONDS = 4  # of writing in each round

@@ -13,7 +13,7 @@ from argparse import Namespace
 
 import common
 from cluster import Cluster, expect
-from delay import delayed
+from emulation.delay import delayed
 from resp import Resp
 
 KEY, COUNTER, VALUE = "{k}value", "{k}counter", b"x" * 128

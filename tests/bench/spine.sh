@@ -5,7 +5,8 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             bystanders|rest|resume|latency|nodes|versus|all]
+#                             bystanders|rest|resume|latency|nodes|versus|
+#                             cloud|order|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -31,6 +32,8 @@
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
+#   cloud      latency with slow syncs and links, beside Valkey; not part of all
+#   order      versus: standalone mode, ordered against unordered
 #
 # Builds a release into build-bench and runs the Python script of that name
 # next to this one; OPTIONs go there, --help shows them. With --build DIR it
@@ -41,10 +44,16 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    bystanders | resume | \
+    bystanders | resume | cloud | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
+    ;;
+order)
+    what=versus && shift
+    set -- --redis-mode standalone unordered --no-peer --no-etcd --no-leases \
+        --only get1 set1 get set get16 set16 mixed16 get1x100 set1x100 \
+        mixed1x100 --pairs 3 --duration 1 --keys 50000 --rest 3 "$@"
     ;;
 -h | --help) sed -n '3,/^[^#]/{/^#/!d;s/^# \{0,1\}//;p}' "$0" && exit 0 ;;
 esac
@@ -54,7 +63,7 @@ make_release() {
     command -v python3 &&
         cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
             -DCOAT_TESTS=ON &&
-        ninja -C "$build" coatcheckd coatcheck hammer watchers
+        ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk
 }
 
 if [[ " $* " =~ \ --build[\ =] ]]; then

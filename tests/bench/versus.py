@@ -7,7 +7,6 @@ median of the ratios within one round. Server CPU is user+sys of all processes
 of a system. README.md says what differs between the systems."""
 import contextlib
 import os
-import shutil
 import sys
 import tempfile
 import time
@@ -16,7 +15,8 @@ from argparse import Namespace
 import common
 import cluster
 from versus_etcd import Etcd
-from versus_resp import Ours, Peer, Row, Turn, WithLeases, peer_program
+from versus_resp import (Ours, Peer, Row, Turn, WithLeases, add_side_options,
+                         builds, peer_program)
 
 ROWS = {
     "get1": Row("GET, 1 client", "get", clients=1),
@@ -33,6 +33,14 @@ ROWS = {
 ROWS |= {f"cluster-{name}": ROWS[name]._replace(
     title=f"Cluster client: {ROWS[name].title}", cluster=True)
     for name in ("get", "get16", "set", "set16")}
+DEFAULT_ROWS = list(ROWS)
+ROWS |= {
+    "mixed16": Row("SET and GET, pipeline 16", "mixed", pipeline=16),
+    "set1": Row("SET, 1 client", "set", clients=1),
+    "get1x100": Row("GET, 1 client, pipeline 100", "get", 1, 100),
+    "set1x100": Row("SET, 1 client, pipeline 100", "set", 1, 100),
+    "mixed1x100": Row("SET and GET, 1 client, pipeline 100", "mixed", 1, 100),
+}
 
 Side = Ours | WithLeases | Peer | Etcd
 Turns = dict[Side, list[Turn]]
@@ -96,20 +104,17 @@ def options() -> Namespace:
     p.add_argument("--clients", type=whole, default=50)
     p.add_argument("--value-size", type=whole, default=128)
     p.add_argument("--memory-mib", type=whole, help="of each of our nodes")
-    p.add_argument("--only", nargs="+", choices=ROWS, default=ROWS,
+    p.add_argument("--only", nargs="+", choices=ROWS, default=DEFAULT_ROWS,
                    help="these rows; 16 is the pipeline")
-    p.add_argument("--baseline", nargs="+", default=[], metavar="DIR",
-                   help="other builds of Coatcheck to compare with")
-    p.add_argument("--peer", metavar="PROGRAM",
-                   help="a valkey-server or redis-server (default: Valkey 9 "
-                   "from conda-forge, or else redis-server)")
+    add_side_options(p)
     p.add_argument("--no-etcd", action="store_true", help="leave etcd out")
     p.add_argument("--no-leases", action="store_true",
                    help="leave out the rows with read leases")
     o = p.parse_args()
-    if o.peer and not shutil.which(o.peer):
-        p.error(f"--peer: there is no program {o.peer}")
     o.rows = [row for name, row in ROWS.items() if name in o.only]
+    if any(row.cluster for row in o.rows) and \
+            any(mode != "cluster" for _, _, mode in builds(o)):
+        p.error("cluster clients need cluster mode: choose rows with --only")
     return o
 
 
@@ -121,17 +126,20 @@ def main() -> int:
         common.need({"etcd": "etcd-server", "h2load": "nghttp2-client"},
                     "; or leave etcd out: --no-etcd")
     common.begin(o)
-    o.peer = o.peer or peer_program(os.path.abspath(o.build))
+    if not o.no_peer:
+        o.peer = o.peer or peer_program(os.path.abspath(o.build))
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(
             prefix="coatcheck-versus-", dir=cluster.data_folder()))
-        others: list = [Ours(o, stack, build, build) for build in o.baseline]
+        first, *rest = builds(o)
+        others: list = [Ours(o, stack, *side) for side in rest]
         # After the baselines: from here on, its command line is in use.
-        current = Ours(o, stack, o.build, "Coatcheck")
+        current = Ours(o, stack, *first)
         ours: list[Side] = [current]
         if not o.no_leases and common.has_leases(current.cluster):
             ours.append(WithLeases(current))
-        others.append(Peer(o, stack, folder))
+        if not o.no_peer:
+            others.append(Peer(o, stack, folder))
         if with_etcd:
             others.append(Etcd(o, stack, folder))
         for side in [*reversed(others), current]:  # ours gets the least rest

@@ -5,10 +5,11 @@ import os
 import random
 import re
 import select
+import shutil
 import subprocess
 import tempfile
 import time
-from argparse import Namespace
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -29,7 +30,40 @@ WAITS = {  # what follows a SET, and its reply if n replicas have the write
     "WAIT": (encode(["WAIT", 1, 0]), b":%d\r\n"),
     "WAITAOF": (encode(["WAITAOF", 1, 1, 0]), b"*2\r\n:1\r\n:%d\r\n"),
 }
+MODES = {  # options of the nodes
+    "cluster": [],
+    "standalone": ["--redis-mode", "standalone"],
+    "unordered": ["--redis-mode", "standalone", "--redis-ordered", "off"],
+}
 Turn = tuple[float, float]  # operations per second, server CPU in us for each
+
+
+def add_side_options(p: ArgumentParser) -> None:
+    """The options that choose the columns of a comparison."""
+    def program(name: str) -> str:
+        if not shutil.which(name):
+            raise ArgumentTypeError(f"there is no program {name}")
+        return name
+
+    p.add_argument("--redis-mode", nargs="+", choices=MODES,
+                   default=["cluster"], help="a cluster in each of these modes;"
+                   " unordered is standalone with redis-ordered off (cluster)")
+    p.add_argument("--baseline", nargs="+", default=[], metavar="DIR",
+                   help="other builds of Coatcheck to compare with")
+    p.add_argument("--baseline-mode", choices=MODES, default="cluster",
+                   help="the mode of those builds (cluster)")
+    p.add_argument("--peer", metavar="PROGRAM", type=program,
+                   help="a valkey-server or redis-server (default: Valkey 9 "
+                   "from conda-forge, or else redis-server)")
+    p.add_argument("--no-peer", action="store_true", help="leave it out")
+
+
+def builds(o: Namespace) -> list[tuple[str, str, str]]:
+    """The name, build folder and mode of each cluster to compare."""
+    sides = [("Coatcheck", o.build, mode) for mode in o.redis_mode]
+    sides += [(build, build, o.baseline_mode) for build in o.baseline]
+    return [(name if mode == "cluster" else f"{name}, {mode}", build, mode)
+            for name, build, mode in sides]
 
 
 class Row(NamedTuple):
@@ -63,16 +97,28 @@ class RespSide:
     def connection(self) -> contextlib.closing[Resp]:
         return contextlib.closing(Resp(self.port, seconds=600))
 
-    def write_keys(self, prefixes: list[bytes], each: int) -> None:
-        """Write `each` keys per prefix, so that every GET finds a value."""
+    def write_keys(self, prefixes: list[bytes], each: int,
+                   value: bytes = b"") -> None:
+        """Write `each` keys per prefix, so that every GET finds a value. The
+        values are random unless one is given."""
         count, many = each * len(prefixes), len(prefixes)
         with self.connection() as r:
             for first in range(0, count, LOAD_BATCH):
                 replies = r.pipeline([
                     ("SET", b"%s%012d" % (prefixes[i % many], i // many),
-                     os.urandom(self.o.value_size))
+                     value or os.urandom(self.o.value_size))
                     for i in range(first, min(count, first + LOAD_BATCH))])
                 expect(set(replies) == {"OK"}, f"loading: {set(replies)}")
+
+    def write_plain_keys(self) -> None:
+        self.write_keys([b"key:"], self.o.keys)
+        if any(row.op == "mixed" for row in self.o.rows):
+            self.write_keys([b"mix:"], self.o.keys, b"x" * self.o.value_size)
+
+    def run_plain(self, row: Row, warm: float) -> Turn:
+        if row.op == "mixed":
+            return self.set_and_get(row, warm)
+        return self.benchmark(row, warm, self.o.keys)
 
     def benchmark(self, row: Row, warm: float, keys: int, *flags: str) -> Turn:
         """Run redis-benchmark. Its final rate is not used: with --cluster its
@@ -95,21 +141,37 @@ class RespSide:
         if wait:
             request += WAITS[wait][0]
             replies = [replies[0] + WAITS[wait][1] % n for n in (1, 2)]
-        with contextlib.closing(self.closed_loop(request, replies)) as rates:
+        return self.drive(request, replies, self.o.clients, warm)
+
+    def set_and_get(self, row: Row, warm: float) -> Turn:
+        """Send pipelines in which SET and GET alternate."""
+        key, value = b"k" * 16, b"x" * self.o.value_size
+        request = (encode(["SET", key, value]) + encode(["GET", key])) \
+            .replace(key, b"mix:%012d")
+        reply = b"+OK\r\n$%d\r\n%s\r\n" % (len(value), value)
+        pairs = row.pipeline // 2
+        return self.drive(request * pairs, [reply * pairs],
+                          row.clients or self.o.clients, warm)
+
+    def drive(self, request: bytes, replies: list[bytes], clients: int,
+              warm: float) -> Turn:
+        with contextlib.closing(
+                self.closed_loop(request, replies, clients)) as rates:
             return common.steady(rates, self.processes, warm, self.o.duration)
 
-    def closed_loop(self, request: bytes,
-                    replies: list[bytes]) -> Iterator[float]:
-        """Each client sends `request` with a random key number, and must get
-        one of `replies`. Yields the rate four times a second."""
+    def closed_loop(self, request: bytes, replies: list[bytes],
+                    clients: int) -> Iterator[float]:
+        """Each client sends `request` with random key numbers, and must get
+        one of `replies`. Yields the rate of keys four times a second."""
+        numbers, keys = range(self.o.keys), request.count(b"%012d")
         with contextlib.ExitStack() as stack, select.epoll() as poll:
             received = {}
 
             def send(fd: int) -> None:
                 received[fd] = b""
-                os.write(fd, request % int(random.random() * self.o.keys))
+                os.write(fd, request % tuple(random.choices(numbers, k=keys)))
 
-            for _ in range(self.o.clients):
+            for _ in range(clients):
                 fd = stack.enter_context(self.connection()).socket.fileno()
                 os.set_blocking(fd, True)
                 poll.register(fd, select.EPOLLIN)
@@ -118,30 +180,31 @@ class RespSide:
                 start, done = time.monotonic(), 0
                 while time.monotonic() < start + 0.25:
                     for fd, _ in poll.poll(0.25):
-                        more = os.read(fd, 256)
+                        more = os.read(fd, 65536)
                         got = received[fd] = received[fd] + more
                         if got in replies:
-                            done += 1
+                            done += keys
                             send(fd)
                         elif not (more and
                                   any(r.startswith(got) for r in replies)):
-                            raise cluster.Failure(f"SET was answered {got!r}")
+                            raise cluster.Failure(f"unexpected reply {got!r}")
                 yield done / (time.monotonic() - start)
 
 
 class Ours(RespSide):
     """Three nodes of one build. A plain client connects to the first."""
 
-    def __init__(self, o: Namespace, stack: contextlib.ExitStack, build: str,
-                 name: str) -> None:
+    def __init__(self, o: Namespace, stack: contextlib.ExitStack, name: str,
+                 build: str, mode: str) -> None:
         # Plain clients all connect to one of the three nodes.
         plain = not all(row.cluster for row in o.rows)
         room = common.room_for(o.clients * (3 if plain else 1))
         c = stack.enter_context(common.cluster_of(
-            build, o.groups, room + common.memory_options(o)))
+            build, o.groups, room + common.memory_options(o) + MODES[mode]))
         c.start()
         c.wait_homes()
-        common.wait_known(c)
+        if mode == "cluster":
+            common.wait_known(c)
         super().__init__(o, c.nodes[1].redis_port, common.processes(c))
         self.cluster, self.name, self.keys_per_tag = c, name, 0
 
@@ -151,14 +214,14 @@ class Ours(RespSide):
             self.keys_per_tag = max(1, round(self.o.keys / len(tags)))
             self.write_keys(tags, self.keys_per_tag)
         if not all(row.cluster for row in self.o.rows):
-            self.write_keys([b"key:"], self.o.keys)
+            self.write_plain_keys()
 
     def run(self, row: Row, warm: float) -> Turn:
         if row.wait:  # a majority has every write before the reply
             return self.set_and_wait(warm)
         if row.cluster:
             return self.benchmark(row, warm, self.keys_per_tag, "--cluster")
-        return self.benchmark(row, warm, self.o.keys)
+        return self.run_plain(row, warm)
 
     def tags(self) -> list[bytes]:
         """With --cluster a key has a hash tag before its number, so -r counts
@@ -210,7 +273,8 @@ class Server(RespSide):
     """One Valkey or Redis server that syncs every write."""
 
     def __init__(self, o: Namespace, stack: contextlib.ExitStack, folder: str,
-                 *options: str) -> None:
+                 *options: str,
+                 environment: dict[str, str] | None = None) -> None:
         port = cluster.free_base_port(1) + 10
         folder = tempfile.mkdtemp(dir=folder)
         log = os.path.join(folder, "log")
@@ -220,7 +284,7 @@ class Server(RespSide):
              "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0",
              "--maxclients", str(o.clients + 100), "--tcp-backlog", "4096",
              "--repl-diskless-sync-delay", "0", *options],
-            stack.enter_context(open(log, "wb"))))
+            stack.enter_context(open(log, "wb")), environment))
         super().__init__(o, port, [process])
 
         def ready() -> str:
@@ -259,9 +323,9 @@ class Peer(Server):
 
     def load(self) -> None:
         for server in self.servers:
-            server.write_keys([b"key:"], self.o.keys)
+            server.write_plain_keys()
 
     def run(self, row: Row, warm: float) -> Turn:
         if row.wait:
             return self.primary.set_and_wait(warm, row.wait)
-        return self.benchmark(row, warm, self.o.keys)
+        return self.run_plain(row, warm)

@@ -25,6 +25,9 @@ endif()
 # Many watches of one process: tests/bench/data.py.
 add_executable(watchers ${CMAKE_SOURCE_DIR}/tests/bench/watchers.c)
 target_link_libraries(watchers PRIVATE coat_client)
+# An emulated volume: tests/bench/cloud.py.
+add_library(slow_disk MODULE
+  ${CMAKE_SOURCE_DIR}/tests/bench/emulation/slow_disk.c)
 
 # All that tests/system/run needs.
 add_custom_target(system_test_programs)
