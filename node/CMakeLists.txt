@@ -78,7 +78,9 @@ add_library(coat_front STATIC
   front/redis/redis.c front/redis/retry.c front/redis/retry_order.c
   front/redis/retry_queue.c front/redis/stopping.c front/redis/table.c
   front/redis/void.c
-  front/redis/pipeline/launch.c
+  front/redis/pipeline/batch.c front/redis/pipeline/collect.c
+  front/redis/pipeline/launch.c front/redis/pipeline/order.c
+  front/redis/pipeline/reads.c front/redis/pipeline/rule.c
   front/redis/admin/acl.c front/redis/admin/acl_change.c
   front/redis/admin/acl_rules.c front/redis/admin/auth.c
   front/redis/admin/client_filter.c front/redis/admin/gateway.c

@@ -74,7 +74,7 @@ void conn_pause(struct conn *c)
 
 void conn_resume(struct conn *c)
 {
-    c->paused = false;
+    c->paused = c->gathers = false;
     conn_update_reading(c);
 }
 

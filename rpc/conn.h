@@ -220,6 +220,9 @@ struct blob *conn_memory(const struct conn *c, struct slice bytes);
  * resumed connection delivers from the loop, not from inside the call. */
 void conn_pause(struct conn *c);
 void conn_resume(struct conn *c);
+/* Call before conn_pause: until conn_resume, read on up to 512 KiB, if memory
+ * allows. For an owner that handles many messages at once. */
+void conn_gather(struct conn *c);
 
 /* Close, dropping what waits to be sent. No further callback but on_close,
  * which comes from the loop, with the first `why`. `detail` is copied (at most

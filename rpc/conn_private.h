@@ -105,6 +105,7 @@ struct conn {
     size_t read_now;  /* ... and how much */
     bool flying; /* a write of `flight` is under way */
     bool paused; /* by the owner */
+    bool gathers; /* ... who wants input to be read meanwhile */
     bool gated;  /* by output that waits */
     bool stashed;
     bool delivering; /* inside the loop that calls on_frame */

@@ -52,8 +52,19 @@ static bool is_crowded(const struct conn_set *set)
     return max && set->partial > max / 4 * 3;
 }
 
+void conn_gather(struct conn *c)
+{
+    c->gathers = true;
+}
+
 bool conn_reads_ahead(const struct conn *c)
 {
+    enum { GATHER_BYTES = 512 << 10 };
+    size_t max = c->set->options.partial_max;
+
+    if (c->gathers && c->in.size - c->in_at < GATHER_BYTES && !is_full(c) &&
+        (!max || c->set->partial < max / 8))
+        return true;
     return c->flying && c->events->ahead_max && !is_full(c) &&
            !is_crowded(c->set);
 }

@@ -61,7 +61,10 @@ enum eval_flag {
     /* Level 7. Its sender can fetch a long answer from the coordinator, with
      * DOWNLOAD (proto/op/round.h). */
     EVAL_LONG_REPLY = 1 << 16,
-    EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY,
+    /* Level 7. A MULTI of pipelined commands. It gets little time and ignores
+     * SCRIPT KILL: if it is stopped, its sender runs the steps one by one. */
+    EVAL_BATCH = 1 << 17,
+    EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH,
 };
 
 /* The script store is this key in a keyspace that no map has, and no name. */

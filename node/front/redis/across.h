@@ -7,7 +7,7 @@
  *
  * The coordinator keeps a client's commands in order, and so does each group.
  * Between the two there is no order. So commands of both kinds are never in
- * flight together: may_start() in redis.c, and retry_order.h. When a command
+ * flight together: see pipeline/launch.c, and retry_order.h. When a command
  * changes its route, no other begins until all under way are done. */
 #ifndef NODE_FRONT_REDIS_ACROSS_H
 #define NODE_FRONT_REDIS_ACROSS_H

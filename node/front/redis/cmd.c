@@ -145,8 +145,8 @@ static void settle(struct redis_cmd *cmd)
     redis_admission_leave(cmd);
     if (cmd->is_retrying)
         redis_retry_ends(cmd);
-    if (!cmd->outdated && !(cmd->buckets & (cmd->buckets - 1))) /* reread.h */
-        uncount_read(cmd);
+    if (!cmd->outdated && (!cmd->buckets || redis_has_one_key(cmd)))
+        uncount_read(cmd); /* reread.h */
 }
 
 static void remove_cmd(struct redis_cmd *cmd)
@@ -156,8 +156,10 @@ static void remove_cmd(struct redis_cmd *cmd)
     uncount_read(cmd);
     TAILQ_REMOVE(&c->cmds, cmd, next);
     c->count--;
-    if (!c->count)
+    if (!c->count) {
         c->alone = c->rerouted = false;
+        c->pipeline.script_group = 0;
+    }
     pool_give(c->door, cmd);
 }
 
@@ -181,6 +183,7 @@ static bool still_stalled(const struct redis_client *c)
     switch ((enum redis_stall)c->stalled) {
     case REDIS_STALL_NONE:
     case REDIS_STALL_TURN:
+    case REDIS_STALL_TICK:
         break;
     case REDIS_STALL_EMPTY:
         return c->count > 0;
@@ -420,6 +423,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     }
     map = shard_map(l->shard);
     group = map->owner[slot];
+    if (o->op == OP_EVAL && !cmd->crosses)
+        c->pipeline.script_group = group;
     q.deadline = redis_attempt_ends(
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
@@ -576,6 +581,10 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
     cmd->answer = answer;
     if (cmd->client->tracker)
         redis_tracking_prepare(cmd);
+    if (cmd->replayed) {
+        redis_batch_answer(cmd);
+        return;
+    }
     redis_mark_route(cmd, o);
     cmd->follows = redis_may_follow(cmd);
     if (operation_is_write(o->op))

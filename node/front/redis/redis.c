@@ -35,6 +35,10 @@ enum {
 void redis_stall(struct redis_client *c, enum redis_stall why)
 {
     c->stalled = (uint8_t)why;
+    if ((why == REDIS_STALL_EMPTY || why == REDIS_STALL_BUCKETS) && !c->block) {
+        c->pipeline.waited = true;
+        conn_gather(c->conn); /* for the next batch */
+    }
     conn_pause(c->conn);
 }
 
@@ -160,6 +164,7 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     const struct redis_command *what =
         redis_is_sentinel(c) ? redis_sentinel_command(a) : redis_command_of(a);
     bool fits = what && redis_arity_fits(what, a->n);
+    bool covered = c->pipeline.batch && redis_batch_covers(c);
     const char *refusal = NULL;
     char text[240];
 
@@ -185,14 +190,15 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     if (has_too_many_words(what, a->n))
         return answer(c, NULL, a, "ERR too many arguments: a command that "
                                   "names no keys takes at most 4095");
-    if (fits && !(c->pass.who && c->pass.who->rights & RIGHT_ADMIN))
+    if (fits && !covered && !(c->pass.who && c->pass.who->rights & RIGHT_ADMIN))
         refusal = redis_refusal(c, what, a, text, sizeof text);
     if (fits && !refusal && c->subscriber.all && c->protocol == 2 &&
         !redis_multi_is_replying(c))
         refusal = redis_listener_refusal(what, text, sizeof text);
     if (refusal)
         return answer(c, NULL, a, refusal);
-    if (fits && what->flags & REDIS_SCRIPT && !redis_eval_first(c, what, a))
+    if (fits && what->flags & REDIS_SCRIPT && !covered &&
+        !redis_eval_first(c, what, a))
         return false;
     if (fits && is_queued(c, what))
         return answer(c, what, a, NULL);
@@ -200,7 +206,10 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }
-    if (fits && what->flags & REDIS_PUBSUB && !redis_pubsub_first(c, what, a))
+    if (fits && !redis_batch_first(c, what, a))
+        return false;
+    if (fits && what->flags & REDIS_PUBSUB && !c->pipeline.batch &&
+        !redis_pubsub_first(c, what, a))
         return false;
     if (fits && what->now && !redis_login_first(c, what, a))
         return false;
@@ -209,7 +218,9 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
         return false;
     if (!fits || what->now)
         return answer(c, what, a, NULL);
-    return redis_launch(c, what, a, redis_plan_of(c, what, a));
+    return redis_launch(c, what, a,
+                        covered ? (struct redis_plan){0}
+                                : redis_plan_of(c, what, a));
 }
 
 static const char *stranger_fault(const struct redis_client *c,
@@ -264,8 +275,12 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
     }
     a.n = c->parser.n_args;
     c->ends = c->taken + size;
-    if (a.n && !redis_run(c, &a))
+    c->pipeline.input = bytes;
+    if ((c->pipeline.batch && !redis_batch_before(c)) ||
+        (a.n && !redis_run(c, &a)))
         return 0;
+    if (c->pipeline.batch)
+        redis_batch_after(c);
     if (c->skips && a.n)
         c->skips--;
     if (c->tracker && a.n)
@@ -323,6 +338,9 @@ const char *redis_overfull_error(const struct redis_client *c, bool one)
 {
     _Static_assert(REDIS_AHEAD_MAX == 128 << 20, "the error names it");
 
+    if (c->pipeline.batch)
+        return "UNKNOWN too much was sent while no reply was read: the next "
+               "commands may have been executed";
     if (redis_multi_is_replying(c)) /* behind its commit */
         return "UNKNOWN too much was sent while no reply was read: the "
                "transaction may have been executed";
@@ -348,6 +366,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
         log_info("redis_client_refused", "detail=\"%s\"", detail);
     redis_forget_held(c);
     redis_cmds_drop(c);
+    redis_pipeline_release(c);
     redis_multi_free(c);
     redis_pubsub_forget(c);
     redis_tracking_off(c);
@@ -392,6 +411,8 @@ struct redis_client *redis_accept(struct redis *d, struct stream *stream,
     c->id = redis_client_next_id(d);
     c->port = port;
     c->over_http = false;
+    c->pipeline.ordered =
+        port == REDIS_PORT_ORDINARY && d->l->node->o.redis_ordered;
     c->protocol = 2;
     c->database = 0;
     c->since_ms = node_now().ms;
@@ -472,6 +493,7 @@ static void tick(struct loop *l)
     redis_acl_tick(l);
     redis_admission_tick(d);
     redis_block_tick(d);
+    redis_order_tick(d);
     redis_notify_tick(d);
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
@@ -491,7 +513,8 @@ static bool owes(const struct loop *l)
     const struct redis *d = redis_of(l);
 
     for (uint32_t i = 0; i < d->n_clients; i++)
-        if (d->clients[i]->conn && d->clients[i]->count &&
+        if (d->clients[i]->conn &&
+            (d->clients[i]->count || d->clients[i]->pipeline.batch) &&
             !conn_closing(d->clients[i]->conn))
             return true;
     return redis_lingers(d);

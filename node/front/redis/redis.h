@@ -8,8 +8,8 @@
  *
  * ORDER. The shard keeps a connection's writes in order, and a read behind the
  * writes before it. What is left to the door:
- *   - a write waits while a read of one of its keys is under way (a key is
- *     known by one of 64 buckets), or the read could see it;
+ *   - a write waits while a read of one of its keys is under way (several
+ *     keys are known by 64 buckets), or the read could see it;
  *   - a GET right behind a plain SET of its key need not read: string.c;
  *   - a command over the whole keyspace waits for all before it, and all behind
  *     wait for it; so does one of more keys than are asked for at once;
@@ -22,6 +22,8 @@
  *   - commands for the coordinator and others wait for each other: across.h;
  *   - a read that is sent again takes later ones along: reread.h.
  * A command that has to wait stays unparsed in the connection's input.
+ * Commands that would often wait go as a batch, and an ordered connection keeps
+ * the order of all keys: pipeline/pipeline.h.
  *
  * BOUNDS per client: CMDS_MAX commands and KEEP_BYTES of their arguments under
  * way; above, nothing is read from it, unless it does not take its replies:
@@ -46,6 +48,7 @@
 #include "node/front/redis/commands/command.h"
 #include "node/front/redis/database.h"
 #include "node/front/redis/keys.h"
+#include "node/front/redis/pipeline/pipeline.h"
 #include "node/front/redis/pubsub/channels.h"
 #include "node/front/redis/pubsub/deliveries.h"
 #include "node/front/redis/retry_order.h"
@@ -59,7 +62,6 @@
 #include "rpc/text/resp.h"
 
 struct acl_job;
-struct redis_batch;
 struct redis_block;
 struct redis_multi;
 
@@ -88,6 +90,7 @@ enum redis_stall {
     REDIS_STALL_EMPTY,   /* none under way */
     REDIS_STALL_BUCKETS, /* no reads under way in some buckets */
     REDIS_STALL_TURN,    /* others have had theirs: redis_yield() */
+    REDIS_STALL_TICK,    /* the next tick: pipeline/order.c */
 };
 
 enum {
@@ -154,11 +157,13 @@ struct redis_client {
     TAILQ_ENTRY(redis_client) in_holding; /* while `held` is not empty */
     struct room_taking taking;
     struct admission_client admission;
+    struct redis_pipeline pipeline;
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
     bool rerouted;          /* one has changed its route: across.h */
     struct redis_multi *multi; /* NULL: it has not used one; multi.h */
     struct redis_block *block; /* its command may block: block.h; or NULL */
+    bool polls;             /* its last blocking command has timed out */
     struct tracker *tracker; /* NULL: it does not track; tracking.h */
     struct subscriber subscriber; /* pubsub_private.h, as are these two: */
     struct buf pushes;      /* that wait for the end of an EXEC */
@@ -236,6 +241,7 @@ struct redis_cmd {
     bool done, is_retrying, issuing, is_read;
     bool holds;                         /* counted in client->reading */
     bool crosses;                       /* across.h */
+    bool is_batch, replayed;            /* pipeline/pipeline.h */
     bool outdated;                      /* reread.h */
     bool tells;                         /* counted in client->telling */
     bool follows;                       /* the SET before it: string.c */
@@ -370,6 +376,7 @@ struct redis {
     struct sentinel *sentinel; /* NULL: there is no Sentinel port */
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     bool yielded;           /* some client waits for the turn */
+    bool awaits_tick;       /* ... or for the tick */
     unsigned hurry;         /* turns that are wanted at once */
     uint64_t round;         /* of asking again */
     size_t looked;          /* at so many keys in this round */

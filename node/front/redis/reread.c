@@ -3,15 +3,10 @@
 
 #include "node/front/redis/retry_private.h"
 
-static bool has_one_key(const struct redis_cmd *cmd)
-{
-    return !cmd->part_of && cmd->what->last == 1;
-}
-
 static bool may_share_key(const struct redis_cmd *a, const struct redis_cmd *b)
 {
     return a->buckets & b->buckets && a->database == b->database &&
-           (!has_one_key(a) || !has_one_key(b) ||
+           (!redis_has_one_key(a) || !redis_has_one_key(b) ||
             slice_equal(a->op.key, b->op.key));
 }
 

@@ -462,6 +462,9 @@ static bool may_retry(struct redis_cmd *cmd, uint32_t part)
 {
     uint64_t limit = cmd->lost ? redis_patience(cmd->crosses).ms : RETRY_MS;
 
+    /* Its commands may need neither the coordinator nor the failing group. */
+    if (cmd->is_batch && (cmd->crosses || cmd->part_of) && !is_lost(cmd, part))
+        return false;
     /* What was not executed can be asked of others than a node that stops. */
     if (!cmd->lost && (cmd->hurried || redis_refuses(cmd->client->door)))
         limit = 0;

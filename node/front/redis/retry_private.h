@@ -66,6 +66,10 @@ void redis_gave_up(struct redis_cmd *cmd, uint32_t part,
 /* Must this write of a command wait until something of its keys is settled? It
  * is being asked for then. */
 bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o);
+/* The same without a command. Sets `*outrun` if that group has answered a later
+ * write. */
+bool redis_settle(struct redis_client *c, unsigned database,
+                  const struct operation *o, bool *outrun);
 void redis_void_answered(struct redis *d, uint64_t at,
                          const struct operation_reply *r);
 

@@ -96,6 +96,8 @@ void redis_gave_up(struct redis_cmd *cmd, uint32_t part,
     redis_part_operation(cmd, part, &o); /* says which database, too */
     given_up_add_operation(make_given_ups(d, cmd->database), w->by, &w->id, &o,
                            node_now());
+    if (cmd->client->pipeline.ordered)
+        redis_order_gave_up(cmd, &o);
 }
 
 /* The void's number says whose it is: places are few, and taken again. */
@@ -135,10 +137,9 @@ static bool ask(struct redis_client *c, unsigned database,
     return d->voids[at].of || all->count < left;
 }
 
-bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o)
+bool redis_settle(struct redis_client *c, unsigned database,
+                  const struct operation *o, bool *outrun)
 {
-    struct redis_client *c = cmd->client;
-    unsigned database = cmd->database;
     struct redis *d = c->door;
     struct given_ups *all = make_given_ups(d, database);
 
@@ -148,11 +149,21 @@ bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o)
         if (!e)
             return false;
         if (identity_is_outrun(e->by, e->newest))
-            cmd->hurried = false; /* it does not wait for a silent group */
+            *outrun = true;
         if (!more)
             return true;
         more = ask(c, database, all, e);
     }
+}
+
+bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o)
+{
+    bool outrun = false;
+    bool waits = redis_settle(cmd->client, cmd->database, o, &outrun);
+
+    if (outrun)
+        cmd->hurried = false; /* it does not wait for a silent group */
+    return waits;
 }
 
 void redis_void_answered(struct redis *d, uint64_t at,

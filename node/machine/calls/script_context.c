@@ -37,6 +37,11 @@ bool script_context_goes_on(struct script_context *c)
 {
     const struct script_context_tools *t = c->tools;
 
+    if (c->slow && c->eval && c->eval->flags & EVAL_BATCH) {
+        if (t->spent_ms(t->arg) - c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS)
+            exceed(c, script_context_too_slow);
+        return c->stop == STATUS_OK;
+    }
     if (t->spent_ms(t->arg) - c->begun_ms >=
         (c->limit_ms ? c->limit_ms
          : c->slow   ? SCRIPT_CONTEXT_SLOW_MS

@@ -21,6 +21,7 @@ enum status redis_gateway_connect(struct loop *l, const struct pass *login,
     c = redis_accept(redis_of(l), ends[0], REDIS_PORT_ORDINARY);
     c->database = database;
     c->over_http = true;
+    c->pipeline.ordered = true;
     c->gateway = o;
     pass_inherit(&c->pass, login);
     *out = ends[1];

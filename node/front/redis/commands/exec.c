@@ -254,7 +254,9 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
     if (m->spoiled)
         return abort_exec(c, a, "EXECABORT Transaction discarded because of "
                                 "previous errors.");
-    refusal = m->n_guests ? guest_refusal(c, text, sizeof text) : NULL;
+    refusal = m->n_guests && !redis_batch_covers(c)
+                  ? guest_refusal(c, text, sizeof text)
+                  : NULL;
     if (refusal || m->watches.broken)
         return abort_exec(c, a, refusal);
     if (m->watches.n && !m->writes)

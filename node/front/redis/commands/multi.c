@@ -41,7 +41,8 @@ bool redis_multi_count(struct redis_client *c)
     c->door->queued -= m->counted;
     m->counted = bytes_of(m);
     c->door->queued += m->counted;
-    return c->door->queued <= budget(BUDGET_REDIS_MULTI);
+    return c->door->queued <= budget(BUDGET_REDIS_MULTI) ||
+           redis_batch_covers(c);
 }
 
 unsigned redis_multi_items_max(const struct redis_client *c)

@@ -66,6 +66,15 @@ static bool is_by_sha(const struct redis_command *what)
     return !strncmp(what->name, "evalsha", strlen("evalsha"));
 }
 
+bool redis_eval_has_source(struct redis *d, const struct redis_command *what,
+                           const struct redis_args *a)
+{
+    char sha[EVAL_SHA_BYTES];
+
+    return !is_by_sha(what) || (sha_typed(redis_arg(a, 1), sha) &&
+                                sources_find(sources_of(d), sha, NULL));
+}
+
 /* The client is told nothing of it. */
 static bool fetched(struct redis_cmd *cmd, const struct operation_reply *r,
                     struct buf *out)
@@ -145,8 +154,8 @@ static const char *operation_of(struct redis *d,
 }
 
 /* The source was kept when the command began, for an EVALSHA behind it. */
-static bool answer_script(struct redis_cmd *cmd,
-                          const struct operation_reply *r, struct buf *out)
+bool redis_answer_script(struct redis_cmd *cmd, const struct operation_reply *r,
+                         struct buf *out)
 {
     static const char no_script[] = "ERR Error compiling";
     struct answer_item item = item_of(r);
@@ -171,7 +180,7 @@ void redis_eval(struct redis_cmd *cmd, const struct redis_args *a)
     struct buf *out;
 
     if (!error && !(cmd->op.argument & EVAL_UNKNOWN)) {
-        go(cmd, answer_script);
+        go(cmd, redis_answer_script);
         return;
     }
     redis_call_made(d);
@@ -195,7 +204,8 @@ bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
         error = redis_call_too_large(o);
     if (error)
         redis_error(out, error);
-    else if (o->argument & EVAL_UNKNOWN && c->script.found != STATUS_OK)
+    else if (o->argument & EVAL_UNKNOWN && c->script.found != STATUS_OK &&
+             !redis_batch_covers(c))
         redis_status_error(out, c->script.found);
     else
         return true;
@@ -312,7 +322,7 @@ static void load(struct redis_cmd *cmd, const struct redis_args *a)
     char sha[EVAL_SHA_BYTES];
 
     sources_add(sources_of(cmd->client->door), source, sha);
-    go_to_shelf(cmd, EVAL_LOAD, &source, 1, answer_script);
+    go_to_shelf(cmd, EVAL_LOAD, &source, 1, redis_answer_script);
 }
 
 void redis_script_queued(struct redis *d, const struct redis_command *what,

@@ -24,6 +24,10 @@ const struct redis_command *redis_script_row(const struct redis_command *what,
  * stalled until its source has been looked for, and the command comes again. */
 bool redis_eval_first(struct redis_client *c, const struct redis_command *what,
                       const struct redis_args *a);
+/* Can it be sent without looking for its source? */
+bool redis_eval_has_source(struct redis *d, const struct redis_command *what,
+                           const struct redis_args *a);
+redis_answer redis_answer_script;
 /* Must it be the only command of its client? */
 bool redis_eval_is_alone(const struct redis_client *c,
                          const struct redis_args *a);

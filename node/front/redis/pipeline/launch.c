@@ -7,6 +7,7 @@
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/redis.h"
+#include "node/front/redis/reread.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/call/call_names.h"
 #include "proto/slot.h"
@@ -73,9 +74,39 @@ struct redis_plan redis_plan_of(const struct redis_client *c,
                                .crosses = redis_crosses(c, what, a)};
 }
 
+/* Could a read in the write's bucket, which has some, be of the write's key? */
+static bool is_being_read(const struct redis_client *c,
+                          const struct redis_command *what,
+                          const struct redis_args *a, unsigned bucket)
+{
+    unsigned left = c->reading[bucket];
+    const struct redis_cmd *cmd;
+
+    if (what->last != 1 || redis_keys_move(what))
+        return true;
+    TAILQ_FOREACH(cmd, &c->cmds, next) {
+        if (!cmd->holds || !(cmd->buckets >> bucket & 1))
+            continue;
+        if (!redis_has_one_key(cmd) ||
+            slice_equal(cmd->op.key, redis_arg(a, 1)))
+            return true;
+        if (!--left)
+            break;
+    }
+    return false;
+}
+
+/* Messages have waited already, except for each other: pubsub.c. */
+static bool waits_for_order(const struct redis_client *c,
+                            const struct redis_command *what)
+{
+    return c->pipeline.ordered && !c->pipeline.batch &&
+           !(what->flags & REDIS_PUBSUB);
+}
+
 /* May a command that asks the shard begin? */
 static bool may_start(struct redis_client *c, const struct redis_command *what,
-                      struct redis_plan plan)
+                      const struct redis_args *a, struct redis_plan plan)
 {
     if (c->alone || c->retrying || c->count >= REDIS_CMDS_MAX ||
         c->kept >= REDIS_KEEP_BYTES) {
@@ -86,7 +117,7 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
         redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
-    if (c->count && (plan.alone || c->rerouted ||
+    if (c->count && (plan.alone || c->rerouted || waits_for_order(c, what) ||
                      plan.crosses != TAILQ_FIRST(&c->cmds)->crosses)) {
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
@@ -94,7 +125,8 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
     if (!(what->flags & REDIS_WRITE) || !c->reads)
         return true;
     for (uint64_t left = plan.buckets; left; left &= left - 1)
-        if (c->reading[__builtin_ctzll(left)]) {
+        if (c->reading[__builtin_ctzll(left)] &&
+            is_being_read(c, what, a, (unsigned)__builtin_ctzll(left))) {
             c->stalled_for = plan.buckets;
             redis_stall(c, REDIS_STALL_BUCKETS);
             return false;
@@ -142,16 +174,48 @@ static bool runs_as_call(const struct redis_command *what,
             (what->last > 0 || a->n == 2) && !(what->flags & REDIS_BLOCKING));
 }
 
+/* It has been executed, so it can wait but not be refused. */
+static bool replay(struct redis_client *c, const struct redis_command *what,
+                   const struct redis_args *a)
+{
+    struct redis_cmd *cmd;
+
+    if (!may_start(c, what, a, (struct redis_plan){0}))
+        return false;
+    cmd = redis_cmd_new(c, what);
+    if (!cmd) {
+        redis_stall(c, REDIS_STALL_TICK);
+        c->door->awaits_tick = true;
+        return false;
+    }
+    cmd->muted = redis_is_muted(c);
+    redis_stats_start(cmd, a);
+    redis_batch_replay(cmd, a);
+    if (c->tracker)
+        redis_tracking_launched(c, what, a);
+    return true;
+}
+
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
                   const struct redis_args *a, struct redis_plan plan)
 {
     struct redis_cmd *cmd;
 
+    if (c->pipeline.batch && redis_batch_covers(c))
+        return replay(c, what, a);
     if (redis_refuses(c->door))
         return redis_say_error(c, "CLUSTERDOWN this node is stopping: not "
                                   "executed");
-    if (!may_start(c, what, plan))
+    if (!may_start(c, what, a, plan))
         return false;
+    if (c->pipeline.unsettled.size &&
+        what->flags & (REDIS_READONLY | REDIS_WRITE | REDIS_PUBSUB)) {
+        enum redis_order order = redis_order_settle(c);
+        if (order != REDIS_ORDER_GO)
+            return order == REDIS_ORDER_REFUSE &&
+                   redis_say_error(c, "CLUSTERDOWN not executed: the outcome "
+                                      "of an earlier write is still unknown");
+    }
     if (c->door->stopping.ms && plan.alone && what->flags & REDIS_BLOCKING) {
         redis_farewell(c, NULL); /* stopping.c */
         return true;

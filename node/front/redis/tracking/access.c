@@ -7,6 +7,7 @@
 
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/multi.h"
+#include "node/front/redis/pipeline/batch.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/eval.h"
 
@@ -21,6 +22,21 @@ static void note_read(struct tracker *t, unsigned database, struct slice key)
     if (key.size && key.size <= KEY_BYTES_MAX)
         key_table_add(&t->client->door->tracking->table, &t->reader, database,
                       key);
+}
+
+/* The key was read earlier, when the loop had processed `since` changes. */
+static void note_late_read(struct tracker *t, unsigned database,
+                           struct slice key, uint64_t since)
+{
+    const struct tracking *all = t->client->door->tracking;
+    const struct invalidation x = {INVALIDATE_UNTRACKED, database, key, 0};
+
+    if ((t->client->pipeline.batch && t->flushed > since) ||
+        all->changed[key_table_hash(&all->table, database, key) %
+                     TRACKING_BUCKETS] > since)
+        tracker_invalidate(t, &x);
+    else
+        note_read(t, database, key);
 }
 
 static bool note_write(void *tracker, struct slice key)
@@ -51,9 +67,13 @@ static bool visit_key(void *arg, uint32_t place, unsigned use)
 {
     const struct visit *v = arg;
     struct slice key = v->a ? redis_arg(v->a, place) : v->words[place];
+    const struct redis_client *c = v->tracker->client;
+    const struct redis_batch *b = c->pipeline.batch;
 
-    if (v->reads && tracks_reads(v->tracker))
-        note_read(v->tracker, v->tracker->client->database, key);
+    if (v->reads && tracks_reads(v->tracker) && b)
+        note_late_read(v->tracker, c->database, key, b->changes);
+    else if (v->reads && tracks_reads(v->tracker))
+        note_read(v->tracker, c->database, key);
     else if (!v->reads && use & USE_WRITE)
         note_write(v->tracker, key);
     return true;
@@ -114,37 +134,48 @@ void redis_tracking_launched(struct redis_client *c,
 void redis_tracking_prepare(struct redis_cmd *cmd)
 {
     if (cmd->op.op != OP_EVAL || eval_is_of_shelf(&cmd->op) ||
-        !tracks_reads(cmd->client->tracker))
+        !(cmd->is_batch || tracks_reads(cmd->client->tracker)))
         return;
+    if (cmd->replayed)
+        cmd->client->pipeline.batch->tracks_script = true;
     cmd->op.argument |= EVAL_TRACKED;
     cmd->number = cmd->client->door->tracking->changes;
 }
 
-static void note_script_reads(struct redis_cmd *cmd, struct reader rest)
+static void note_script_reads(struct tracker *t, unsigned database,
+                              struct reader rest, uint64_t since)
 {
-    struct tracker *t = cmd->client->tracker;
-    const struct tracking *all = cmd->client->door->tracking;
-    struct invalidation x = {INVALIDATE_UNTRACKED, cmd->database, {0}, 0};
     struct answer_item keys;
 
     if (answer_read(&rest, &keys) != STATUS_OK || keys.kind != ANSWER_BYTES) {
         tracker_invalidate(t, &(struct invalidation){.cause = INVALIDATE_ALL});
         return;
     }
-    for (rest = reader_of(keys.bytes); reader_left(&rest) && !rest.failed;) {
-        x.key = eval_word(&rest);
-        if (all->changed[key_table_hash(&all->table, x.database, x.key) %
-                         TRACKING_BUCKETS] > cmd->number)
-            tracker_invalidate(t, &x);
-        else
-            note_read(t, x.database, x.key);
-    }
+    for (rest = reader_of(keys.bytes); reader_left(&rest) && !rest.failed;)
+        note_late_read(t, database, eval_word(&rest), since);
+}
+
+void redis_tracking_batch_reads(struct redis_client *c, struct slice reads)
+{
+    note_script_reads(c->tracker, c->database, reader_of(reads),
+                      c->pipeline.batch->changes);
+    tracker_send(c->tracker);
+}
+
+uint64_t redis_tracking_changes(const struct redis *d)
+{
+    return d->tracking->changes;
+}
+
+bool redis_tracking_is_noloop(const struct redis_client *c)
+{
+    return c->tracker->options & TRACKER_NOLOOP;
 }
 
 /* Leave only the script's own answer in `r`. */
 static void unwrap(struct redis_cmd *cmd, struct operation_reply *r)
 {
-    const struct tracker *t = cmd->client->tracker;
+    struct tracker *t = cmd->client->tracker;
     struct reader rest = reader_of(r->value);
     struct answer_item pair;
     const uint8_t *answer;
@@ -156,7 +187,7 @@ static void unwrap(struct redis_cmd *cmd, struct operation_reply *r)
         return;
     r->value = slice_of(answer, (size_t)(rest.at - answer));
     if (t && t->options & TRACKER_ON && !(t->options & TRACKER_BCAST))
-        note_script_reads(cmd, rest);
+        note_script_reads(t, cmd->database, rest, cmd->number);
 }
 
 /* ---- the client's own changes ---- */
@@ -197,7 +228,8 @@ void redis_tracking_result(struct redis_cmd *cmd, struct operation_reply *r)
 
     if (r->status != STATUS_OK)
         return;
-    if (cmd->op.op == OP_EVAL && cmd->op.argument & EVAL_TRACKED)
+    if (cmd->op.op == OP_EVAL && cmd->op.argument & EVAL_TRACKED &&
+        !cmd->is_batch)
         unwrap(cmd, r);
     if (w.tracker && r->version && leaves_out(w.tracker, cmd))
         operation_keys(&cmd->op, note_own, &w);

@@ -267,6 +267,7 @@ static void deliver(struct tracker *t, const struct invalidation *x)
     struct key_interest *interest = NULL;
 
     if (x->cause == INVALIDATE_ALL) {
+        t->flushed = ++tracking_of(t)->changes;
         send_batch(t);
         send_keys(t, slice_of("", 0), 0);
         if (!may_overtake(t, x))

@@ -33,6 +33,12 @@ void redis_tracking_prepare(struct redis_cmd *cmd);
 /* cmd->op has its final reply. Removes from `r` what redis_tracking_prepare()
  * has asked for, even if the client no longer tracks. */
 void redis_tracking_result(struct redis_cmd *cmd, struct operation_reply *r);
+/* (T) Its batch has been replayed; `reads` is the list of EVAL_TRACKED. */
+void redis_tracking_batch_reads(struct redis_client *c, struct slice reads);
+/* (T) The number of changes that the loop has processed. */
+uint64_t redis_tracking_changes(const struct redis *d);
+/* (T) Has it asked not to hear of its own writes? */
+bool redis_tracking_is_noloop(const struct redis_client *c);
 
 /* ---- invalidate.c ---- */
 

@@ -13,6 +13,7 @@
  *      add their keys when they start, and changes are processed only in the
  *      loop's turn. A script's keys are known only from its reply, so they are
  *      checked against the changes that were processed in the meantime.
+ *      So are the keys of a batch, which are added when it is replayed.
  *   3. An invalidation follows the replies to all commands that have started.
  *      Where the connection's queue does not ensure that, it is DEFERRED until
  *      those replies are written, and the key stays in the table. */
@@ -68,6 +69,7 @@ struct tracker {
     bool pending;                     /* one of the two buffers is in use */
     LIST_ENTRY(tracker) in_pending;
 
+    uint64_t flushed; /* `changes` when all its keys were last invalidated */
     uint64_t (*own)[TRACKER_OWN_ROW]; /* hashes of its latest changes */
 };
 

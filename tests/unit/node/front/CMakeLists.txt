@@ -26,6 +26,7 @@ coat_unit_tests(
   redis/answer redis/dedup redis/keys redis/retry redis/retry_order redis/void
   redis/admin/acl_rules
   redis/commands/block_args redis/commands/cursor
+  redis/pipeline/rule
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
   redis/pubsub/notify_positions redis/pubsub/slow_peers
   redis/sentinel/names redis/sentinel/report redis/sentinel/view
@@ -73,7 +74,7 @@ foreach(t backpressure pubsub_deliveries database admin_cluster across reread
         commands_admission commands_several tracking_tracking)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
-          shard_map authorize_own links_mail progress_reported)
+          shard_map authorize_own links_mail progress_reported conn_gather)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
   endforeach()
 endforeach()

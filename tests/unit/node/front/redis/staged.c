@@ -26,6 +26,7 @@ void close_conn(struct conn *c, enum status why, const char *detail)
     IN_PLACE_OF(conn_close);
 void peer_of(const struct conn *c, char *text) IN_PLACE_OF(conn_peer);
 void pause_conn(struct conn *c) IN_PLACE_OF(conn_pause);
+void gather_conn(struct conn *c) IN_PLACE_OF(conn_gather);
 void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
 instant progress_staged(const void *shard, struct slice keyspace)
     IN_PLACE_OF(progress_reported);
@@ -73,6 +74,10 @@ void close_conn(struct conn *c, enum status why UNUSED,
 void peer_of(const struct conn *c UNUSED, char *text)
 {
     text[0] = 0;
+}
+
+void gather_conn(struct conn *c UNUSED)
+{
 }
 
 void pause_conn(struct conn *c)

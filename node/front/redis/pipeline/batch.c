@@ -1,0 +1,378 @@
+/* batch.c - sends a batch, and replays its commands. See pipeline.h. */
+#include "node/front/redis/pipeline/batch.h"
+
+#include <stdlib.h>
+
+#include "node/core/budget.h"
+#include "node/front/redis/backpressure.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/commands/script.h"
+#include "node/front/redis/sentinel/sentinel.h"
+#include "node/front/redis/tracking/tracking.h"
+#include "proto/call/eval.h"
+
+enum {
+    COMMANDS_MIN = 8,
+    SHRINK = 4,       /* after a batch that was too large; it grows by 2 */
+    PAUSE_FACTOR = 8, /* times the duration of a refused batch */
+    PAUSE_MIN_MS = 50,
+    PAUSE_MAX_MS = 10000,
+};
+
+static void batch_free(struct redis_client *c)
+{
+    struct redis_batch *b = c->pipeline.batch;
+
+    if (!b)
+        return;
+    c->door->kept -= b->calls.size;
+    if (b->phase == BATCH_REPLAYING)
+        c->door->early -= b->answers.size;
+    buf_release(&b->members);
+    buf_release(&b->key);
+    buf_release(&b->calls);
+    buf_release(&b->answers);
+    free(b);
+    c->pipeline.batch = NULL;
+}
+
+void redis_pipeline_release(struct redis_client *c)
+{
+    batch_free(c);
+    buf_release(&c->pipeline.unsettled);
+    c->pipeline = (struct redis_pipeline){0};
+}
+
+/* ---- sending ---- */
+
+static enum status keep_answers(struct redis_batch *b, struct slice value,
+                                bool tracked)
+{
+    struct reader r = reader_of(value);
+    struct answer_item all;
+
+    if (answer_read(&r, &all) != STATUS_OK)
+        return STATUS_INTERNAL;
+    if (all.kind == ANSWER_ERROR) /* stopped at a limit; nothing was written */
+        return STATUS_TOO_LARGE;
+    if ((tracked && answer_read(&r, &all) != STATUS_OK) ||
+        all.kind != ANSWER_ARRAY || all.n != b->n_calls)
+        return STATUS_INTERNAL;
+    buf_append(&b->answers, r.at, reader_left(&r));
+    for (uint32_t i = 0; tracked && i < all.n; i++)
+        if (answer_skip(&r) != STATUS_OK)
+            return STATUS_INTERNAL;
+    b->reads_at = b->answers.size - reader_left(&r);
+    return STATUS_OK;
+}
+
+static bool on_reply(struct redis_cmd *cmd, const struct operation_reply *r,
+                     struct buf *out UNUSED)
+{
+    struct redis_batch *b = cmd->client->pipeline.batch;
+
+    b->status = r->status;
+    if (r->status != STATUS_OK)
+        return true;
+    b->status = keep_answers(b, r->value, cmd->op.argument & EVAL_TRACKED);
+    b->published = b->survey.publishes && r->argument & EXEC_PUBLISHED;
+    return true;
+}
+
+static void send_transaction(struct redis_cmd *cmd, const struct redis_batch *b)
+{
+    const struct exec e = {.n_calls = b->n_calls,
+                           .calls = buf_slice(&b->calls)};
+    struct buf value = {0};
+
+    if (b->scripts) {
+        eval_encode_multi(&e, &value);
+        cmd->op = eval_of_multi(buf_slice(&b->key), buf_slice(&value));
+        cmd->op.argument |= EVAL_BATCH;
+    } else {
+        exec_encode(&e, &value);
+        cmd->op = (struct operation){.op = OP_EXEC, .key = buf_slice(&b->key),
+                                     .value = buf_slice(&value)};
+    }
+    cmd->crosses = b->survey.crosses;
+    redis_go(cmd, on_reply);
+    buf_release(&value);
+}
+
+static void send_batch(struct redis_client *c)
+{
+    static const struct redis_command
+        writing = {.name = "exec", .flags = REDIS_WRITE},
+        reading = {.name = "exec", .flags = REDIS_READONLY};
+    struct redis_batch *b = c->pipeline.batch;
+    struct redis_cmd *cmd = redis_cmd_new(c, b->writes ? &writing : &reading);
+
+    b->status = STATUS_BUSY; /* a refusal need not reach on_reply() */
+    if (!cmd)
+        return;
+    cmd->muted = cmd->is_batch = true;
+    if (!b->writes)
+        redis_count_read(cmd);
+    if (b->survey.lock_free)
+        batch_read(cmd);
+    else
+        send_transaction(cmd, b);
+}
+
+static bool may_batch(const struct redis_client *c)
+{
+    const struct redis *d = c->door;
+
+    if (c->over_http && (c->gateway.transaction || c->gateway.repeated ||
+                         c->gateway.session.sequence))
+        return false;
+    if (c->multi && (c->multi->watches.n || c->multi->watches.broken))
+        return false;
+    /* NOLOOP cannot recognise a write that the coordinator has made. */
+    if (c->tracker && !c->pipeline.ordered && redis_tracking_is_noloop(c))
+        return false;
+    return redis_has_rounds(d->l) && c->pass.who && !c->pass.stranger &&
+           !redis_is_sentinel(c) && !(c->subscriber.all && c->protocol == 2) &&
+           !c->pipeline.unsettled.size && !redis_refuses(d) &&
+           c->usual <= REDIS_LARGE_BYTES &&
+           d->kept <= budget(BUDGET_REDIS_ARGUMENTS) / 2;
+}
+
+/* False: the client is stalled. */
+static bool try_batch(struct redis_client *c)
+{
+    struct redis_pipeline *p = &c->pipeline;
+    struct batch_survey survey = batch_look_ahead(c);
+    struct redis_batch *b;
+
+    if (survey.wanted && survey.crosses &&
+        !instant_reached(node_now(), p->single_before)) {
+        p->single_until = c->taken + survey.bytes / COMMANDS_MIN;
+        return true;
+    }
+    if (!survey.wanted) {
+        p->single_until = c->taken + survey.bytes;
+        p->commands_max = 0;
+        return true;
+    }
+    if (c->count) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    b = xmalloc(sizeof *b);
+    *b = (struct redis_batch){.survey = survey, .sent = node_now(),
+                              .sent_us = node_last_us()};
+    batch_collect(c, b);
+    p->batch = b;
+    c->door->kept += b->calls.size;
+    if (b->members.size < 2 * sizeof(struct batch_member)) {
+        batch_free(c);
+        return true;
+    }
+    if (c->tracker)
+        b->changes = redis_tracking_changes(c->door);
+    send_batch(c);
+    if (c->count) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+    } else { /* it has ended at once */
+        redis_yield(c);
+        redis_hurry(c->door);
+    }
+    return false;
+}
+
+/* The shard would hold it back (core/order/wait_script.h). If it waits here
+ * instead, it can share a batch with the commands that follow. */
+static bool waits_for_script(const struct redis_client *c,
+                             const struct redis_command *what,
+                             const struct redis_args *a)
+{
+    struct redis_spread s = {.group = c->pipeline.script_group};
+
+    if (!(what->flags & REDIS_SCRIPT))
+        return true;
+    redis_spread_add_all(c, &s, what, a);
+    return s.several;
+}
+
+bool redis_batch_first(struct redis_client *c, const struct redis_command *what,
+                       const struct redis_args *a)
+{
+    struct redis_pipeline *p = &c->pipeline;
+    bool costly = what->flags & REDIS_SCRIPT || what->now == redis_multi;
+
+    if (!(costly || (what->call && (p->ordered || p->waited ||
+                                    p->script_group))) ||
+        p->batch || redis_multi_is_replying(c))
+        return true;
+    if (c->count && (p->ordered || (p->script_group && may_batch(c) &&
+                                    waits_for_script(c, what, a)))) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    if (c->taken < p->single_until)
+        return true;
+    p->waited = false;
+    return p->input.size <= c->ends - c->taken || !may_batch(c) || try_batch(c);
+}
+
+/* ---- when its request has ended ---- */
+
+static uint32_t bounded(uint64_t commands)
+{
+    commands = MAX_OF(commands, (uint64_t)COMMANDS_MIN);
+    return (uint32_t)MIN_OF(commands, (uint64_t)BATCH_COMMANDS_MAX);
+}
+
+/* It was not executed. Its commands go in smaller batches, or by themselves, so
+ * that each meets only its own limits and needs only its own group. */
+static void fall_back(struct redis_client *c, const struct redis_batch *b)
+{
+    struct redis_pipeline *p = &c->pipeline;
+    instant now = node_now();
+    uint64_t pause_ms =
+        PAUSE_MIN_MS + PAUSE_FACTOR * instant_since(now, b->sent).ms;
+
+    if (b->status == STATUS_TOO_LARGE) {
+        p->commands_max = bounded(b->commands / SHRINK);
+        if (b->commands <= COMMANDS_MIN)
+            p->single_until = b->ends;
+    } else if (b->survey.crosses && redis_was_not_executed(b->status)) {
+        p->single_until = c->ends;
+        p->single_before =
+            instant_add(now, MS(MIN_OF(pause_ms, (uint64_t)PAUSE_MAX_MS)));
+    } else {
+        p->single_until = b->ends;
+    }
+    batch_free(c);
+}
+
+static void begin_replay(struct redis_client *c, struct redis_batch *b)
+{
+    struct redis_pipeline *p = &c->pipeline;
+    uint64_t fit = (uint64_t)b->commands * BATCH_BYTES / (b->answers.size + 1);
+
+    if (p->commands_max)
+        fit = MIN_OF(fit, 2 * (uint64_t)p->commands_max);
+    p->commands_max = bounded(fit);
+    b->phase = BATCH_REPLAYING;
+    c->door->early += b->answers.size;
+}
+
+bool redis_batch_before(struct redis_client *c)
+{
+    struct redis_batch *b = c->pipeline.batch;
+
+    if (b->phase == BATCH_REPLAYING)
+        return true;
+    if (!c->count && b->survey.lock_free && b->status == STATUS_NOT_MET) {
+        b->survey.lock_free = false;
+        send_batch(c);
+    }
+    if (c->count) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    if (b->status == STATUS_OK ||
+        (b->writes && status_retry(b->status) == RETRY_UNSAFE))
+        begin_replay(c, b);
+    else
+        fall_back(c, b);
+    return true;
+}
+
+/* ---- replaying ---- */
+
+/* The first that has no reply yet, or NULL. */
+static const struct batch_member *next_member(const struct redis_batch *b)
+{
+    return b && b->member_at < b->members.size
+               ? (const void *)(b->members.data + b->member_at)
+               : NULL;
+}
+
+bool redis_batch_covers(const struct redis_client *c)
+{
+    const struct batch_member *m = next_member(c->pipeline.batch);
+
+    return m && m->begins <= c->taken;
+}
+
+bool redis_batch_published(const struct redis_client *c)
+{
+    return c->pipeline.batch && c->pipeline.batch->published;
+}
+
+/* The answers from the next one up to that of call `end`, without it. */
+static struct slice take_answers(struct redis_batch *b, uint32_t end)
+{
+    const uint8_t *from = b->answers.data + b->answer_at;
+    struct reader r = reader_of(slice_of(from, b->answers.size - b->answer_at));
+
+    while (b->answered < end && answer_skip(&r) == STATUS_OK)
+        b->answered++;
+    b->answer_at += (size_t)(r.at - from);
+    return slice_of(from, (size_t)(r.at - from));
+}
+
+void redis_batch_answer(struct redis_cmd *cmd)
+{
+    struct redis_client *c = cmd->client;
+    struct redis_batch *b = c->pipeline.batch;
+    const struct batch_member *m = next_member(b);
+    struct operation_reply r = {.status = b->status, .has_value = true};
+    struct buf array = {0}, *out;
+
+    b->member_at += sizeof *m;
+    if (r.status == STATUS_OK) {
+        take_answers(b, m->first); /* of messages */
+        r.value = take_answers(b, m->first + m->n);
+    }
+    if (c->multi->phase != REDIS_CLOSED) {
+        answer_begin(&array, ANSWER_ARRAY, m->n);
+        buf_append(&array, r.value.data, r.value.size);
+        r.value = buf_slice(&array);
+    }
+    if (operation_is_write(cmd->op.op))
+        redis_count_write(cmd);
+    redis_takes_written(cmd, &r);
+    redis_stats_result(cmd, &cmd->op, &r);
+    out = redis_begin(cmd);
+    if (!cmd->answer(cmd, &r, out))
+        redis_command_error(cmd, out, r.status);
+    redis_end(cmd);
+    buf_release(&array);
+}
+
+void redis_batch_replay(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct redis_batch *b = cmd->client->pipeline.batch;
+    struct reader calls = reader_of(buf_slice(&b->calls));
+
+    cmd->replayed = true;
+    cmd->timing.us = b->sent_us;
+    reader_bytes(&calls, next_member(b)->at);
+    if (redis_multi_is_open(cmd->client))
+        cmd->what->start(cmd, a);
+    else if (operation_decode(&calls, &cmd->op) == STATUS_OK)
+        redis_go(cmd, cmd->op.op == OP_EVAL ? redis_answer_script
+                                            : redis_answer_call);
+}
+
+void redis_batch_after(struct redis_client *c)
+{
+    const struct redis_batch *b = c->pipeline.batch;
+    const struct batch_member *m = next_member(b);
+
+    if (m && m->ends <= c->ends) {
+        conn_close(c->conn, STATUS_INTERNAL, "a batch's result was not used");
+        return;
+    }
+    if (c->ends < b->ends)
+        return;
+    if (b->tracks_script && b->status == STATUS_OK && c->tracker)
+        redis_tracking_batch_reads(c, slice_of(b->answers.data + b->reads_at,
+                                               b->answers.size - b->reads_at));
+    batch_free(c);
+}

@@ -1,0 +1,296 @@
+/* collect.c - looks ahead in a client's input for the commands of a batch.
+ *
+ * Nothing is consumed or answered here. MULTI's queue makes the calls, so a
+ * command means in a batch what it means in a transaction. */
+#include "node/front/redis/pipeline/batch.h"
+
+#include "node/front/redis/admin/durability.h"
+#include "node/front/redis/admin/rights.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/commands/script.h"
+#include "node/front/redis/pipeline/rule.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/stats/slowlog.h"
+
+enum { GUEST_WORDS_MAX = 64 };
+
+enum role {
+    ROLE_END,     /* the batch ends before it */
+    ROLE_DATA,
+    ROLE_MESSAGE,
+    ROLE_GUEST,   /* it uses no keys, and runs only in the replay */
+    ROLE_MULTI,
+    ROLE_EXEC,
+    ROLE_DISCARD,
+};
+
+struct scan {
+    struct redis_client *c;
+    struct slice input;
+    size_t at; /* behind the current command */
+    struct resp_parser parser;
+    struct redis_args a;
+    const struct redis_command *what; /* NULL: it gets an error */
+    bool in_multi;
+};
+
+/* ---- one command ---- */
+
+/* A guest neither depends on later writes nor changes what they mean. */
+static bool is_guest(const struct scan *s)
+{
+    static redis_now *const harmless[] = {
+        redis_ping,    redis_echo,     redis_time,   redis_unwatch,
+        redis_command, redis_config,   redis_role,   redis_lastsave,
+        redis_cluster, redis_readonly, redis_asking, redis_slowlog};
+    const struct redis_command *what = s->what;
+    int64_t n;
+
+    if (what->now == redis_select)
+        return resp_to_integer(redis_arg(&s->a, 1), &n) && n == s->c->database;
+    if (what->now == redis_client_command)
+        return !redis_arg_is(&s->a, 1, "TRACKING");
+    for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
+        if (what->now == harmless[i])
+            return true;
+    return what->start == redis_wait || what->start == redis_waitaof ||
+           what->start == redis_info || what->start == redis_pubsub;
+}
+
+static bool is_allowed(const struct scan *s)
+{
+    const struct redis_client *c = s->c;
+    uint32_t key;
+
+    if (c->over_http && redis_gateway_refusal(c, s->what, &s->a))
+        return false;
+    return c->pass.who->rights & RIGHT_ADMIN ||
+           !redis_lack(c->pass.who, redis_keyspace_id(c), s->what, &s->a, &key);
+}
+
+static enum role role_of(const struct scan *s)
+{
+    const struct redis_command *what = s->what;
+    struct redis *d = s->c->door;
+
+    if (what->call)
+        return what->flags & REDIS_BLOCKING && !s->in_multi &&
+                       redis_would_block(d, what, &s->a)
+                   ? ROLE_END
+                   : ROLE_DATA;
+    if (what->flags & REDIS_SCRIPT)
+        return shard_map(d->l->shard)->level >= SINCE_7 &&
+                       redis_eval_has_source(d, what, &s->a)
+                   ? ROLE_DATA
+                   : ROLE_END;
+    if (what->start == redis_publish_command ||
+        what->start == redis_spublish_command)
+        return ROLE_MESSAGE;
+    if (what->now == redis_multi)
+        return s->in_multi ? ROLE_END : ROLE_MULTI;
+    if (what->now == redis_exec)
+        return s->in_multi ? ROLE_EXEC : ROLE_GUEST;
+    if (what->now == redis_discard)
+        return s->in_multi ? ROLE_DISCARD : ROLE_GUEST;
+    return s->a.n <= GUEST_WORDS_MAX && is_guest(s) ? ROLE_GUEST : ROLE_END;
+}
+
+static enum role scan_next(struct scan *s)
+{
+    struct slice rest = slice_of(s->input.data + s->at, s->input.size - s->at);
+    size_t size = 0;
+    enum role role;
+
+    if (!rest.size || resp_parse(&s->parser, rest, &size) != RESP_COMMAND ||
+        size > REDIS_LARGE_BYTES)
+        return ROLE_END;
+    s->at += size;
+    s->a = (struct redis_args){&s->parser, s->parser.n_args};
+    s->what = s->a.n ? redis_command_of(&s->a) : NULL;
+    if (s->what && s->what->flags & REDIS_ATTACK)
+        return ROLE_END;
+    if (!s->what || !redis_arity_fits(s->what, s->a.n)) {
+        s->what = NULL;
+        return s->in_multi ? ROLE_END : ROLE_GUEST;
+    }
+    role = is_allowed(s) ? role_of(s) : ROLE_END;
+    if (role >= ROLE_MULTI)
+        s->in_multi = role == ROLE_MULTI;
+    return role;
+}
+
+/* ---- the survey ---- */
+
+/* A command, or the commands of a transaction so far. */
+struct unit {
+    const struct scan *scan;
+    struct rule_step step;
+    struct redis_spread spread;
+    unsigned calls, keys, hash_calls;
+    bool publishes, reads_any;
+};
+
+static bool add_key(void *arg, uint32_t place, unsigned use UNUSED)
+{
+    struct unit *u = arg;
+    const struct redis_client *c = u->scan->c;
+    struct slice key = redis_arg(&u->scan->a, place);
+
+    u->keys++;
+    redis_spread_add(c, &u->spread, key);
+    if (c->pipeline.ordered)
+        return true;
+    u->step.buckets |= redis_bucket(key);
+    u->step.key = u->keys == 1 && !u->scan->in_multi
+                      ? redis_key_hash(c->door->seed, key)
+                      : 0;
+    return true;
+}
+
+static void add_data(struct unit *u)
+{
+    const struct scan *s = u->scan;
+    const struct redis_command *what = s->what;
+    struct buf *room = &s->c->door->words;
+
+    u->calls++;
+    redis_each_key(what, &s->a, room, add_key, u);
+    u->step.group = u->spread.group;
+    u->step.several = u->spread.several;
+    u->step.crosses = u->spread.several &&
+                      (s->in_multi || (what->start != redis_mget &&
+                                       what->start != redis_exists));
+    if (what->flags & REDIS_SCRIPT) {
+        u->step.kind = RULE_SCRIPT;
+        u->step.alone |= !u->keys;
+        u->publishes = true;
+        return;
+    }
+    if (what->flags & REDIS_WRITE && u->step.kind == RULE_READ)
+        u->step.kind = RULE_WRITE;
+    if (redis_keys_move(what)) {
+        struct call_words w = redis_call_words(what->call, &s->a, room);
+        u->reads_any |= call_reads_any(&w);
+    }
+    u->step.alone |= u->reads_any || u->keys > REDIS_WINDOW;
+    u->hash_calls += what->call->family == FAMILY_HASH;
+}
+
+/* A field can expire between two reads of a hash without a new version. */
+static bool is_lock_free(const struct unit *u)
+{
+    return u->step.kind == RULE_READ && !u->step.several && !u->reads_any &&
+           u->hash_calls <= 1;
+}
+
+/* `role` is that of the unit's last command. */
+static void add_unit(struct unit *u, enum role role, struct rule *rule,
+                     struct batch_survey *out)
+{
+    const struct redis_command *what = u->scan->what;
+
+    if (role == ROLE_DISCARD)
+        return;
+    if (u->calls) {
+        out->publishes |= u->publishes;
+        out->lock_free &= is_lock_free(u);
+    } else if (role == ROLE_MESSAGE) {
+        u->step.kind = RULE_MESSAGE;
+    } else if (what && what->start) {
+        u->step.kind = RULE_OTHER;
+        u->step.alone = what->flags & REDIS_ALONE;
+    } else {
+        return;
+    }
+    rule_add(rule, &u->step);
+}
+
+struct batch_survey batch_look_ahead(struct redis_client *c)
+{
+    const struct redis_pipeline *p = &c->pipeline;
+    unsigned left = p->commands_max ? p->commands_max : BATCH_COMMANDS_MAX;
+    struct scan s = {.c = c, .input = p->input};
+    struct batch_survey out = {.lock_free = true};
+    struct rule rule = {.ordered = p->ordered};
+    struct unit u = {.scan = &s};
+    enum role role;
+
+    s.input.size = MIN_OF(s.input.size, (size_t)BATCH_BYTES);
+    while (left && (role = scan_next(&s)) != ROLE_END) {
+        if (role == ROLE_DATA)
+            add_data(&u);
+        if (s.in_multi) {
+            u.publishes |= role == ROLE_MESSAGE;
+            u.step.alone |= role == ROLE_MESSAGE || role == ROLE_GUEST;
+            continue;
+        }
+        add_unit(&u, role, &rule, &out);
+        u = (struct unit){.scan = &s};
+        out.bytes = s.at;
+        left--;
+    }
+    out.wanted = rule_wants_batch(&rule);
+    out.crosses = rule.several;
+    out.publishes &= !out.lock_free;
+    rule_release(&rule);
+    resp_parser_release(&s.parser);
+    return out;
+}
+
+/* ---- the calls ---- */
+
+/* Move what MULTI's queue holds to the batch. Messages go along if any member
+ * may publish, so that all leave from one node, in their order. */
+static void take_queued(struct redis_multi *m, struct redis_batch *b,
+                        uint64_t ends)
+{
+    struct batch_member member = {b->ends, ends, b->n_calls, m->n_calls,
+                                  (uint32_t)b->calls.size};
+
+    if (b->survey.publishes && m->n_messages) {
+        redis_multi_add_messages(m);
+        b->n_calls += m->n_messages;
+        b->writes = true;
+    }
+    if (m->writes) /* exec.c expects their answers only then */
+        member.n += m->n_messages;
+    if (m->n_calls)
+        buf_append(&b->members, &member, sizeof member);
+    if (m->key.size && (!b->key.size || (m->writes && !b->writes))) {
+        buf_clear(&b->key);
+        buf_append(&b->key, m->key.data, m->key.size);
+    }
+    buf_append(&b->calls, m->calls.data, m->calls.size);
+    b->n_calls += m->n_calls;
+    b->writes |= m->writes;
+    b->scripts |= m->scripts;
+}
+
+void batch_collect(struct redis_client *c, struct redis_batch *b)
+{
+    struct scan s = {
+        .c = c, .input = slice_of(c->pipeline.input.data, b->survey.bytes)};
+    struct redis_multi *m = redis_multi_of(c);
+    enum role role;
+
+    b->ends = c->taken;
+    while ((role = scan_next(&s)) != ROLE_END) {
+        buf_clear(&c->door->sink);
+        if (role == ROLE_DATA || role == ROLE_MESSAGE ||
+            (role == ROLE_GUEST && s.in_multi))
+            redis_multi_queue(c, s.what, &s.a, &c->door->sink);
+        if (m->spoiled || b->calls.size + m->calls.size > BATCH_BYTES)
+            break;
+        if (s.in_multi)
+            continue;
+        if (role != ROLE_DISCARD)
+            take_queued(m, b, c->taken + s.at);
+        b->ends = c->taken + s.at;
+        b->commands++;
+        redis_multi_end(c);
+    }
+    redis_multi_end(c);
+    resp_parser_release(&s.parser);
+}

@@ -1,0 +1,79 @@
+/* order.c - holds back an ordered connection after a write whose outcome is
+ * unknown.
+ *
+ * A copy of that write may still be on its way. Later commands, of any key and
+ * database, therefore wait until its group has answered its void (void.c). */
+#include "node/front/redis/pipeline/pipeline.h"
+
+#include "node/front/redis/retry_private.h"
+
+enum {
+    HOLD_MS = 5000,    /* as for a group without a leader */
+    IN_VAIN_MS = 1000, /* the commands of a pipeline share that time */
+};
+
+/* One key finds the write's void. */
+static bool note_key(void *arg, struct slice key)
+{
+    *(struct slice *)arg = key;
+    return false;
+}
+
+void redis_order_gave_up(struct redis_cmd *cmd, const struct operation *o)
+{
+    struct buf *all = &cmd->client->pipeline.unsettled;
+    struct slice key = o->key;
+
+    (void)operation_written_keys(o, note_key, &key);
+    buf_u32(all, cmd->database);
+    buf_u32(all, o->flags & OPERATION_ANY_GROUP);
+    buf_u32(all, (uint32_t)key.size);
+    buf_append(all, key.data, key.size);
+}
+
+/* Sends the voids that are due. */
+static bool is_settled(struct redis_client *c)
+{
+    struct reader r = reader_of(buf_slice(&c->pipeline.unsettled));
+    bool settled = true;
+
+    while (reader_left(&r)) {
+        unsigned database = reader_u32(&r);
+        struct operation o = {.op = OP_DELETE};
+        bool outrun;
+        o.flags = reader_u32(&r);
+        o.key = reader_bytes(&r, reader_u32(&r));
+        settled &= !redis_settle(c, database, &o, &outrun);
+    }
+    return settled;
+}
+
+enum redis_order redis_order_settle(struct redis_client *c)
+{
+    struct redis_pipeline *p = &c->pipeline;
+    instant now = node_now();
+
+    if (is_settled(c)) {
+        buf_release(&p->unsettled);
+        p->held_since = (instant){0};
+        return REDIS_ORDER_GO;
+    }
+    if (!p->held_since.ms ||
+        instant_since(now, p->held_since).ms >= HOLD_MS + IN_VAIN_MS)
+        p->held_since = now;
+    if (instant_since(now, p->held_since).ms >= HOLD_MS)
+        return REDIS_ORDER_REFUSE;
+    redis_stall(c, REDIS_STALL_TICK);
+    c->door->awaits_tick = true;
+    return REDIS_ORDER_WAIT;
+}
+
+void redis_order_tick(struct redis *d)
+{
+    if (!d->awaits_tick)
+        return;
+    d->awaits_tick = false;
+    for (uint32_t i = 0; i < d->n_clients; i++)
+        if (d->clients[i]->stalled == REDIS_STALL_TICK)
+            redis_resume(d->clients[i]);
+}

@@ -1,0 +1,80 @@
+/* test_rule.c - which pipelines go as a batch. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/pipeline/rule.h"
+
+/* A step is two letters: its kind, and its key. Small keys are in group 1 and
+ * capitals in group 2, all in one bucket. '*' is keys of both groups. */
+static bool batches(bool ordered, const char *steps, unsigned times)
+{
+    static const char kinds[] = "rwsm";
+    struct rule r = {.ordered = ordered};
+    bool wanted;
+
+    while (times--)
+        for (size_t i = 0; i < strlen(steps); i += 3) {
+            struct rule_step s = {.kind = strchr(kinds, steps[i]) - kinds,
+                                  .several = steps[i + 1] == '*', .buckets = 1};
+            s.crosses = s.several && s.kind != RULE_READ;
+            s.key = s.several ? 0 : (uint8_t)steps[i + 1];
+            if (s.kind != RULE_MESSAGE)
+                s.group = s.key >= 'a' ? 1 : 2;
+            rule_add(&r, &s);
+        }
+    wanted = rule_wants_batch(&r);
+    rule_release(&r);
+    return wanted;
+}
+
+/* Broken: plain pipelines would all go through one coordinator. */
+static void commands_that_never_wait_go_by_themselves(void **state UNUSED)
+{
+    static const char *const mixes[] = {"wa wB", "ra rB r*", "wa rb wC rD",
+                                        "sa sb", "w* s*", "m-"};
+
+    for (size_t i = 0; i < ARRAY_LEN(mixes); i++)
+        assert_false(batches(false, mixes[i], 50));
+}
+
+/* Broken: such a mix would cost a commit per command. */
+static void each_kind_of_wait_leads_to_a_batch(void **state UNUSED)
+{
+    static const char *const mixes[] = {"sa sB", "sa rb", "sa wb", "wa m-",
+                                        "ra wa", "ra w*", "r* wa", "wa w*"};
+
+    for (size_t i = 0; i < ARRAY_LEN(mixes); i++) {
+        assert_true(batches(false, mixes[i], 50));
+        assert_false(batches(false, mixes[i], 1));
+    }
+}
+
+static void a_round_needs_more_waits_than_a_group(void **state UNUSED)
+{
+    assert_true(batches(false, "ra wa rb wb", 1));
+    assert_false(batches(false, "ra wa rB wB", 1));
+    assert_true(batches(false, "ra wa rB wB", 2));
+}
+
+static void on_an_ordered_connection_all_commands_wait(void **state UNUSED)
+{
+    assert_true(batches(true, "wa wB wc", 1));
+    assert_true(batches(true, "ra rB rc", 1));
+    assert_false(batches(true, "wa", 1));
+    assert_false(batches(true, "m- wa m-", 1));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(commands_that_never_wait_go_by_themselves),
+        cmocka_unit_test(each_kind_of_wait_leads_to_a_batch),
+        cmocka_unit_test(a_round_needs_more_waits_than_a_group),
+        cmocka_unit_test(on_an_ordered_connection_all_commands_wait),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
