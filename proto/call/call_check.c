@@ -138,7 +138,8 @@ bool call_drains(unsigned number)
 {
     return number == CALL_XREADGROUP || number == CALL_XACK ||
            number == CALL_XCLAIM || number == CALL_XAUTOCLAIM ||
-           number == CALL_XDEL || number == CALL_XTRIM;
+           number == CALL_XDEL || number == CALL_XTRIM ||
+           number == CALL_XDELEX || number == CALL_XACKDEL;
 }
 
 /* Either branch may run. */
@@ -282,6 +283,8 @@ static unsigned level_of_call(const struct operation *o)
         return LEVEL_OF_ABSENT_NAMES;
     if (call_adds_long_member(o))
         return LEVEL_OF_LONG_MEMBERS;
+    if (call_has_argument_of_7(o))
+        return SINCE_7;
     return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS
                                          : call_kind_level(kind);
 }

@@ -113,6 +113,18 @@ static void an_absent_name_needs_its_mark_and_level(void **state UNUSED)
     buf_release(&value);
 }
 
+/* Broken: below level 7, a MULTI runs without one of its commands. */
+static void the_additions_of_redis_8_need_level_7(void **state UNUSED)
+{
+    assert_level("XDELEX s IDS 1 1", 7);
+    assert_level("XACKDEL s g IDS 1 1", 7);
+    assert_level("XADD s NOMKSTREAM MAXLEN ~ 1 LIMIT 1 acked * f v", 7);
+    assert_level("XTRIM s DELREF MINID 1", 7);
+    assert_level("BITOP one d a", 7);
+    assert_level("XADD acked MAXLEN 1 * acked acked", 5);
+    assert_level("BITOP OR one one", 6);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +133,7 @@ int main(void)
         cmocka_unit_test(keys_values_and_patterns_are_no_options),
         cmocka_unit_test(a_call_of_level_5_has_no_new_option),
         cmocka_unit_test(a_long_member_needs_level_7),
+        cmocka_unit_test(the_additions_of_redis_8_need_level_7),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
