@@ -299,6 +299,7 @@ static const char not_allowed[] =
 static void query(struct script_context *c, const struct slice *words,
                   uint32_t n, struct buf *answer)
 {
+    bool resets = n > 1 && call_word_is(words[1], "RESET");
     size_t bytes = 0;
 
     for (uint32_t i = 0; i < n; i++)
@@ -311,9 +312,10 @@ static void query(struct script_context *c, const struct slice *words,
         script_context_stop(c, STATUS_INCOMPLETE, NULL);
     } else if (bytes > VALUE_BYTES_MAX) {
         script_context_too_large(c);
-    } else if (c->guessed && n == 2 && call_word_is(words[1], "RESET")) {
-        answer_ok(answer); /* SLOWLOG RESET cannot be undone */
-    } else if (c->tools->query) {
+    } else if (c->guessed && resets && call_word_is(words[0], "SLOWLOG")) {
+        answer_ok(answer); /* it could not be undone */
+    } else if (c->tools->query &&
+               !(resets && call_word_is(words[0], "CLUSTER"))) {
         c->tools->query(c->tools->arg, c, words, n, answer);
     } else {
         fail(answer, not_allowed);
