@@ -330,8 +330,9 @@ enum status participant_look(const struct replica *r, struct read *x,
     if (x->stale || pieces_goes_on(&out->operation) || PLANTED(LOCKED_READ))
         k = NULL;
     /* A read that one round has just let through precedes the next PREPARE. */
-    out->locked =
-        k && k->round.number && k->began <= r->applied ? &k->slots : NULL;
+    out->locked = k && k->round.number && (k->began <= r->applied || k->chunk)
+                      ? &k->slots
+                      : NULL;
     /* The store may have half of a large transaction. */
     return k && is_releasing(r, k) && x->partial != r->machine.locks.partial
                ? STATUS_BUSY

@@ -95,6 +95,10 @@ static void other_names_are_refused(void **state UNUSED)
 
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++)
         assert_int_equal(ask_for(bad[i], &request), STATUS_BAD_MESSAGE);
+    assert_int_equal(ask_for(BYTES("d\0\0\0\0key"), &request), STATUS_OK);
+    b.data[ROUND_ID_BYTES] = LOCK_PEEK + 1; /* and so are other modes */
+    assert_int_equal(lock_request_decode(buf_slice(&b), &request),
+                     STATUS_BAD_MESSAGE);
 }
 
 static bool is_record(struct slice bytes, struct lock_record *out)

@@ -250,7 +250,8 @@ static void a_refused_commit_is_sent_again_after_a_lock(void **state UNUSED)
     trial_run(&sim, 2);
     s->log_full = false;
     assert_false(is_released(&sim, replica_of(Y)));
-    trial_wait(&sim, 12, is_released, replica_of(Y), "the first COMMIT");
+    trial_run(&sim, 12);
+    assert_true(is_released(&sim, replica_of(Y)));
     assert_string_equal(text_of(second), "[2 2]");
 }
 
