@@ -30,6 +30,7 @@ PURE = [
     "rpc/net/address.",
     "node/front/http/redis/commands.", "node/front/http/redis/reply.",
     "node/front/http/redis/request.", "node/front/http/json_text.",
+    "node/front/redis/blocking/key_batches.",
     "node/front/redis/keys.", "node/front/redis/retry_order.",
     "node/front/redis/sentinel/names.", "node/front/redis/sentinel/report.",
     "node/front/redis/sentinel/view.", "node/front/redis/sentinel/watcher.",
@@ -205,6 +206,9 @@ UNTESTED = {
 UNTESTED["client/embedded.c"] = "see tests/system/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/test_redis_contexts.py"
+UNTESTED.update(dict.fromkeys(
+    (f"node/front/redis/blocking/{name}.c" for name in ("attempts", "waits")),
+    "see commands/test_block.c and tests/system/test_many_queues.py"))
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {

@@ -89,3 +89,53 @@ def blocked_workers_get_each_job_once_while_leaders_die_and_slots_move():
         for w in jobs.workers:
             w.join(60)
             expect(not w.is_alive(), "one push wakes all")
+
+
+@test(full=True)
+def a_blocking_reader_works_through_a_large_backlog():
+    """Breaks if XREAD fails, and would fail forever, above 16 MiB."""
+    with Cluster(1, 2) as c:
+        r = Resp(c.nodes[1].redis_port)
+        added = [r.ask("XADD", "log", "*", "f", bytes(1 << 20))
+                 for _ in range(20)]
+        for count, others in ([], []), (["COUNT", 100], QUEUES):
+            read = [0]
+            while read[-1] != added[-1]:
+                got = r.ask("XREAD", *count, "BLOCK", 0, "STREAMS", "log",
+                            *others, read[-1], *[0] * len(others))
+                expect(isinstance(got, list), got)
+                read += [entry[0] for entry in got[0][1]]
+            expect(read[1:] == added, read)
+
+
+@test(full=True)
+def a_polling_worker_sees_no_error_without_a_majority():
+    """Breaks if it gets CLUSTERDOWN or UNKNOWN, on which Celery exits, or if a
+    cluster client or a reader of pending entries is not told."""
+    with Cluster(groups=3) as c:
+        pollers = [Resp(c.nodes[1].redis_port) for _ in QUEUES]
+        patient, clustered, history = [Resp(c.nodes[1].redis_port)
+                                       for _ in range(3)]
+        clustered.ask("READONLY")
+        for r, key in zip(pollers, QUEUES):
+            expect(r.ask("BRPOP", key, 0.01) is None, "no job")
+        for number in 2, 3:
+            c.nodes[number].pause()
+        for r, key in zip(pollers, QUEUES):
+            r.send("BRPOP", key, 1)
+        got = [r.read() for r in pollers]
+        expect(got == [None] * len(QUEUES), got)
+        for number in 2, 3:
+            c.nodes[number].kill()
+        wait_until(lambda: "CLUSTERDOWN" in patient.ask("GET", "k"), 60, "down")
+        patient.send("BRPOP", *QUEUES, 0)
+        clustered.send("BRPOP", "k", 1)
+        history.send(*"XREADGROUP GROUP g c BLOCK 1 STREAMS s 0".split())
+        for got in clustered.read(), history.read():
+            expect("CLUSTERDOWN" in str(got), got)
+        wait_until(lambda: blocked(history) == 1, 60, "it waits")
+        for number in 2, 3:
+            c.nodes[number].start().wait_ready()
+        c.wait_healthy()
+        Resp(c.nodes[2].redis_port).ask("RPUSH", QUEUES[3], "job")
+        expect(patient.read() == [b"queue3", b"job"], "the job")

@@ -14,13 +14,14 @@
  * No refusal ends it, however long a group has no leader.
  *
  * Such a command is its client's only one: it waits for those before it, and
- * nothing behind it is begun. */
+ * nothing behind it is begun. blocking/state.h explains how it handles
+ * thousands of keys. */
 #ifndef NODE_FRONT_REDIS_COMMANDS_BLOCK_H
 #define NODE_FRONT_REDIS_COMMANDS_BLOCK_H
 
 #include "node/front/redis/redis.h"
 
-enum { REDIS_BLOCK_KEYS_MAX = 256 };
+enum { REDIS_BLOCK_KEYS_MAX = 16384 };
 
 /* Of rows with REDIS_BLOCKING. */
 redis_start redis_block;

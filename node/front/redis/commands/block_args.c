@@ -1,7 +1,11 @@
 /* block_args.c - see block_args.h. */
 #include "node/front/redis/commands/block_args.h"
 
+#include <stdio.h>
+
 #include "node/machine/calls/call.h"
+
+enum { OTHER_WORDS_MAX = 8, NUMBER_SIZE = 16 };
 
 /* Seconds, rounded up: the least that is not 0 does not wait for ever. */
 static bool seconds(struct slice word, uint64_t *ms)
@@ -84,40 +88,80 @@ bool block_args_parse(const struct call_words *w, struct block_args *out)
     return seconds(w->words[w->n - 1], &out->timeout_ms);
 }
 
-struct call_words block_args_one(const struct call_words *w,
-                                 const struct block_args *b, uint32_t i,
-                                 struct slice room[BLOCK_ONE_WORDS_MAX])
+/* Room for the words of a call with `n` keys, after NUMBER_SIZE free bytes. */
+static struct slice *words_in(struct buf *room, uint32_t n)
 {
-    const struct slice key = w->words[b->first + i];
-    uint32_t n = 1;
+    size_t size = (2 * (size_t)n + OTHER_WORDS_MAX) * sizeof(struct slice);
 
-    if (b->n == 1)
+    buf_clear(room);
+    buf_grow(room, NUMBER_SIZE + size);
+    return (void *)(room->data + NUMBER_SIZE);
+}
+
+/* Append the keys, for streams with their IDs; returns the new end. */
+static struct slice *append_keys(const struct call_words *w,
+                                 const struct block_args *b,
+                                 const uint32_t *keys, uint32_t n,
+                                 struct slice *end)
+{
+    if (!b->takes)
+        *end++ = slice_str("STREAMS");
+    for (uint32_t i = 0; i < n; i++)
+        *end++ = w->words[b->first + keys[i]];
+    for (uint32_t i = 0; !b->takes && i < n; i++)
+        *end++ = w->words[b->first + b->n + keys[i]];
+    return end;
+}
+
+struct call_words block_args_some(const struct call_words *w,
+                                  const struct block_args *b,
+                                  const uint32_t *keys, uint32_t n,
+                                  struct buf *room)
+{
+    struct slice *words, *end;
+
+    if (b->moves)
         return *w;
-    room[0] = w->words[0];
+    end = words = words_in(room, n);
+    *end++ = w->words[0];
     if (w->kind->counted) {
-        room[n++] = w->words[1];
-        room[n++] = slice_str("1");
-        room[n++] = key;
-        room[n++] = w->words[b->first + b->n];
-    } else if (b->takes) {
-        room[n++] = key;
-        room[n++] = w->words[w->n - 1];
+        snprintf((char *)room->data, NUMBER_SIZE, "%u", n);
+        *end++ = w->words[1];
+        *end++ = slice_str((char *)room->data);
+    }
+    if (b->takes) {
+        end = append_keys(w, b, keys, n, end);
+        *end++ = w->words[b->first + b->n]; /* the timeout, or the side */
     }
     if (b->group) {
-        room[n++] = slice_str("GROUP");
-        room[n++] = w->words[b->group];
-        room[n++] = w->words[b->group + 1];
+        *end++ = slice_str("GROUP");
+        *end++ = w->words[b->group];
+        *end++ = w->words[b->group + 1];
     }
     if (b->no_ack)
-        room[n++] = slice_str("NOACK");
+        *end++ = slice_str("NOACK");
     if (b->count) {
-        room[n++] = slice_str("COUNT");
-        room[n++] = w->words[b->count];
+        *end++ = slice_str("COUNT");
+        *end++ = w->words[b->count];
     }
+    if (!b->takes)
+        end = append_keys(w, b, keys, n, end);
+    return (struct call_words){w->kind, words, (uint32_t)(end - words)};
+}
+
+struct call_words block_args_probe(const struct call_words *w,
+                                   const struct block_args *b,
+                                   const uint32_t *keys, uint32_t n,
+                                   struct buf *room)
+{
+    const struct call_kind *kind = b->takes ? call_kind(CALL_EXISTS) : w->kind;
+    struct slice *words = words_in(room, n), *end = words;
+
+    *end++ = slice_str(kind->name);
     if (!b->takes) {
-        room[n++] = slice_str("STREAMS");
-        room[n++] = key;
-        room[n++] = w->words[b->first + b->n + i];
+        *end++ = slice_str("COUNT");
+        *end++ = slice_str("1");
     }
-    return (struct call_words){w->kind, room, n};
+    end = append_keys(w, b, keys, n, end);
+    return (struct call_words){kind, words, (uint32_t)(end - words)};
 }

@@ -1,11 +1,9 @@
 /* block_args.h - parses the arguments of a blocking call for its keys and
- * timeout, and builds the same call for just one of the keys. Pure. */
+ * timeout, and builds the same call for some of the keys. Pure. */
 #ifndef NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
 #define NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
 
 #include "proto/call/calls.h"
-
-enum { BLOCK_ONE_WORDS_MAX = 10 };
 
 struct block_args {
     uint8_t type;        /* enum layout_type: what it waits for */
@@ -23,9 +21,17 @@ struct block_args {
  * its arguments are invalid, which the call itself will report. */
 bool block_args_parse(const struct call_words *w, struct block_args *out);
 
-/* The call for its key `i` alone; borrows from `w` and `room`. */
-struct call_words block_args_one(const struct call_words *w,
-                                 const struct block_args *b, uint32_t i,
-                                 struct slice room[BLOCK_ONE_WORDS_MAX]);
+/* The call for `n` of its keys, which `keys` numbers from 0. Borrows from `w`
+ * and `room`. */
+struct call_words block_args_some(const struct call_words *w,
+                                  const struct block_args *b,
+                                  const uint32_t *keys, uint32_t n,
+                                  struct buf *room);
+/* Likewise, a read that answers 0 or null if the call would find nothing in
+ * those keys. Not for XREADGROUP. */
+struct call_words block_args_probe(const struct call_words *w,
+                                   const struct block_args *b,
+                                   const uint32_t *keys, uint32_t n,
+                                   struct buf *room);
 
 #endif

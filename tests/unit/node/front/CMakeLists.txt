@@ -25,6 +25,7 @@ coat_unit_tests(
   http/console/history
   redis/answer redis/dedup redis/keys redis/retry redis/retry_order redis/void
   redis/admin/acl_rules
+  redis/blocking/key_batches
   redis/commands/block_args redis/commands/cursor
   redis/pipeline/rule
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags

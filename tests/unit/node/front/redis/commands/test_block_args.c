@@ -27,8 +27,8 @@ static bool blocks(const char *line)
 
 static void alone_it_is(uint32_t key, const char *expected)
 {
-    struct slice room[BLOCK_ONE_WORDS_MAX];
-    const struct call_words w = block_args_one(&call, &plan, key, room);
+    struct buf room = {0};
+    const struct call_words w = block_args_some(&call, &plan, &key, 1, &room);
     struct buf line = {0};
 
     for (uint32_t i = 0; i < w.n; i++) {
@@ -37,6 +37,7 @@ static void alone_it_is(uint32_t key, const char *expected)
     }
     assert_string_equal((const char *)line.data, expected);
     buf_release(&line);
+    buf_release(&room);
 }
 
 /* Broken: who is woken by one key takes from another, or another end of it. */

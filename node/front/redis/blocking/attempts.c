@@ -1,0 +1,555 @@
+/* attempts.c - the calls with which a blocking command tries to get data. See
+ * state.h. A function named next_* prepares the next operations of an attempt,
+ * or returns false if there are none. */
+#include "node/front/redis/blocking/state.h"
+
+#include <stdlib.h>
+
+#include "node/front/redis/across.h"
+#include "node/front/redis/call.h"
+
+enum {
+    ENDS_AT_ONCE = 64,     /* each reply has a whole entry */
+    SEARCHES_MAX = 3,      /* while other clients empty the candidates first */
+    SWEEP_BYTES = 4 << 20, /* of entries, after which a sweep ends */
+};
+
+static struct slice *id_of(const struct redis_block *b, uint32_t key)
+{
+    return &b->words[b->plan.first + b->plan.n + key];
+}
+
+static bool is_error(const struct buf *answer)
+{
+    return answer->size && answer->data[0] == ANSWER_ERROR;
+}
+
+/* ---- operations ---- */
+
+static void clear_parts(struct redis_block *b)
+{
+    while (b->n_parts)
+        buf_release(&b->parts[--b->n_parts].value);
+    b->cmd->crosses = false;
+}
+
+static void add_part(struct redis_block *b, uint32_t of, struct call_words w)
+{
+    struct redis *d = block_door(b);
+    struct block_part *p;
+
+    b->parts = xrealloc(b->parts, (b->n_parts + 1) * sizeof *b->parts);
+    p = &b->parts[b->n_parts++];
+    *p = (struct block_part){.of = of};
+    call_encode(&w, (uint32_t)rng_next(&d->rng), &p->value, &p->op);
+    redis_call_made(d);
+    b->cmd->n_parts = b->n_parts;
+    b->status = STATUS_OK;
+    buf_clear(&b->answer);
+}
+
+static void part_of(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    const struct redis_block *b = cmd->state;
+
+    *o = b->parts[i].op;
+}
+
+struct spreading {
+    const struct redis_client *client;
+    struct redis_spread spread;
+};
+
+static bool add_key(void *arg, struct slice key)
+{
+    struct spreading *x = arg;
+
+    redis_spread_add(x->client, &x->spread, key);
+    return !x->spread.several;
+}
+
+static void prepare(struct redis_block *b, struct call_words w)
+{
+    struct spreading x = {.client = b->cmd->client};
+
+    clear_parts(b);
+    add_part(b, 0, w);
+    operation_keys(&b->parts[0].op, add_key, &x);
+    b->cmd->crosses = x.spread.several;
+}
+
+static void prepare_keys(struct redis_block *b, const uint32_t *keys,
+                         uint32_t n)
+{
+    prepare(b, block_args_some(&b->call, &b->plan, keys, n,
+                               &block_door(b)->words));
+}
+
+static void prepare_batch(struct redis_block *b, uint32_t batch)
+{
+    uint32_t keys[AWAIT_KEYS_MAX];
+
+    b->at = batch;
+    prepare_keys(b, keys, key_batches_keys(&b->batches, batch, keys));
+}
+
+/* ---- what "$" stands for ---- */
+
+/* Read the last entries of such streams, from `key` on. */
+static bool next_ends(struct redis_block *b, uint32_t key)
+{
+    if (b->plan.takes || b->plan.group)
+        return false;
+    clear_parts(b);
+    for (; key < b->plan.n && b->n_parts < ENDS_AT_ONCE; key++) {
+        const struct slice words[] = {
+            slice_str("xrevrange"), block_key(b, key),  slice_str("+"),
+            slice_str("-"),         slice_str("COUNT"), slice_str("1")};
+        if (slice_equal(*id_of(b, key), slice_str("$")))
+            add_part(b, key, (struct call_words){call_kind(CALL_XREVRANGE),
+                                                 words, ARRAY_LEN(words)});
+    }
+    return b->n_parts;
+}
+
+/* An error becomes the command's answer. */
+static void gather_end(struct redis_block *b, uint32_t key, struct slice answer)
+{
+    struct reader r = reader_of(answer);
+    struct answer_item x;
+
+    if (answer_read(&r, &x) != STATUS_OK || x.kind != ANSWER_ARRAY) {
+        buf_clear(&b->answer);
+        buf_append(&b->answer, answer.data, answer.size);
+        return;
+    }
+    *id_of(b, key) = slice_str("0-0");
+    if (x.n && answer_read(&r, &x) == STATUS_OK &&
+        answer_read(&r, &x) == STATUS_OK && x.kind == ANSWER_BYTES &&
+        x.bytes.size <= BLOCK_ID_SIZE) {
+        if (!b->ids)
+            b->ids = xcalloc(b->plan.n, sizeof *b->ids);
+        memcpy(b->ids[key], x.bytes.data, x.bytes.size);
+        *id_of(b, key) = slice_of(b->ids[key], x.bytes.size);
+    }
+}
+
+/* ---- searches ---- */
+
+static bool next_probes(struct redis_block *b)
+{
+    uint32_t batches[KEY_BATCHES_STEP], keys[AWAIT_KEYS_MAX];
+    uint32_t n = key_batches_step(&b->batches, batches);
+
+    b->method = METHOD_PROBE;
+    clear_parts(b);
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t n_keys = key_batches_keys(&b->batches, batches[i], keys);
+        add_part(b, batches[i],
+                 block_args_probe(&b->call, &b->plan, keys, n_keys,
+                                  &block_door(b)->words));
+    }
+    return n;
+}
+
+static bool next_candidates(struct redis_block *b)
+{
+    uint32_t *keys = xcalloc(b->plan.n, sizeof *keys);
+    uint32_t n = key_batches_candidates(&b->batches, keys);
+
+    b->method = METHOD_CANDIDATES;
+    if (n)
+        prepare_keys(b, keys, n);
+    free(keys);
+    return n;
+}
+
+static bool next_search(struct redis_block *b)
+{
+    key_batches_search(&b->batches, b->plan.takes);
+    return next_probes(b);
+}
+
+/* One search covers all batches that are woken or polled. */
+static void search_again(struct redis_block *b)
+{
+    key_batches_search(&b->batches, b->plan.takes);
+    for (uint32_t i = 0; i < b->batches.n; i++) {
+        struct block_wait *w = &b->waits[i];
+        if (w->state == WAIT_WOKEN && b->plan.takes)
+            key_batches_report(&b->batches, i, true);
+        if (w->state == WAIT_WOKEN || w->state == WAIT_POLLED)
+            w->state = WAIT_TRIED;
+        else if (!b->plan.takes)
+            key_batches_report(&b->batches, i, false);
+    }
+    if (!next_probes(b))
+        next_candidates(b);
+}
+
+/* If it is unclear whether a batch has data, the call itself finds out. */
+static bool probe_has_found(const struct operation_reply *reply)
+{
+    struct reader r = reader_of(reply->value);
+    struct answer_item x;
+
+    if (reply->status != STATUS_OK || answer_read(&r, &x) != STATUS_OK)
+        return true;
+    return x.kind == ANSWER_INTEGER ? x.integer != 0
+                                    : x.kind != ANSWER_NO_ARRAY;
+}
+
+/* A backlog too large for one reply would fail every XREAD of its reader. So
+ * the reader gets a part of it. False: COUNT cannot be any lower. */
+static bool lower_count(struct redis_block *b)
+{
+    static const char *const counts[] = {"4096", "256", "16", "4", "1"};
+    int64_t count = 0, lower;
+
+    if (b->plan.takes || b->plan.group || b->phase == PHASE_ENDS ||
+        (b->plan.count && !call_word_integer(b->words[b->plan.count], &count)))
+        return false;
+    for (unsigned i = 0; i < ARRAY_LEN(counts); i++)
+        if (call_word_integer(slice_str(counts[i]), &lower) &&
+            (count <= 0 || lower < count)) {
+            b->plan.count = b->call.n;
+            b->words[b->plan.count] = slice_str(counts[i]);
+            return true;
+        }
+    return false;
+}
+
+/* A search that finds nothing never runs the call, which checks the options. */
+static bool has_valid_options(struct redis_block *b)
+{
+    prepare_keys(b, &(uint32_t){0}, 1);
+    return redis_call_on_nothing(&b->parts[0].op, &b->answer) == STATUS_OK &&
+           !is_error(&b->answer);
+}
+
+/* ---- sweeps ---- */
+
+/* With any ID but ">", XREADGROUP must answer for that stream. */
+static bool reads_history(const struct redis_block *b)
+{
+    for (uint32_t i = 0; b->plan.group && i < b->plan.n; i++)
+        if (!slice_equal(*id_of(b, i), slice_str(">")))
+            return true;
+    return false;
+}
+
+/* Keep the streams of the last answer, which are in the order of their keys. */
+static void keep_streams(struct redis_block *b)
+{
+    struct reader r = reader_of(buf_slice(&b->answer));
+    uint32_t keys[AWAIT_KEYS_MAX];
+    uint32_t n = key_batches_keys(&b->batches, b->at, keys);
+    struct answer_item x;
+
+    if (answer_read(&r, &x) != STATUS_OK || x.kind != ANSWER_KEYED)
+        return;
+    if (!b->streams)
+        b->streams = xcalloc(b->plan.n, sizeof *b->streams);
+    for (uint32_t i = 0; i < n; i++) {
+        struct reader after = r;
+        struct slice stream;
+        if (answer_read(&after, &x) != STATUS_OK ||
+            !slice_equal(x.bytes, block_key(b, keys[i])) ||
+            answer_skip(&after) != STATUS_OK)
+            continue;
+        stream = reader_bytes(&r, reader_left(&r) - reader_left(&after));
+        b->streams[keys[i]] = (struct redis_part){(uint32_t)b->swept.size,
+                                                  (uint32_t)stream.size};
+        buf_append(&b->swept, stream.data, stream.size);
+    }
+}
+
+/* Entries that were read are delivered even if a later batch has failed. */
+static void answer_streams(struct redis_block *b)
+{
+    uint32_t n = 0;
+
+    b->status = STATUS_OK;
+    buf_clear(&b->answer);
+    answer_begin(&b->answer, ANSWER_KEYED, 0);
+    for (uint32_t i = 0; i < b->plan.n; i++) {
+        const struct redis_part *p = &b->streams[i];
+        buf_append(&b->answer, b->swept.data + p->at, p->size);
+        n += p->size != 0;
+    }
+    answer_count(&b->answer, 0, n);
+}
+
+static bool next_in_sweep(struct redis_block *b)
+{
+    keep_streams(b);
+    if (++b->calls < b->batches.n && b->status == STATUS_OK &&
+        !is_error(&b->answer) && b->swept.size < SWEEP_BYTES &&
+        !redis_block_is_forsaken(b->cmd->client)) {
+        prepare_batch(b, (b->at + 1) % b->batches.n);
+        return true;
+    }
+    if (b->swept.size)
+        answer_streams(b);
+    return false;
+}
+
+/* ---- key by key ---- */
+
+static bool may_go_apart(const struct redis_block *b)
+{
+    return b->plan.takes && b->plan.n > 1 && b->method == METHOD_CALL;
+}
+
+/* Are its keys of several groups, as far as the map tells? */
+static bool is_spread(const struct redis_block *b)
+{
+    for (uint32_t i = 1; i < b->plan.n; i++)
+        if (block_group_of(b, i) != block_group_of(b, 0))
+            return true;
+    return false;
+}
+
+static bool next_apart(struct redis_block *b, uint32_t batch)
+{
+    if (batch == b->batches.n || redis_block_is_forsaken(b->cmd->client))
+        return false;
+    b->method = METHOD_APART;
+    prepare_batch(b, batch);
+    return true;
+}
+
+/* ---- replies ---- */
+
+/* Workers such as Celery's exit on an error, but repeat a command that has
+ * timed out. Cluster clients and HTTP proxies use it to find another node. */
+static bool waits_through_outage(const struct redis_block *b)
+{
+    const struct redis_client *c = b->cmd->client;
+
+    return c->port == REDIS_PORT_ORDINARY && !c->clustered && !c->over_http &&
+           !reads_history(b);
+}
+
+/* Does the command go on, though its call was not executed? */
+static bool bears(const struct redis_block *b, enum status why)
+{
+    if (b->swept.size)
+        return status_retry(why) != RETRY_UNSAFE;
+    if (b->phase == PHASE_TRYING)
+        return (why == STATUS_CROSS_GROUP && may_go_apart(b)) ||
+               (redis_was_not_executed(why) && waits_through_outage(b));
+    return b->phase == PHASE_TAKING &&
+           (redis_was_not_executed(why) || why == STATUS_CANCELLED);
+}
+
+static void gather_call(struct redis_block *b, const struct operation_reply *r)
+{
+    struct block_wait *w = &b->waits[b->at];
+
+    buf_append(&b->answer, r->value.data, r->value.size);
+    /* By the order of the log, which is the same for all doors. */
+    if (b->phase == PHASE_TRYING && !block_is_wide(b))
+        for (uint32_t i = b->at; i < b->batches.n; i++)
+            b->waits[i].since = r->clock;
+    /* XREADGROUP writes even if it finds nothing; that must not wake it. */
+    if (!b->plan.group || b->cmd->crosses)
+        return;
+    if (b->phase == PHASE_TAKING)
+        w->version = MAX_OF(w->version, r->version);
+    else if (b->method == METHOD_SWEEP)
+        w->after = r->version;
+    else
+        for (uint32_t i = 0; i < b->batches.n; i++)
+            b->waits[i].after = r->version;
+}
+
+static bool gather(struct redis_cmd *cmd, uint32_t part,
+                   const struct operation_reply *r)
+{
+    struct redis_block *b = cmd->state;
+
+    if (b->phase == PHASE_TAKING)
+        cmd->client->in_vain = (instant){0}; /* it has not waited */
+    if (b->method == METHOD_PROBE &&
+        (r->status == STATUS_OK || r->status == STATUS_TOO_LARGE ||
+         r->status == STATUS_CROSS_GROUP)) {
+        key_batches_report(&b->batches, b->parts[part].of, probe_has_found(r));
+    } else if (r->status != STATUS_OK) {
+        b->status = r->status;
+        if (r->status == STATUS_TOO_LARGE && lower_count(b))
+            return true;
+        /* Otherwise it fails like the nonblocking form. */
+        return bears(b, r->status) || redis_answer_call(cmd, r, &cmd->gathered);
+    } else if (b->phase == PHASE_ENDS) {
+        gather_end(b, b->parts[part].of, r->value);
+    } else {
+        gather_call(b, r);
+    }
+    return true;
+}
+
+/* Only XREADGROUP, moves and searches report that a key's type has changed. */
+static bool has_found(const struct redis_block *b)
+{
+    static const char wrong[] = "WRONGTYPE";
+    struct reader r = reader_of(buf_slice(&b->answer));
+    struct answer_item x;
+
+    if (!b->answer.size)
+        return false;
+    if (answer_read(&r, &x) != STATUS_OK)
+        return true;
+    if (x.kind == ANSWER_ERROR && b->phase == PHASE_TAKING &&
+        !b->plan.moves && !b->plan.group && b->method == METHOD_CALL)
+        return x.bytes.size < sizeof wrong ||
+               memcmp(x.bytes.data, wrong, sizeof wrong - 1) != 0;
+    return x.kind != ANSWER_NULL && x.kind != ANSWER_NO_ARRAY;
+}
+
+/* ---- attempts ---- */
+
+static void prepare_all_keys(struct redis_block *b)
+{
+    b->method = METHOD_CALL;
+    if (!b->takes_whole && may_go_apart(b) && is_spread(b)) {
+        b->method = METHOD_APART;
+        prepare_batch(b, 0);
+    } else {
+        prepare(b, b->call);
+    }
+}
+
+static void prepare_first(struct redis_block *b)
+{
+    struct redis *d = block_door(b);
+    /* An idle worker's write could have an unknown outcome in an outage. */
+    bool searches = block_is_wide(b) ? !b->plan.group
+                                     : b->plan.takes && b->cmd->client->polls;
+
+    b->phase = PHASE_TRYING;
+    b->takes_whole = may_go_apart(b) && is_spread(b) &&
+                     redis_is_atomic(d->l, b->cmd->database);
+    if (b->plan.group && b->batches.n < b->plan.n && !reads_history(b)) {
+        /* A sweep may end early, so no batch must always come last. */
+        b->method = METHOD_SWEEP;
+        prepare_batch(b, (uint32_t)(rng_next(&d->rng) % b->batches.n));
+    } else if (searches && has_valid_options(b)) {
+        next_search(b);
+    } else {
+        prepare_all_keys(b);
+    }
+}
+
+static bool next_after_probes(struct redis_block *b)
+{
+    if (b->ending || redis_block_is_forsaken(b->cmd->client))
+        return false;
+    if (b->phase == PHASE_TRYING && !block_is_wide(b) &&
+        b->batches.found_more) {
+        prepare_all_keys(b);
+        return true;
+    }
+    return next_probes(b) || next_candidates(b);
+}
+
+static bool next_operations(struct redis_block *b)
+{
+    if (b->method == METHOD_SWEEP)
+        return next_in_sweep(b);
+    if (has_found(b))
+        return false;
+    if (b->phase == PHASE_ENDS) {
+        if (!next_ends(b, b->parts[b->n_parts - 1].of + 1))
+            prepare_first(b);
+        return true;
+    }
+    if (b->status == STATUS_TOO_LARGE)
+        return next_search(b);
+    if (b->status != STATUS_OK)
+        return b->status == STATUS_CROSS_GROUP && next_apart(b, 0);
+    if (b->method == METHOD_PROBE)
+        return next_after_probes(b);
+    /* Later keys may have data. After a wake, their waits tell. */
+    if (b->method == METHOD_CANDIDATES)
+        return b->phase == PHASE_TRYING && ++b->calls < SEARCHES_MAX &&
+               next_search(b);
+    return b->method == METHOD_APART && next_apart(b, b->at + 1);
+}
+
+static void whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    struct redis_block *b = cmd->state;
+    bool goes_on = next_operations(b), retyped;
+
+    if (!goes_on && has_found(b))
+        return;
+    cmd->changed = false;
+    redis_hurry(block_door(b));
+    *more = goes_on ? REDIS_MORE : REDIS_HELD;
+    if (goes_on)
+        return;
+    /* Another key has got another type: try the woken one alone. */
+    retyped = b->takes_whole && is_error(&b->answer);
+    b->takes_whole &= !retyped;
+    block_waits_tried(b, b->status == STATUS_OK && !retyped);
+    block_suspend(b);
+}
+
+static void joined(struct redis_cmd *cmd, struct buf *out)
+{
+    const struct redis_block *b = cmd->state;
+
+    redis_write_answer(out, cmd->protocol, buf_slice(&b->answer));
+}
+
+void block_attempt_first(struct redis_block *b)
+{
+    struct redis_cmd *cmd = b->cmd;
+    enum status st;
+
+    /* Check the whole call before any key of it is tried alone. */
+    prepare(b, b->call);
+    st = operation_check(&b->parts[0].op, NULL);
+    if (st != STATUS_OK) {
+        redis_status_error(redis_begin(cmd), st);
+        redis_end(cmd);
+        return;
+    }
+    if (!next_ends(b, 0))
+        prepare_first(b);
+    cmd->whole = whole;
+    redis_go_parts(cmd, b->n_parts, part_of, gather, joined);
+}
+
+/* What is refused comes back at once, and waits anew: meanwhile its time may be
+ * over, or its client gone. */
+void block_attempt_again(struct redis_block *b, uint32_t batch)
+{
+    struct block_wait *w = &b->waits[batch];
+
+    b->phase = PHASE_TAKING;
+    b->method = METHOD_CALL;
+    if (!b->plan.group && (block_is_wide(b) || w->state == WAIT_POLLED))
+        search_again(b);
+    else if (b->takes_whole)
+        prepare(b, b->call);
+    else
+        prepare_batch(b, batch);
+    w->state = WAIT_TRIED;
+    b->cmd->begun = node_now();
+    b->cmd->hurried = true;
+    redis_stats_resume(b->cmd);
+    redis_hurry(block_door(b));
+    redis_issue(b->cmd);
+}
+
+void block_attempts_release(struct redis_block *b)
+{
+    clear_parts(b);
+    free(b->parts);
+    free(b->ids);
+    free(b->streams);
+    buf_release(&b->answer);
+    buf_release(&b->swept);
+}

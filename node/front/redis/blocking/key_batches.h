@@ -1,0 +1,60 @@
+/* key_batches.h - divides the keys of a blocking command into batches, each
+ * within one group, and searches them for data without locks.
+ *
+ * Keys are numbered from 0 in the command's order. A search PROBES batches with
+ * reads; the command then runs on the CANDIDATES that remain.
+ *
+ * An ordered search serves a pop, which must prefer earlier keys. Probes are
+ * not atomic together, so after each find it probes the earlier batches again.
+ * Invariant at its end: each key before a candidate is a candidate too, or was
+ * seen empty after the last find. Pure. */
+#ifndef NODE_FRONT_REDIS_BLOCKING_KEY_BATCHES_H
+#define NODE_FRONT_REDIS_BLOCKING_KEY_BATCHES_H
+
+#include "proto/base/bytes.h"
+
+enum {
+    KEY_BATCH_BYTES = 32 << 10, /* a batch ends once its keys have so many */
+    KEY_BATCHES_STEP = 256,     /* batches in one step of a search, ... */
+    KEY_BATCHES_STEP_KEYS = 1024, /* ... which ends once it has so many keys */
+};
+
+enum key_batch_state { KEY_BATCH_EMPTY, KEY_BATCH_DUE, KEY_BATCH_FOUND };
+
+struct key_batch {
+    uint32_t first, last, n; /* its keys */
+    uint32_t group, bytes;
+    enum key_batch_state state;
+};
+
+struct key_batches {
+    struct key_batch *v; /* sorted by their first keys */
+    uint32_t n, n_keys;
+    struct key_link {
+        uint32_t batch, next;
+    } *links;            /* by key */
+    bool ordered;
+    bool found_more;     /* of an ordered search, since the last step */
+    uint32_t limit;      /* later keys do not matter to this search */
+};
+
+/* `groups` has the group of each key. It may be NULL if `keys_max`, the size of
+ * a batch, is 1. */
+void key_batches_init(struct key_batches *x, const struct slice *keys,
+                      const uint32_t *groups, uint32_t n, uint32_t keys_max);
+void key_batches_release(struct key_batches *x);
+/* List the keys of a batch in order, and return their number. */
+uint32_t key_batches_keys(const struct key_batches *x, uint32_t batch,
+                          uint32_t *out);
+
+/* Begin a search in which all batches are due. */
+void key_batches_search(struct key_batches *x, bool ordered);
+/* List the batches to probe next, and return their number; 0 ends the search.
+ * Report all of them before the next step. */
+uint32_t key_batches_step(struct key_batches *x,
+                          uint32_t out[KEY_BATCHES_STEP]);
+void key_batches_report(struct key_batches *x, uint32_t batch, bool found);
+/* List the candidates in order, and return their number. */
+uint32_t key_batches_candidates(const struct key_batches *x, uint32_t *out);
+
+#endif

@@ -1,0 +1,105 @@
+/* test_key_batches.c - batches of the keys of a blocking command. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/blocking/key_batches.h"
+
+enum { KEYS = 16384, GROUPS = 4, BATCH = 64 };
+
+static struct key_batches x;
+static bool filled[KEYS];
+static uint32_t listed[KEYS], probed;
+
+static void begin(size_t key_size, bool ordered)
+{
+    static struct slice keys[KEYS];
+    static uint32_t groups[KEYS];
+
+    for (uint32_t i = 0; i < KEYS; i++) {
+        keys[i].size = key_size;
+        groups[i] = 1 + i % GROUPS;
+        filled[i] = false;
+    }
+    probed = 0;
+    key_batches_init(&x, keys, groups, KEYS, BATCH);
+    key_batches_search(&x, ordered);
+}
+
+static bool step(void)
+{
+    uint32_t batches[KEY_BATCHES_STEP], n = key_batches_step(&x, batches);
+
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t keys = key_batches_keys(&x, batches[i], listed);
+        bool found = false;
+        for (uint32_t k = 0; k < keys; k++) {
+            assert_int_equal(listed[k] % GROUPS, listed[0] % GROUPS);
+            found |= filled[listed[k]];
+        }
+        probed += keys;
+        key_batches_report(&x, batches[i], found);
+    }
+    return n;
+}
+
+/* Returns the number of candidates, which are in `listed`. */
+static uint32_t finish(void)
+{
+    uint32_t n;
+
+    while (step())
+        continue;
+    n = key_batches_candidates(&x, listed);
+    key_batches_release(&x);
+    return n;
+}
+
+/* Broken: an idle worker locks slots, or holds up the event loop. */
+static void an_empty_search_reads_each_key_once(void **state UNUSED)
+{
+    begin(8, true);
+    assert_int_equal(x.n, KEYS / BATCH);
+    step();
+    assert_int_equal(probed, KEY_BATCHES_STEP_KEYS);
+    assert_int_equal(finish(), 0);
+    assert_int_equal(probed, KEYS);
+    begin(KEY_BATCH_BYTES / 2, true);
+    assert_int_equal(x.n, KEYS / 2);
+    assert_int_equal(finish(), 0);
+}
+
+/* Broken: a job overtakes a more urgent one that was pushed before it. */
+static void a_find_makes_earlier_keys_due_again(void **state UNUSED)
+{
+    begin(8, true);
+    step();
+    filled[1] = filled[KEYS - 1] = true;
+    assert_int_equal(finish(), BATCH);
+    assert_int_equal(listed[0], 1);
+}
+
+/* Broken: a pop from a backlog locks all keys; XREAD omits streams. */
+static void only_an_ordered_search_ends_early(void **state UNUSED)
+{
+    begin(8, true);
+    memset(filled, true, sizeof filled);
+    assert_in_range(finish(), BATCH, GROUPS * BATCH);
+    assert_int_equal(probed, KEY_BATCHES_STEP_KEYS);
+    begin(8, false);
+    filled[0] = filled[KEYS - 1] = true;
+    assert_int_equal(finish(), 2 * BATCH);
+    assert_int_equal(probed, KEYS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_empty_search_reads_each_key_once),
+        cmocka_unit_test(a_find_makes_earlier_keys_due_again),
+        cmocka_unit_test(only_an_ordered_search_ends_early),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
