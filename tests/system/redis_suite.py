@@ -32,6 +32,10 @@ PARTS = {
     "functions": (b"redis.register_function", b"server.register_function", -1),
     # It is kept from other servers, though only its second half starts any.
     "pubsubshard": (b" external:skip", b"", 1),
+    # Scores are compared by value: Tcl prints 17 digits here.
+    "type/zset": (b"assert_equal [lindex $aux $i] [r z",
+                  b"apply {{a b} {assert {$a == $b}}} [lindex $aux $i] [r z",
+                  -1),
 }
 
 Skip = collections.namedtuple("Skip", "unit name reason")

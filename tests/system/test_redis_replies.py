@@ -87,9 +87,10 @@ def impossible_names_do_not_fail_the_other_keys():
         for words in ["SET", name, 1], ["RENAME", keys[2], name]:
             expect(r.ask(*words).startswith("ERR the key is"), words[0])
         same(r.ask("DEL", name, *keys), 6)
-        same(r.pipeline([["BLPOP", name, .01], ["BLPOP", name, *keys, .01],
-                         ["XREAD", "BLOCK", 10, "STREAMS", name, "$"]]),
-             [None] * 3)
+        waits = [["BLPOP", name, .05], ["BLPOP", name, *keys, .05],
+                 ["XREAD", "BLOCK", 50, "STREAMS", name, "$"]]
+        for node in 1, 2:  # at least one would have to forward the wait
+            same(door(c, node).pipeline(waits), [None] * 3)
 
 
 def score_texts(r):
