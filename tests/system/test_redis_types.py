@@ -5,7 +5,7 @@ import os
 import random
 import re
 
-from cluster import expect
+from cluster import Cluster, expect
 from harness import shared_cluster, test
 from redis_grammar import CONSUMING
 from redis_grammar import ALL_KEYS, NAMES, NEWER, PATTERNS, Grammar
@@ -18,6 +18,8 @@ SPREAD, ONE_GROUP = 0, 11  # databases
 SCRIPT = "return redis.pcall(unpack(ARGV))"
 NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP"}
 BY_CHANCE = {"HRANDFIELD", "SRANDMEMBER", "ZRANDMEMBER"}
+# Redis 7.0 refuses these in scripts, so there they are compared with Valkey.
+POPS = {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BZPOPMIN", "BZPOPMAX"}
 
 
 class Kinds(Resp):
@@ -118,6 +120,7 @@ def batch(grammar):
     if way == "multi":
         return commands, [["MULTI"], *commands, ["EXEC"]]
     if way == "script":
+        commands = [c for c in commands if c[0] not in POPS]
         return commands, [["EVAL", SCRIPT, 0, *c] for c in commands]
     return commands, commands
 
@@ -186,6 +189,21 @@ def every_call_is_answered_as_a_real_redis_does():
 def newer_calls_are_answered_as_valkey_9_does():
     """Breaks if a command or option that Redis 7.0 lacks differs."""
     compare(SPREAD, [4, 5], 150, VALKEY_9, NEWER)
+
+
+@test
+def blocking_pops_in_scripts_are_answered_as_valkey_9_does():
+    """Breaks if a script refuses one, or gets a different reply."""
+    patterns = [p for p in PATTERNS if p.split()[0] in POPS | {"RPUSH"}]
+    patterns.append("ZADD zset 1 A 2.5 B 3 C")  # Valkey rejects hex scores
+    grammar = Grammar(8, patterns)
+    commands = [c for c in (grammar.command() for _ in range(300)) if c]
+    with Cluster(nodes=1, groups=2) as c, RealRedis(VALKEY_9) as server:
+        ours, real = Kinds(c.nodes[1].redis_port), Kinds(server.port)
+        what = difference(ours, real, commands,
+                          [["EVAL", SCRIPT, 0, *words] for words in commands])
+        what = what or difference(ours, real, *[contents(real)] * 2)
+        expect(what is None, what)
 
 
 @test
