@@ -206,9 +206,6 @@ UNTESTED = {
 UNTESTED["client/embedded.c"] = "see tests/system/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/test_redis_contexts.py"
-UNTESTED.update(dict.fromkeys(
-    (f"node/front/redis/blocking/{name}.c" for name in ("attempts", "waits")),
-    "see commands/test_block.c and tests/system/test_many_queues.py"))
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
