@@ -3,15 +3,19 @@ as if each had been sent by itself."""
 import random
 import re
 
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
 from resp import Error, encode
 from scrape import metric
 from spread import Placement, connect
+from test_backup import ask
+from test_long_members import restart_in_this_release, start_at_level_6
 from test_redis_messages import listener
 from test_redis_multi import transaction
+from test_redis_tracking import Cache
 from test_scripts import same
 
+GET = "return redis.call('get', ARGV[1])"
 INCR = "return redis.call('incr', KEYS[1])"
 ANNOUNCE = "redis.call('publish', 'batches', ARGV[1]) " + INCR
 STANDALONE = ["--redis-mode", "standalone"]
@@ -27,8 +31,7 @@ KINDS = {
     "rename": lambda a, b: [("RENAME", a, b)],
     "delete": lambda a, b: [("DEL", a, b)],
     "script": lambda a, b: [("EVAL", INCR, 1, a)],
-    "keyless": lambda a, b: [("EVAL", "return redis.call('get', ARGV[1])", 0,
-                              a)],
+    "keyless": lambda a, b: [("EVAL", GET, 0, a)],
     "multi": lambda a, b: transaction(("INCR", a), ("GET", b)),
     "guests": lambda a, b: transaction(("PUBLISH", "nobody", 1), ("INCR", a),
                                        ("PING",)),
@@ -36,11 +39,13 @@ KINDS = {
     "discard": lambda a, b: [("MULTI",), ("INCR", a), ("DISCARD",)],
     "publish": lambda a, b: [("PUBLISH", "nobody", a)],
     "local": lambda a, b: [("PING",), ("CLIENT", "GETNAME")],
+    "load": lambda a, b: [("SCRIPT", "LOAD", INCR)],
     "wait": lambda a, b: [("WAIT", 0, 0)],
     "wrong": lambda a, b: [("GET",), ("NOSUCH", a), ("SET", a, 1, "EX", 0)],
 }
 MIXES = ("script", "multi", "script get", "set publish", "get mset", "update",
-         "mget set", "guests", "script wait local", " ".join(KINDS))
+         "mget set", "guests", "script wait local", "script load",
+         " ".join(KINDS))
 
 
 def syncs(c):
@@ -98,7 +103,8 @@ def no_mix_costs_a_commit_per_command():
 def a_batch_publishes_each_message_once_and_in_order():
     """Breaks if the messages of PUBLISH, MULTI and scripts pass each other."""
     c = shared_cluster()
-    r, ear = connect(c.nodes[1], 0), listener(c.nodes[2], "SUBSCRIBE", "batches")
+    r = connect(c.nodes[1], 0)
+    ear = listener(c.nodes[2], "SUBSCRIBE", "batches")
     keys = [f"announced:{i}" for i in range(30)]
     for ways in 1, 3:
         r.pipeline([command for i, key in enumerate(keys) for command in (
@@ -190,3 +196,59 @@ def healthy_groups_serve_pipelines_without_the_coordinator():
                 got = r.pipeline(scripts(keys * 5 + lost[:1]))
                 expect(isinstance(got.pop(), Error), "a lost group answered")
                 same(got, [n + 1 for n in range(5) for _ in keys])
+
+
+@test
+def a_change_before_the_replay_invalidates_a_batched_read():
+    """Breaks if a cache misses a change that its node has processed between
+    the batch and the GET's reply, which the messages delay."""
+    cache = Cache(shared_cluster().nodes[1])
+    key = b"batched:cached"
+    for read in ("GET", key), ("EVAL", GET, 0, key):
+        commands = [*scripts([key]),
+                    *[("PUBLISH", "nobody", 1), ("WAIT", 0, 0)] * 40, read,
+                    ("EVAL", "redis.call('del', ARGV[1])", 0, key)]
+        cache.r.socket.sendall(b"".join(map(encode, commands)))
+        cache.values[key] = [cache.reply() for _ in commands[:-1]][-1]
+        cache.reply()
+        wait_until(lambda: cache.ask(("PING",)) and key not in cache.values,
+                   20, f"the invalidation after {read[0]}")
+    cache.r.close()
+
+
+@test(full=True)
+def rights_and_quotas_refuse_only_their_own_commands():
+    """Breaks if a batch bypasses either, or fails as a whole."""
+    with Cluster(1, 2, options=STANDALONE, secure=False) as c:
+        r = connect(c.nodes[1], 0)
+        keys = [f"mine:{i}" for i in range(6)]
+        r.pipeline(scripts(keys))
+        ask(c, "keyspace", "alter", "default", "--keys-max", "20")
+        got = r.pipeline([x for i in range(60) for x in
+                          (("SET", f"new:{i}", 1), ("INCR", keys[0]))])
+        same(got[1::2], list(range(2, 62)))
+        expect(got[0] == "OK" and isinstance(got[-2], Error), f"{got}")
+        for name, *rules in ("boss", "~*", "&*", "+@all"), \
+                ("app", "~mine:*", "+@read", "+@write"):
+            same(r.ask("ACL", "SETUSER", name, "on", ">a long secret", *rules),
+                 "OK")
+            same(r.ask("AUTH", name, "a long secret"), "OK")
+        got = r.pipeline([*scripts(keys[1:]), ("EVAL", GET, 0, "new:0"),
+                          ("GET", "new:0"), *scripts(keys[1:])])
+        expect("can't access" in got.pop(5) and "NOPERM" in got.pop(5), "read")
+        same(got, [2] * 5 + [3] * 5)
+
+
+@test(full=True)
+def scripts_are_batched_only_from_level_7():
+    """Breaks if release 3 could get a flag that it does not know."""
+    with Cluster(1, 2, start=False) as c:
+        start_at_level_6(c)
+        restart_in_this_release(c)
+        r = connect(c.nodes[1], 0)
+        before = syncs(c)
+        same(r.pipeline(scripts(Placement(c).apart("a", "b") * 30))[-1], 30)
+        expect(syncs(c) - before >= 60, "the scripts were batched")
+        check_mix(c, 0, ["update", "multi", "publish"], 1)
+        ask(c, "upgrade")
+        check_mix(c, 0, ["script"], 1)

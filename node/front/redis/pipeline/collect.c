@@ -56,7 +56,8 @@ static bool is_guest(const struct scan *s)
         if (what->now == harmless[i])
             return true;
     return what->start == redis_wait || what->start == redis_waitaof ||
-           what->start == redis_info || what->start == redis_pubsub;
+           what->start == redis_info || what->start == redis_pubsub ||
+           !strcmp(what->name, "script|load");
 }
 
 static bool is_allowed(const struct scan *s)
@@ -200,7 +201,7 @@ static void add_unit(struct unit *u, enum role role, struct rule *rule,
         u->step.kind = RULE_MESSAGE;
     } else if (what && what->start) {
         u->step.kind = RULE_OTHER;
-        u->step.alone = what->flags & REDIS_ALONE;
+        u->step.alone = what->flags & (REDIS_ALONE | REDIS_WRITE);
     } else {
         return;
     }
