@@ -1,5 +1,5 @@
 """test_redis_contexts.py - what may run inside MULTI, scripts and functions."""
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from harness import test
 from real_servers import VALKEY_9, RealRedis
 from resp import Error, Resp
@@ -132,6 +132,61 @@ def commands_without_keys_work_in_transactions():
                    "v.string:sub(1, 5)", 0), b"txt# CPU")
 
 
+@test
+def pipelines_do_not_defer_commands_without_keys():
+    """Breaks if a batch runs them after later commands, as MULTI does."""
+    with Cluster(nodes=1, groups=3) as c:
+        r = Resp(c.nodes[1].redis_port)
+        batch = [("GET", "n"), ("INCR", "n")] * 8
+        for words, reply in ((("DBSIZE",), 1), (("KEYS", "*"), [b"n"]),
+                             (("SCAN", 0, "COUNT", 999), [b"0", [b"n"]]),
+                             (("RANDOMKEY",), b"n")):
+            same(r.pipeline([*batch, words, *batch, ("DEL", "n")])[16], reply)
+            same(r.pipeline([*batch, ("MULTI",), words, ("EXEC",), *batch,
+                             ("DEL", "n")])[18], [reply])
+        fails(r.pipeline([*batch, ("SUBSCRIBE", "news"), *batch])[-1], "only")
+        same(Resp(c.nodes[1].redis_port).ask("GET", "n"), b"8")
+
+
+@test(full=True)
+def scripts_count_a_bounded_number_of_keys():
+    """Breaks if DBSIZE or RANDOMKEY locks a database of any size, or if KEYS
+    gets their limit."""
+    with Cluster(nodes=1, groups=3) as c:
+        r = Resp(c.nodes[1].redis_port)
+        for tag in range(50):
+            same(r.ask("MSET", *(word for i in range(1000)
+                                 for word in (f"{{{tag}}}{i}", 1))), "OK")
+        same(r.ask("EVAL", CALL, 0, "DBSIZE"), 50000)
+        r.ask("SET", "extra", 1)
+        for name in "DBSIZE", "RANDOMKEY":
+            fails(r.ask("EVAL", "redis.call('del', 'extra') " + CALL, 0, name),
+                  "at most 50000 keys")
+        same(r.ask("EVAL", CALL, 0, "KEYS", "*tra"), [b"extra"])
+
+
+@test(full=True)
+def a_script_that_asks_its_node_ends_cleanly():
+    """Breaks if SCRIPT KILL or a stop leaves it waiting, keeps its writes, or
+    hands it an error that it could pass on after writing."""
+    script = ("redis.call('set', KEYS[1], 1) redis.log(redis.LOG_WARNING, "
+              "ARGV[1]) while not redis.pcall('pubsub', 'numsub', 'x').err do "
+              "end")
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        r, other = Resp(node.redis_port), Resp(node.redis_port)
+        r.send("EVAL", script, 1, "k", "first")
+        wait_until(lambda: other.ask("SCRIPT", "KILL") == "OK", 30, "it runs")
+        fails(r.read(), "killed")
+        r.send("EVAL", script, 1, "k", "second-run")
+        wait_until(lambda: "second-run" in node.said(), 30, "it runs")
+        node.stop()
+        fails(r.read(), "TRYAGAIN")
+        node.start()
+        c.wait_healthy()
+        same(Resp(node.redis_port).ask("GET", "k"), None)
+
+
 @test(full=True)
 def transactions_give_no_more_rights():
     """Breaks if a script's commands about the server run with the node's
@@ -145,6 +200,10 @@ def transactions_give_no_more_rights():
             got = r.pipeline([("MULTI",), words, ("GET", "secret"), ("EXEC",)])
             fails(got[2], "cannot follow a login")
             fails(got[3], "EXECABORT")
+        batch = [("GET", "n"), ("INCR", "n")] * 8
+        fails(redis_as(c.nodes[1], "root").pipeline([*batch, login,
+                                                     *batch])[-1], "NOPERM")
+        same(r.ask("GET", "n"), b"8")
         got = r.pipeline([("MULTI",), ("INCR", "secret"), login,
                           ("ACL", "WHOAMI"), ("KEYS", "*"), ("EXEC",)])[-1]
         same(got[:3], [1, "OK", b"web"])

@@ -90,6 +90,7 @@ struct script_context {
     bool adds;               /* one of them may add data */
     bool tried_write;        /* in this run, even if that changed nothing */
     bool guessed;            /* answers may be wrong; it will run again */
+    bool counts_all;         /* this walk: DBSIZE or RANDOMKEY of all slots */
     bool lists;              /* it has asked which keys there are, */
     uint64_t expired_ms;     /* ... and left out one with this deadline; or 0 */
     struct buf *messages;    /* as struct take has them */

@@ -219,6 +219,8 @@ static const char *find(struct listing *x)
                       "wildcard";
     } else if (prefix.size <= KEY_BYTES_MAX) {
         c->lists = true;
+        c->counts_all =
+            x->samples && !slot_is_decided(c->keyspace, buf_slice(&prefix));
         script_context_stop(
             c, scratch_host_list(c->draft, buf_slice(&prefix), visit, x), NULL);
     }

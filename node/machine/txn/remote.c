@@ -367,17 +367,27 @@ static enum status check_list(struct remote *t, const struct remote_row *list)
                : STATUS_UNAVAILABLE;
 }
 
-enum status remote_walk(struct remote *t, struct slice prefix,
-                        scratch_host_record *visit, void *arg)
+static bool is_cut_off(const struct remote_row *list)
 {
+    return list->list.keys_max && list->list.keys > list->list.keys_max;
+}
+
+enum status remote_walk(struct remote *t, struct slice prefix,
+                        uint32_t keys_max, scratch_host_record *visit,
+                        void *arg)
+{
+    /* Each limit has its own row. Only the names of its parts are sent. */
     struct remote_row *list =
-        find(t, list_name(t, LOCK_LIST, 0, prefix, slice_str("")), true);
+        find(t, list_name(t, LOCK_LIST, keys_max, prefix, slice_str("")), true);
     enum status st = list ? check_list(t, list) : STATUS_INCOMPLETE;
 
     t->reads++;
+    if (list && is_cut_off(list))
+        return STATUS_TOO_LARGE;
     if (list && list->state == UNKNOWN && st != STATUS_UNAVAILABLE) {
         note_failure(t);
         list->list.left = UINT32_MAX;
+        list->list.keys_max = keys_max;
         remote_want_row(t, list, LAYOUT_EXPIRY_BYTES);
         return STATUS_INCOMPLETE;
     }
@@ -607,6 +617,7 @@ static bool fill_list(struct remote *t, struct remote_row *part,
         row = record.state == LOCK_PRESENT ? find(t, key, true) : NULL;
         if (!row)
             continue;
+        whole->list.keys++;
         row->group = part->group;
         if (!keep(t, row, &record))
             return false;
@@ -617,7 +628,7 @@ static bool fill_list(struct remote *t, struct remote_row *part,
         left -= MIN_OF(left, cost);
     if (t->hints_full && part->name.data[0] == LOCK_HINTS)
         left = 0;
-    if (more && left && key.size)
+    if (more && left && key.size && !is_cut_off(whole))
         want_part(t, whole, part->group, key, left);
     return !r.failed;
 }

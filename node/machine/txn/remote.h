@@ -73,8 +73,10 @@ bool remote_hint(struct remote *t, struct slice name, struct slice *record,
 bool remote_lacks(struct remote *t, struct slice key);
 
 /* As scratch_host_walk, of the data keys with this prefix, in no order. The
- * same statuses. */
+ * same statuses, and TOO_LARGE: fetching has stopped because there are more
+ * than `keys_max` (0: no limit). */
 MUST_CHECK enum status remote_walk(struct remote *t, struct slice prefix,
+                                   uint32_t keys_max,
                                    scratch_host_record *visit, void *arg);
 
 /* The participant from which this user's key was fetched. False: none. */

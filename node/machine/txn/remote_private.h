@@ -36,6 +36,7 @@ struct remote_row {
             struct remote_row *whole; /* of one group's part; else NULL */
             uint32_t slots;           /* that were locked when it began */
             uint32_t left;            /* bytes; UINT32_MAX: all */
+            uint32_t keys, keys_max;  /* of all parts; 0: no limit */
         } list;
     };
 };

@@ -46,13 +46,24 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return *size || layout_is_page_key(key) ? st : STATUS_NOT_FOUND;
 }
 
+/* Programs take DBSIZE and RANDOMKEY to be cheap, but here every other client
+ * waits while all keys are fetched. */
+enum { COUNTED_KEYS_MAX = 50000 };
+static const char too_many_keys[] =
+    "ERR DBSIZE and RANDOMKEY in a script cover at most 50000 keys, because "
+    "they lock the database. Call them outside the script: nothing was written";
+
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
     struct pass *x = arg;
-    enum status st = remote_walk(x->r->remote, lower, visit, visit_arg);
+    enum status st = remote_walk(x->r->remote, lower,
+                                 x->context.counts_all ? COUNTED_KEYS_MAX : 0,
+                                 visit, visit_arg);
 
     (void)upper;
+    if (st == STATUS_TOO_LARGE)
+        script_context_stop(&x->context, STATUS_INVALID, too_many_keys);
     if (st != STATUS_INCOMPLETE)
         return st;
     guess(x);
