@@ -4,6 +4,7 @@
  * is read must give the same items after it is written as a payload. */
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "proto/rdb/rdb_file.h"
 #include "proto/rdb/rdb_writer.h"
@@ -57,8 +58,8 @@ static void read_back(struct items *written)
     buf_release(&payload);
 }
 
-/* Returns a checksum of all that was read. */
-static uint64_t read_file(struct rdb_in in, const char **error)
+/* Returns a checksum of all that was read, and of the error. */
+static uint64_t read_file(struct rdb_in in)
 {
     struct rdb_file f = {.parser.in = in};
     struct items x = {0};
@@ -75,7 +76,8 @@ static uint64_t read_file(struct rdb_in in, const char **error)
             read_back(&x);
         sum ^= x.sum;
     }
-    *error = f.parser.in.error;
+    if (f.parser.in.error)
+        sum = rdb_crc64(sum, f.parser.in.error, strlen(f.parser.in.error));
     sum ^= f.checksum;
     rdb_writer_release(&x.writer);
     rdb_file_release(&f);
@@ -93,13 +95,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct reader source = reader_of(slice_of(data, size));
     struct rdb_in chunks = rdb_in_of(slice_str(""));
-    const char *errors[2];
 
     chunks.next_chunk = next_chunk;
     chunks.arg = &source;
-    if (read_file(rdb_in_of(slice_of(data, size)), &errors[0]) !=
-            read_file(chunks, &errors[1]) ||
-        errors[0] != errors[1])
+    if (read_file(rdb_in_of(slice_of(data, size))) != read_file(chunks))
         abort();
     return 0;
 }
