@@ -4,9 +4,9 @@
 
 #include "node/machine/types/type_stream.h"
 
-/* ACKED trims no further after this many pending entries. Otherwise a stuck
- * consumer would make each XADD slower, until it exceeds a call's limits. */
-enum { TRIM_SKIPS_MAX = 10000 };
+/* ACKED passes over this many pending entries one by one, and then searches.
+ * Otherwise a stuck consumer would make each XADD slower without bound. */
+enum { TRIM_SKIPS_MAX = 1000 };
 
 enum outcome { NOT_FOUND = -1, DELETED = 1, STILL_NEEDED = 2 };
 
@@ -86,22 +86,62 @@ static uint64_t acked_run(const struct groups *all, stream_id first)
     return stream_left(stream_entries(all->s, first, last));
 }
 
+/* Do these entries outnumber the pending IDs in their range? Then one of them
+ * is not pending, and one of their halves has a surplus too. */
+static bool has_surplus(const struct groups *all, uint64_t from, uint64_t n)
+{
+    struct stream_state *s = all->s;
+    stream_id first = stream_id_at(s, from);
+    stream_id last = stream_id_at(s, from + n - 1);
+    uint64_t pending = 0;
+
+    for (size_t i = 0; i < all->n && s->call->stop == STATUS_OK; i++)
+        pending +=
+            stream_left(stream_pendings(s, all->names[i], NULL, first, last));
+    return s->call->stop == STATUS_OK && pending < n;
+}
+
+/* The place of an entry that is not pending, by exponential search; or `end`.
+ * It may miss one entry for each pending ID that is repeated in another group
+ * or whose entry is deleted. */
+static uint64_t find_acked(const struct groups *all, uint64_t from,
+                           uint64_t end)
+{
+    uint64_t n = 1;
+
+    while (from < end && !has_surplus(all, from, n)) {
+        from += n;
+        n = MIN_OF(2 * n, end - from);
+    }
+    while (n > 1) {
+        uint64_t half = n / 2;
+        bool in_first = has_surplus(all, from, half);
+
+        from += in_first ? 0 : half;
+        n = in_first ? half : n - half;
+    }
+    return from;
+}
+
 uint64_t stream_trim_acked(struct stream_state *s, uint64_t among,
                            uint64_t most)
 {
     struct groups all = groups_of(s);
-    uint64_t skipped = 0, gone = 0;
+    uint64_t delivered = stream_entries(s, 0, all.delivered).end;
+    uint64_t skipped = 0, gone = 0, ahead = 0;
 
-    while (gone < most && skipped + gone < among && skipped < TRIM_SKIPS_MAX &&
-           !call_lost(s->call)) {
+    among = MIN_OF(among, delivered);
+    while (gone < most && skipped + gone < among && !call_lost(s->call)) {
         stream_id id = stream_id_at(s, skipped);
         uint64_t n = MIN_OF(most - gone, among - skipped - gone), run;
 
-        if (id > all.delivered)
-            break;
         run = is_pending(&all, id) ? 0 : acked_run(&all, id);
         if (!run || s->call->stop != STATUS_OK) {
             skipped++; /* after a stop, to request the next pages */
+            if (skipped >= TRIM_SKIPS_MAX && s->call->stop == STATUS_OK)
+                skipped = find_acked(&all, skipped, among - gone);
+            else if (s->call->stop != STATUS_OK && ++ahead == TRIM_SKIPS_MAX)
+                break;
             continue;
         }
         n = MIN_OF(n, run);

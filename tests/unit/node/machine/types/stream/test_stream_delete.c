@@ -54,6 +54,28 @@ static void trimming_passes_over_what_is_needed(void **state)
     SAYS("XDELEX s IDS 3 0-2 0-4 0-5", "[1 -1 1]");
 }
 
+/* Broken: the stream grows without bound behind a stuck consumer's entries. */
+static void trimming_passes_over_any_backlog(void **state)
+{
+    struct rig *r = *state;
+
+    r->level = SINCE_7;
+    for (unsigned i = 1; i <= 12000; i++) {
+        rig_call(r, "XADD s 0-* f v");
+        if (i % 20 == 0)
+            rig_ends(r);
+    }
+    rig_says(r, "XGROUP CREATE s a 0");
+    rig_says(r, "XREADGROUP GROUP a stuck COUNT 11000 STREAMS s >");
+    rig_says(r, "XREADGROUP GROUP a c COUNT 900 NOACK STREAMS s >");
+    SAYS("XACK s a 0-5000 0-10500 0-10502", "3");
+    SAYS("XTRIM s MAXLEN 11998 ACKED", "2");
+    SAYS("XRANGE s 0-10500 0-10500", "[]");
+    SAYS("XTRIM s MINID 0-11101 ACKED", "101");
+    SAYS("XTRIM s MAXLEN 0 ACKED", "800");
+    SAYS("XTRIM s MAXLEN 0 ACKED", "0");
+}
+
 /* Broken: a replica executes what a released leader has logged and refused. */
 static void an_unmarked_entry_has_no_new_options(void **state)
 {
@@ -72,6 +94,7 @@ int main(void)
         RIG_TEST(the_last_acknowledgment_deletes),
         RIG_TEST(only_delref_clears_the_pending_lists),
         RIG_TEST(trimming_passes_over_what_is_needed),
+        RIG_TEST(trimming_passes_over_any_backlog),
         RIG_TEST(an_unmarked_entry_has_no_new_options),
     };
 
