@@ -538,15 +538,18 @@ uint32_t paged_search_member(struct paged *p, const struct member_bound *b)
 }
 
 struct budget {
+    const struct paged *p;
     uint64_t bytes;
+    uint32_t framing; /* bytes that each member adds */
     uint32_t members; /* that have fitted */
 };
 
 static bool spend(void *arg, const struct cell *c)
 {
-    const struct cell whole = long_member_is_ref(c) ? long_member_cell(c) : *c;
-    size_t size = cell_size_of(&whole, CELL_NAME_APART);
     struct budget *b = arg;
+    const struct cell whole = is_ref(b->p, c) ? long_member_cell(c) : *c;
+    size_t size = cell_size_of(&whole, CELL_NAME_APART) +
+                  cell_size_of(&whole, CELL_VALUE_APART) + b->framing;
 
     if (size > b->bytes)
         return false;
@@ -555,19 +558,17 @@ static bool spend(void *arg, const struct cell *c)
     return true;
 }
 
-/* How many of these members, from the first on, fit into `bytes`. */
+/* How many of these members, from the first on, fit into the budget. */
 static uint32_t fitting(struct tree *t, uint32_t from, uint32_t n,
-                        uint64_t bytes)
+                        struct budget b)
 {
-    struct budget b = {bytes};
-
     tree_walk(t, from, n, false, spend, &b);
     return b.members;
 }
 
 bool paged_fits(struct paged *p, uint32_t from, uint32_t n, uint64_t bytes)
 {
-    return fitting(p->ordered, from, n, bytes) == n;
+    return fitting(p->ordered, from, n, (struct budget){p, bytes}) == n;
 }
 
 void paged_insert(struct paged *p, uint32_t place, bool replace,
@@ -578,6 +579,24 @@ void paged_insert(struct paged *p, uint32_t place, bool replace,
     if (tree_seek_place(p->ordered, place, &p->path) &&
         (!replace || tree_cell(p->ordered, &p->path, &old)))
         store(p, &(struct element){.value = value}, replace ? &old : NULL);
+}
+
+/* How many of these elements fit in one reply; at least one. Replicas cache the
+ * reply to a MULTI, so below level 7 a page is not shortened. */
+static uint32_t scan_length(struct paged *p, uint32_t from, uint32_t n)
+{
+    struct call *c = p->pager.call;
+    struct budget b = {p, p->long_members ? SCAN_BYTES : VALUE_BYTES_MAX,
+                       p->type == LAYOUT_TYPE_SET ? 5 : 10};
+    enum status stop = c->stop;
+    bool allowed = p->long_members || call_allows(c, SINCE_7);
+
+    c->stop = stop; /* a lower level is no reason to refuse the scan */
+    if (p->type == LAYOUT_TYPE_ZSET)
+        b.framing += ANSWER_DOUBLE_SIZE;
+    if (allowed && p->bytes + (uint64_t)n * b.framing > b.bytes)
+        n = fitting(&p->trees[0], from, n, b);
+    return n + !n;
 }
 
 uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
@@ -593,10 +612,8 @@ uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
         return 0;
     place = tree_place(t, &path);
     n = (uint32_t)MIN_OF(MAX_OF(count, 1), t->count - place);
-    if (p->long_members && n > 1) {
-        n = fitting(t, place, n, SCAN_BYTES);
-        n += !n;
-    }
+    if (n > 1)
+        n = scan_length(p, place, n);
     tree_walk(t, place, n, false, visit_cell, &v);
     if (!n || pager_stopped(&p->pager) ||
         !tree_seek_place(t, place + n - 1, &path))

@@ -256,6 +256,26 @@ static void apply_each_source(struct rig *r, unsigned level)
     rig_apply(r);
 }
 
+/* Broken: a scan fails on a page above 16 MiB, or a replica caches another
+ * reply than those of an earlier release. */
+static void only_a_marked_entry_shortens_a_scan(void **state)
+{
+    struct rig *r = *state;
+    char line[64];
+
+    for (unsigned i = 0; i < 3; i++) {
+        snprintf(line, sizeof line, "HSET h f%u", i);
+        assert_number(rig_many(r, line, 1, 6 << 20), 1);
+    }
+    r->level = SINCE_6;
+    rig_exec(r, (struct exec){0}, "HSCAN h 0 NOVALUES");
+    assert_non_null(strstr(rig_ends(r), "['0' "));
+    r->level = SINCE_7;
+    rig_exec(r, (struct exec){0}, "HSCAN h 0");
+    assert_null(strstr(rig_ends(r), "['0' "));
+    assert_int_equal(rig_value(r, 0).size >> 20, 12);
+}
+
 /* Broken: a replay executes what a released leader has refused, or caches
  * another reply than the replicas of that release. */
 static void only_a_marked_entry_stores_a_long_member(void **state)
@@ -316,6 +336,7 @@ int main(void)
         SHELF_TEST(a_call_reads_few_members),
         SHELF_TEST(a_cut_moves_only_a_few_megabytes),
         SHELF_TEST(a_scan_returns_fewer_long_members),
+        RIG_TEST(only_a_marked_entry_shortens_a_scan),
         RIG_TEST(only_a_marked_entry_stores_a_long_member),
         ROUNDS_TEST(a_commit_needs_no_mark),
         ROUNDS_TEST(a_transaction_fetches_no_other_members),
