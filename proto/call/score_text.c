@@ -106,7 +106,7 @@ static char *put_fixed(char *to, uint64_t n, int decimals)
 
 static char *put_decimal(char *to, struct decimal x)
 {
-    enum { ZEROS_MAX = 7, DECIMALS_MAX = 6, PLAIN_MAGNITUDE_MAX = 3 };
+    enum { ZEROS_MAX = 7, PLAIN_MAGNITUDE_MIN = -6 };
     int magnitude;
 
     for (; x.digits % 10 == 0; x.digits /= 10)
@@ -117,8 +117,7 @@ static char *put_decimal(char *to, struct decimal x)
         memset(to, '0', (size_t)x.exponent);
         return to + x.exponent;
     }
-    if (x.exponent < 0 &&
-        (-x.exponent <= DECIMALS_MAX || abs(magnitude) <= PLAIN_MAGNITUDE_MAX))
+    if (x.exponent < 0 && magnitude >= PLAIN_MAGNITUDE_MIN)
         return put_fixed(to, x.digits, -x.exponent);
     to = put_fixed(to, x.digits, magnitude - x.exponent);
     *to++ = 'e';

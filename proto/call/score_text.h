@@ -1,8 +1,9 @@
 /* score_text.h - a score as the shortest text that reads back exactly.
  *
- * The layout is Valkey's: 19.99, 0.000015, 1.5e-6, 5e+18, inf. Integers up to
- * 2^62 keep all their digits. Replicas cache replies that contain this text, so
- * it must not change without a feature level.
+ * Fractions are laid out as in JavaScript, where libraries keep any other text
+ * as a string: 19.99, 0.0000015, 1.5e-7. Integers are as in Valkey: all digits
+ * up to 2^62, then 5e+18, inf. Replicas cache replies that contain this text,
+ * so it must not change without a feature level.
  *
  * Pure; any thread. */
 #ifndef PROTO_CALL_SCORE_TEXT_H

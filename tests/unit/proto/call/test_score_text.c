@@ -12,14 +12,15 @@
 #include "proto/call/score_text.h"
 
 /* Would break: clients, and replicas that cache another text. */
-static void the_layout_is_that_of_valkey(void **state UNUSED)
+static void only_extremes_have_an_exponent(void **state UNUSED)
 {
     static const char *const texts[] = {
         "0", "-0", "inf", "-inf", "19.99", "-4.7", "0.30000000000000004",
         "100000000000000000", "4611686018427387904", "4611686018427389000",
         "5e+18", "123456789012345670000000", "1.2345678901234568e+24",
-        "0.000001", "1e-7", "1.5e-6", "1.234e-4", "0.001234567",
-        "1234.12345678", "1.234512345678e+4", "12345.123456", "5e-324",
+        "0.000001", "1e-7", "9.5e-7", "0.0000015", "0.0001234",
+        "-0.0000012345678901234567", "1700000000.1234567",
+        "1234.12345678", "12345.12345678", "12345.123456", "5e-324",
         "-1.7976931348623157e+308"};
     char text[ANSWER_DOUBLE_SIZE];
 
@@ -60,7 +61,7 @@ static void prices_come_back_as_written(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_layout_is_that_of_valkey),
+        cmocka_unit_test(only_extremes_have_an_exponent),
         cmocka_unit_test(every_magnitude_reads_back),
         cmocka_unit_test(prices_come_back_as_written),
     };
