@@ -23,10 +23,16 @@ void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
         .seed = seed, .below = UINT64_MAX, .partial = partial};
 }
 
+static void free_names(const struct key_estimate_key *k)
+{
+    free(k->name);
+    free(k->cursor);
+}
+
 void key_estimate_release(struct key_estimate *t)
 {
     for (unsigned i = 0; i < t->size; i++)
-        free(t->v[i].name);
+        free_names(&t->v[i]);
     free(t->v);
     *t = (struct key_estimate){0};
 }
@@ -51,7 +57,7 @@ static void take_out(struct key_estimate *t, unsigned at)
     t->changed = true;
     t->n--;
     t->there -= t->v[at].state == THERE;
-    free(t->v[at].name);
+    free_names(&t->v[at]);
     /* What was pushed behind it moves up. */
     for (unsigned i = (at + 1) & mask; t->v[i].state; i = (i + 1) & mask) {
         unsigned home = (unsigned)t->v[i].hash & mask;
@@ -74,7 +80,7 @@ static void rebuild(struct key_estimate *t, unsigned size)
     t->n = t->there = 0;
     for (unsigned i = 0; i < n; i++) {
         if (!old[i].state || old[i].hash > t->below) {
-            free(old[i].name);
+            free_names(&old[i]);
             continue;
         }
         t->v[place(t, old[i].hash)] = old[i];
@@ -97,9 +103,9 @@ static uint8_t *copy_name(struct slice name)
     return copy;
 }
 
-static struct slice name_of(const struct key_estimate_key *k)
+static struct slice name_of(const uint8_t *copy)
 {
-    return k->name ? slice_of(k->name + 1, k->name[0]) : slice_str("");
+    return copy ? slice_of(copy + 1, copy[0]) : slice_str("");
 }
 
 static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
@@ -130,7 +136,8 @@ static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
     if (4 * t->n >= 3 * t->size)
         rebuild(t, t->size ? 2 * t->size : 16);
     t->v[place(t, hash)] = (struct key_estimate_key){
-        hash, deadline, keyspace, field_deadlines, state, copy_name(name)};
+        hash, deadline, keyspace, field_deadlines, state, copy_name(name),
+        NULL};
     t->n++;
     t->there += state == THERE;
 }
@@ -270,17 +277,30 @@ struct key_draw key_estimate_draw(const struct key_estimate *t,
                                   uint32_t keyspace, uint64_t clock_ms,
                                   uint32_t chance, struct buf *name)
 {
-    struct slice drawn = slice_str("");
+    struct key_estimate_key k = {0};
+    struct slice drawn;
     uint32_t n = 0;
 
     for (unsigned i = 0; i < t->size; i++)
         n += is_live(&t->v[i], keyspace, clock_ms);
     for (unsigned i = 0, left = n ? chance % n + 1 : 0; left; i++)
         if (is_live(&t->v[i], keyspace, clock_ms) && !--left)
-            drawn = name_of(&t->v[i]);
+            k = t->v[i];
+    drawn = name_of(k.cursor ? k.cursor : k.name);
     buf_clear(name);
     buf_append(name, drawn.data, drawn.size);
-    return (struct key_draw){scaled(t, n), (uint32_t)scaled(t, 1)};
+    return (struct key_draw){scaled(t, n), k.hash, (uint32_t)scaled(t, 1)};
+}
+
+void key_estimate_set_cursor(struct key_estimate *t, uint64_t hash,
+                             struct slice cursor)
+{
+    struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
+
+    if (!k || !k->state)
+        return;
+    free(k->cursor);
+    k->cursor = copy_name(cursor);
 }
 
 bool key_estimate_wants_walk(const struct key_estimate *t)
@@ -320,7 +340,7 @@ void key_estimate_merge(struct key_estimate *t,
         const struct key_estimate_key *k = &walked->v[i];
         if (k->state && k->hash <= t->below && !is_known(t, k->hash))
             set(t, k->hash, k->keyspace, k->state, k->deadline,
-                k->field_deadlines, name_of(k));
+                k->field_deadlines, name_of(k->name));
     }
     t->partial = t->lost;
     t->changed = true;
@@ -341,7 +361,7 @@ void key_estimate_encode(const struct key_estimate *t, struct buf *out)
     buf_u64(out, t->below);
     for (unsigned i = 0; i < t->size && !t->partial; i++)
         if (t->v[i].state) {
-            struct slice name = name_of(&t->v[i]);
+            struct slice name = name_of(t->v[i].name);
             buf_u64(out, t->v[i].hash);
             buf_u32(out, t->v[i].keyspace);
             buf_u64(out, t->v[i].deadline);

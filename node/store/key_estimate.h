@@ -35,6 +35,7 @@ struct key_estimate_key {
     bool field_deadlines;
     uint8_t state;  /* 0: the place is free */
     uint8_t *name;  /* u8 size | bytes; owned. NULL: deleted, or not known */
+    uint8_t *cursor; /* likewise; drawn in place of `name`. Only in memory */
 };
 
 struct key_estimate {
@@ -79,14 +80,18 @@ void key_estimate_add_counts(const struct key_estimate *t, uint32_t keyspace,
 
 struct key_draw {
     uint64_t keys; /* about so many have not expired */
+    uint64_t hash; /* of the sampled key */
     uint32_t gap;  /* one key in so many is in the sample */
 };
 
 /* Replace `name` with that of a sampled key of the keyspace, which `chance`
- * selects. It is empty if none is known. */
+ * selects, or with its cursor. It is empty if none is known. */
 struct key_draw key_estimate_draw(const struct key_estimate *t,
                                   uint32_t keyspace, uint64_t clock_ms,
                                   uint32_t chance, struct buf *name);
+/* Set the cursor of a key, if it is still in the sample. Empty: remove it. */
+void key_estimate_set_cursor(struct key_estimate *t, uint64_t hash,
+                             struct slice cursor);
 
 /* Is so little left of a sample that it tells nothing? Then walk again. */
 bool key_estimate_wants_walk(const struct key_estimate *t);

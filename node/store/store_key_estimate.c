@@ -19,6 +19,8 @@ enum {
     LOOK_EVERY = 256,     /* keys, for a store that closes */
     FEW_BYTES = 16 << 20, /* of files: a walk takes some 20 ms */
     WAIT_US = 20000,
+    CURSOR_STRIDE = 32,   /* keys by which a draw advances a cursor */
+    CURSOR_GAPS = 4,      /* that it covers on average before it starts over */
 };
 
 struct slice store_estimate_key(void)
@@ -169,15 +171,55 @@ void store_estimate_end(struct store *s)
     s->estimate_thread_made = false;
 }
 
-struct key_draw store_draw_key(struct store *s, uint32_t keyspace,
+/* Append the name that is a stride after `from`, or the lowest possible name if
+ * the keyspace ends before that. */
+static void advance(struct store_view *view, uint32_t keyspace,
+                    struct slice from, struct buf *cursor)
+{
+    static const uint8_t behind[1] = {LAYOUT_DATA + 1};
+    struct store_iter_options o = {.upper = slice_of(behind, 1),
+                                   .tier = STORE_ANY,
+                                   .want = LAYOUT_VALUE_HEADER_BYTES};
+    struct buf lower = {0};
+    struct store_iter *it;
+    struct slice name;
+    uint32_t found;
+
+    layout_data_key_append(&lower, keyspace, from);
+    o.lower = buf_slice(&lower);
+    it = store_iter_new(view, &o);
+    store_iter_first(it);
+    for (unsigned i = 0; i < CURSOR_STRIDE && store_iter_valid(it); i++)
+        store_iter_next(it);
+    if (store_iter_valid(it) &&
+        layout_data_key_parse(store_iter_key(it), &found, &name) == STATUS_OK &&
+        found == keyspace)
+        buf_append(cursor, name.data, name.size);
+    else
+        buf_u8(cursor, 0);
+    store_iter_free(it);
+    buf_release(&lower);
+}
+
+struct key_draw store_draw_key(struct store_view *view, uint32_t keyspace,
                                uint64_t clock_ms, uint32_t chance,
                                struct buf *name)
 {
+    struct store *s = store_view_store(view);
+    struct buf cursor = {0};
     struct key_draw draw;
+    uint32_t strides;
 
     pthread_mutex_lock(&s->lock);
     draw = key_estimate_draw(&s->estimate, keyspace, clock_ms, chance, name);
     pthread_mutex_unlock(&s->lock);
+    strides = draw.gap / (CURSOR_STRIDE / CURSOR_GAPS);
+    if (name->size && strides && chance / KEY_ESTIMATE_MAX % strides)
+        advance(view, keyspace, buf_slice(name), &cursor);
+    pthread_mutex_lock(&s->lock);
+    key_estimate_set_cursor(&s->estimate, draw.hash, buf_slice(&cursor));
+    pthread_mutex_unlock(&s->lock);
+    buf_release(&cursor);
     return draw;
 }
 

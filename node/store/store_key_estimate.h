@@ -4,10 +4,12 @@
 
 #include "node/store/key_estimate.h"
 
-struct store;
+struct store_view;
 
-/* key_estimate_draw() on the store's latest state. Any thread. */
-struct key_draw store_draw_key(struct store *s, uint32_t keyspace,
+/* key_estimate_draw() on the store's latest state. It advances the drawn key's
+ * cursor through `view`, so that repeated draws cover the gaps of the sample.
+ * Any thread that may wait for the disk. */
+struct key_draw store_draw_key(struct store_view *view, uint32_t keyspace,
                                uint64_t clock_ms, uint32_t chance,
                                struct buf *name);
 

@@ -115,15 +115,27 @@ static enum status walk(struct scan_run *run, struct store_view *view)
     return st;
 }
 
-/* The walk of a SCAN_SAMPLE has found too many keys to count. */
-static void estimate(struct scan_run *run, struct store_view *view)
+/* A SCAN_SAMPLE tries to count the keys, unless they are clearly too many. */
+static enum status sample(struct scan_run *run, struct store_view *view)
 {
-    struct key_draw draw =
-        store_draw_key(store_view_store(view), run->keyspace, run->gone_ms,
-                       run->scan.keys_max, &run->next);
+    enum { SAMPLED_FEW = 16 };
+    struct buf name = {0};
+    struct key_draw draw = store_draw_key(view, run->keyspace, run->gone_ms,
+                                          run->scan.keys_max, &name);
+    enum status st = STATUS_OK;
 
-    run->counted = MAX_OF(run->counted + 1, draw.keys);
-    run->gap = draw.gap;
+    run->more = name.size && draw.keys > SCAN_SAMPLE_WORK_MAX &&
+                draw.keys / SAMPLED_FEW > draw.gap;
+    if (!run->more)
+        st = walk(run, view);
+    if (run->more) {
+        run->counted = MAX_OF(run->counted + 1, draw.keys);
+        run->gap = draw.gap;
+        buf_clear(&run->next);
+        buf_append(&run->next, name.data, name.size);
+    }
+    buf_release(&name);
+    return st;
 }
 
 static enum status scan_work(void *job)
@@ -139,12 +151,12 @@ static enum status scan_work(void *job)
     run.gone_ms = j->gone_ms;
     run.due_ms = j->due_ms;
     st = state_of(&run, j);
-    if (st == STATUS_OK)
-        walked = walk(&run, j->job.view);
-    else
+    if (st != STATUS_OK)
         run.status = st;
-    if (run.more && run.scan.flags & SCAN_SAMPLE)
-        estimate(&run, j->job.view);
+    else if (run.scan.flags & SCAN_SAMPLE)
+        walked = sample(&run, j->job.view);
+    else
+        walked = walk(&run, j->job.view);
     st = scan_run_end(&run);
     return walked != STATUS_OK ? walked : st;
 }

@@ -3,11 +3,12 @@
  * Every group reports about how many keys it has, and one key of its store's
  * sample. A group is chosen in proportion to its keys. The reply is the key a
  * random number of steps after the sampled one, wrapping around at the end. The
- * steps span several gaps of the sample, which evens out their lengths. */
+ * store moves each starting point through the gaps of its sample, so a few
+ * steps suffice. Only a keyspace with few sampled keys needs a gap's worth. */
 #include "node/front/redis/commands/key_walk.h"
 
 enum {
-    GAPS = 4,             /* that the steps span on average */
+    SAMPLED_FEW = 16,
     MEAN_STEPS_MIN = 64,
     MEAN_STEPS_MAX = 32768,
 };
@@ -15,9 +16,10 @@ enum {
 enum { STAGE_SAMPLE, STAGE_STEP, STAGE_WRAPPED };
 
 /* Roughly geometric, so that no key is out of reach. */
-static uint32_t draw_steps(struct rng *rng, uint32_t gap)
+static uint32_t draw_steps(struct rng *rng, const struct scan_page *page)
 {
-    uint64_t mean = MAX_OF((uint64_t)GAPS * gap, (uint64_t)MEAN_STEPS_MIN);
+    uint64_t gap = page->counted / page->gap < SAMPLED_FEW ? page->gap : 0;
+    uint64_t mean = MAX_OF(gap, (uint64_t)MEAN_STEPS_MIN);
     uint64_t span = MIN_OF(mean, (uint64_t)MEAN_STEPS_MAX) * 2 / 3;
     unsigned spans = __builtin_ctzll(rng_next(rng) | 1u << 16);
 
@@ -47,7 +49,7 @@ static bool choose_group(struct redis_cmd *cmd, struct key_walk *w)
     buf_append(&p->next, chosen.next.data, chosen.next.size);
     buf_clear(&p->page);
     w->stage = STAGE_STEP;
-    w->steps = chosen.gap ? draw_steps(rng, chosen.gap)
+    w->steps = chosen.gap ? draw_steps(rng, &chosen)
                           : (uint32_t)rng_below(rng, chosen.counted);
     return true;
 }

@@ -4,8 +4,11 @@
 
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "node/store/store_key_estimate.h"
 #include "node/store/store_private.h"
+#include "proto/base/rng.h"
 
 static uint64_t keys(struct store *s)
 {
@@ -100,6 +103,34 @@ static void a_walk_that_is_stopped_leaves_no_old_number(void **state)
     assert_int_equal(keys(f->store), 0);
 }
 
+/* Would break: RANDOMKEY never reaches the middle of a long gap. */
+static void draws_reach_beyond_the_sample(void **state)
+{
+    enum { KEYS = 20000, DRAWS = 6000 };
+    static bool seen[KEYS];
+    struct fixture *f = *state;
+    struct store_view *view;
+    struct buf name = {0};
+    struct rng rng = {1};
+    unsigned distinct = 0;
+
+    put_keys(f->store, KEYS);
+    put_many(f->store, "daaabx", 100);
+    view = store_view_take(f->store);
+    for (unsigned i = 0; i < DRAWS; i++) {
+        unsigned long number;
+        store_draw_key(view, 0x61616161, 0, (uint32_t)rng_next(&rng), &name);
+        buf_u8(&name, 0);
+        assert_int_not_equal(name.data[0], 'x');
+        number = strtoul((const char *)name.data + 1, NULL, 10);
+        distinct += !seen[number];
+        seen[number] = true;
+    }
+    assert_true(distinct > KEY_ESTIMATE_MAX);
+    store_view_unref(view);
+    buf_release(&name);
+}
+
 #define WITH_STORE(t)                                                          \
     cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
 
@@ -107,6 +138,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_STORE(only_keys_count),
+        WITH_STORE(draws_reach_beyond_the_sample),
         WITH_STORE(what_is_not_known_is_counted),
         WITH_STORE(a_walk_that_is_stopped_leaves_no_old_number),
     };
