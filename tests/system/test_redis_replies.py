@@ -2,18 +2,21 @@
 RANDOMKEY, and invalidations for users with few rights."""
 import collections
 
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
 from real_servers import REDIS_7, VALKEY_9, RealRedis
 from redis_grammar import ALL_KEYS, CONSUMING, NEWER, PATTERNS, Grammar
 from resp import Resp
-from test_backup import ask
+from test_backup import WAITING, ask
 from test_collections_life import door
 from test_long_members import restart_in_this_release, start_at_level_6
+from test_mixed_releases import THIRD, build_release, change
 from test_redis_types import SCRIPT, Kinds, contents, difference
 
 EMPTY = "ERR the key is empty"
 LONG = "k" * 65536
+STORE_SCORE = """local k = KEYS[1]
+redis.call('SET', k, redis.call('ZINCRBY', k, '19.99', 'coat'))"""
 # The commands that can create a key, apart from those named *STORE.
 CREATORS = """APPEND BITFIELD BITOP BLMOVE BRPOPLPUSH COPY DECR DECRBY GEOADD
 GEORADIUS GEORADIUSBYMEMBER GETSET HINCRBY HINCRBYFLOAT HMSET HSET HSETEX HSETNX
@@ -118,8 +121,10 @@ def logged_results_change_only_at_level_7():
     with Cluster(1, 2, start=False) as c:
         start_at_level_6(c)
         door(c).ask("SET", "k", 1)
+        door(c).ask("EVAL", STORE_SCORE, 1, "text")
         restart_in_this_release(c)
         r = door(c)
+        same(r.ask("GETDEL", "text"), b"19.989999999999998")
         same(score_texts(r), [b"19.99"] + [b"19.989999999999998"] * 3)
         same(r.pipeline([["DEL", "k", ""], ["EVAL", SCRIPT, 0, "DEL", "k", ""],
                          ["MGET", "k", ""], ["DEL", ""], ["RANDOMKEY"]]),
@@ -130,6 +135,42 @@ def logged_results_change_only_at_level_7():
         same(r.pipeline([["RANDOMKEY"], ["DEL", "k", ""]]), [b"k", 1])
         restart_in_this_release(c)
         same(door(c).ask("DBSIZE"), 0)
+
+
+@test(full=True)
+def release_3_rebuilds_a_sample_with_names():
+    """Breaks if it miscounts the keys of a store, a snapshot or a backup that
+    this release has written below level 7."""
+    def counts(c, node, n):
+        r = door(c, node)
+        wait_until(lambda: b"db0:keys=%d,expires=%d," % (n, n) in
+                   r.ask("INFO", "keyspace"), 30, f"node {node} counts {n}")
+        same(r.ask("DBSIZE"), n)
+
+    build_release(3)
+    with Cluster(3, 1, replicas=1, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = THIRD
+        c.start()
+        holder = c.wait_leader(1)
+        change(c, holder, "coatcheckd")
+        door(c).pipeline([["SET", i, 1, "EX", 9000] for i in range(1500)])
+        change(c, holder, "coatcheckd")  # flushes the store
+        ask(c, "backup", f"{c.folder}/backup")
+        ask(c, "group", "replicas", "1", "3")
+        for n in set(c.nodes) - {holder}:
+            wait_until(lambda: "snapshot_installed" in c.nodes[n].said(), 30,
+                       "a snapshot")
+            counts(c, n, 1500)
+        for daemon, left in (THIRD, 1000), ("coatcheckd", 500):
+            change(c, holder, daemon)
+            counts(c, holder, left + 500)
+            same(door(c).ask("DEL", *range(left, left + 500)), 500)
+            counts(c, holder, left)
+        with Cluster(1, 1, init=WAITING, start=False) as other:
+            start_at_level_6(other)
+            ask(other, "restore", f"{c.folder}/backup")
+            counts(other, 1, 1500)
 
 
 @test
@@ -174,3 +215,29 @@ def a_limited_user_gets_invalidations_of_its_keys_only():
         same(listener.read()[2], [b"cart:7"])
         root.pipeline([track, ["SET", "secret", 2]])
         same(listener.read()[2], None)
+
+
+@test
+def an_impossible_name_neither_needs_nor_gives_a_right():
+    """Breaks if it is refused to a limited user, or hides a forbidden key."""
+    with Cluster(1, 2, secure=False) as c:
+        r = door(c)
+        r.ask("SET", "secret", 1)
+        for name, keys in ("root", "~*"), ("web", "~cart:*"):
+            r.ask("ACL", "SETUSER", name, "on", ">sesame", keys, "+@all")
+            same(r.ask("AUTH", name, "sesame"), "OK")
+        for name in "", LONG:
+            for words, wanted in ((["GET", name], None), (["DEL", name], 0),
+                                  (["DEL", name, "cart:1"], 0),
+                                  (["SUNION", name, "cart:1"], [])):
+                same([r.ask(*words), in_multi(r, *words),
+                      r.ask("EVAL", SCRIPT, 1, name, *words)],
+                     [wanted, [wanted], wanted])
+            same(r.ask("BLPOP", name, "cart:1", .01), None)
+            same(r.ask("BLPOP", name, .01), None)
+            for command in "MGET", "DEL", "SUNION", "RENAME":
+                words = command, name, "secret"
+                expect("NOPERM" in r.ask(*words), command)
+                expect("EXECABORT" in in_multi(r, *words), command)
+                same(r.ask("EVAL", SCRIPT, 0, *words),
+                     r.ask("EVAL", SCRIPT, 0, "GET", "secret"))
