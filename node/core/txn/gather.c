@@ -333,11 +333,22 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
         partner_abort(s, p, round->id);
 }
 
+static bool is_overdue(const struct shard *s, const struct txn_round *round)
+{
+    bool script = round->members[0]->request.operation.op == OP_EVAL;
+    uint64_t limit_ms = script ? ROUND_MS : 2 * ROUND_MS;
+
+    return round->passes && instant_since(s->now, round->began).ms >= limit_ms;
+}
+
 /* True: all that is wanted has come, or will not. */
 static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
 {
     bool all = true;
 
+    /* A list of millions of keys would hold the locks long past the limit. */
+    if (c->round->slow && is_overdue(s, c->round))
+        remote_give_up(c->round->remote);
     distribute(s, c);
     for (unsigned i = 0; i < c->n_partners; i++) {
         struct partner *p = &c->partners[i];
@@ -359,18 +370,15 @@ static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
 static const char *fault_of(const struct shard *s,
                             const struct txn_round *round)
 {
-    bool script = round->members[0]->request.operation.op == OP_EVAL;
-    uint64_t limit_ms = script ? ROUND_MS : 2 * ROUND_MS;
-
     if (round->run.killed)
         return script_context_killed;
+    if (is_overdue(s, round))
+        return too_slow;
     if (remote_is_full(round->remote))
         return too_large;
     if (remote_counts(round->remote)->stalls >= STALLS_MAX)
         return unstable;
-    return round->passes && instant_since(s->now, round->began).ms >= limit_ms
-               ? too_slow
-               : NULL;
+    return NULL;
 }
 
 static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,

@@ -76,6 +76,11 @@ bool remote_is_full(const struct remote *t)
     return t->full;
 }
 
+void remote_give_up(struct remote *t)
+{
+    t->full = true;
+}
+
 const struct remote_counts *remote_counts(const struct remote *t)
 {
     return &t->counts;

@@ -39,6 +39,8 @@ unsigned remote_add_group(struct remote *t, uint32_t id);
 
 /* Has it reached bytes_max? Then some record could not be kept. */
 bool remote_is_full(const struct remote *t);
+/* From now on it counts as full, and wants no further pages of lists. */
+void remote_give_up(struct remote *t);
 
 struct remote_counts {
     uint32_t pass;   /* from 1 */

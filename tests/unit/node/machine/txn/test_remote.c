@@ -305,6 +305,22 @@ static void a_page_needs_the_lock_of_its_present_key(void **state UNUSED)
     assert_string_equal(said(1), "'new'");
 }
 
+/* Broken: a round that is out of time fetches the rest of a list. */
+static void a_list_ends_when_the_round_gives_up(void **state UNUSED)
+{
+    unsigned group;
+
+    set("a", "1");
+    add_script("keys", "*");
+    round_begin();
+    assert_int_equal(remote_walk(w.run.remote, KEY(""), 0, NULL, NULL),
+                     STATUS_INCOMPLETE);
+    remote_give_up(w.run.remote);
+    fetch_wanted_rows();
+    assert_true(remote_is_full(w.run.remote));
+    assert_false(remote_group_of(w.run.remote, slice_str("a"), &group));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +331,7 @@ int main(void)
         ROUNDS_TEST(an_earlier_time_is_checked_against_deadlines),
         ROUNDS_TEST(a_list_has_each_key_once),
         ROUNDS_TEST(a_list_needs_all_slots),
+        ROUNDS_TEST(a_list_ends_when_the_round_gives_up),
         ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large),
         ROUNDS_TEST(a_participant_gives_locked_records_up_to_a_size),
         ROUNDS_TEST(a_peeked_tree_is_locked_in_one_fetch),
