@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from cluster import die_with_parent
 
 PR_SET_TIMERSLACK = 29
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3
 
 
 def serve(targets: dict[socket.socket, int], seconds: float) -> None:
@@ -22,6 +23,8 @@ def serve(targets: dict[socket.socket, int], seconds: float) -> None:
     Sends block, so this is for light loads only."""
     die_with_parent()
     ctypes.CDLL(None).prctl(PR_SET_TIMERSLACK, 1)
+    for option in (M_TRIM_THRESHOLD, M_MMAP_THRESHOLD):
+        ctypes.CDLL(None).mallopt(option, 16 << 20)  # no page faults per read
     sinks: dict[socket.socket, socket.socket] = {}
     queue: collections.deque = collections.deque()  # (due, sink, data)
     while True:
@@ -33,7 +36,7 @@ def serve(targets: dict[socket.socket, int], seconds: float) -> None:
                 sinks.update(accept(source, targets[source]))
                 continue
             try:
-                data = source.recv(65536)
+                data = source.recv(1 << 20)
             except OSError:
                 data = b""
             queue.append((due, sinks[source], data))
