@@ -592,9 +592,11 @@ void conn_run_ready(struct conn *c)
 static void on_end(struct stream *s, enum status why, const char *detail)
 {
     struct conn *c = s->user;
+    /* Without conn_gather(), a reset would be seen only after this input. */
+    bool early = c->gathers && c->stashed && !c->flying;
 
     c->ended = true;
-    if (why != STATUS_CLOSED || c->was_shut ||
+    if ((why != STATUS_CLOSED && !early) || c->was_shut ||
         !(c->events->on_end || c->finishing))
         conn_close(c, why, detail);
     else

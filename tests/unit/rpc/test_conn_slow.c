@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "rpc/conn_private.h"
 
@@ -296,6 +297,72 @@ static void what_is_taken_of_a_write_is_seen(void **state)
     bench_close(&b);
 }
 
+/* ---- conn_gather ---- */
+
+static size_t gather_first(struct conn *c, struct slice bytes, size_t *wanted)
+{
+    struct bench *b = conn_user(c);
+
+    (void)wanted;
+    if (b->frames++) {
+        buf_append(&b->payload, bytes.data, bytes.size);
+        return bytes.size;
+    }
+    conn_gather(c);
+    conn_pause(c);
+    return 0;
+}
+
+static void open_gathering(struct bench *b)
+{
+    bench_open_bytes(b, conn_options_default(), gather_first);
+    b->events.on_end = on_end;
+    b->events.ahead_max = 8 << 20;
+    raw_send(b->fd, slice_str("a"));
+    BENCH_UNTIL(b, b->frames);
+}
+
+static void gathered_input_is_bounded_and_comes_at_once(void **state)
+{
+    enum { LIMIT = 512 << 10 };
+    static const char text[4096];
+    struct bench b;
+
+    (void)state;
+    open_gathering(&b);
+    for (size_t sent = 1; sent < LIMIT; sent += sizeof text) {
+        raw_send(b.fd, slice_of(text, sizeof text));
+        BENCH_UNTIL(&b, b.conn->received == sent + sizeof text);
+    }
+    assert_false(conn_reads_ahead(b.conn));
+    conn_resume(b.conn);
+    BENCH_UNTIL(&b, b.frames == 2);
+    assert_int_equal(b.payload.size, LIMIT + 1);
+    conn_pause(b.conn);
+    assert_false(conn_reads_ahead(b.conn));
+    bench_close(&b);
+}
+
+/* Would break: a client that closes with an unread reply loses its pipeline. */
+static void gathered_input_survives_a_reset(void **state)
+{
+    const struct linger reset = {.l_onoff = 1};
+    struct bench b;
+
+    (void)state;
+    open_gathering(&b);
+    assert_int_equal(
+        setsockopt(b.fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+    close(b.fd);
+    b.fd = -1;
+    BENCH_UNTIL(&b, !b.conn || b.conn->ended);
+    assert_non_null(b.conn);
+    conn_resume(b.conn);
+    BENCH_UNTIL(&b, b.closes);
+    assert_int_equal(b.payload.size, 1);
+    bench_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -306,6 +373,8 @@ int main(void)
         cmocka_unit_test(who_has_ended_may_read_later),
         cmocka_unit_test(who_does_not_end_is_not_waited_for_for_ever),
         cmocka_unit_test(what_is_taken_of_a_write_is_seen),
+        cmocka_unit_test(gathered_input_is_bounded_and_comes_at_once),
+        cmocka_unit_test(gathered_input_survives_a_reset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
