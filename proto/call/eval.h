@@ -64,7 +64,11 @@ enum eval_flag {
     /* Level 7. A MULTI of pipelined commands. It gets little time and ignores
      * SCRIPT KILL: if it is stopped, its sender runs the steps one by one. */
     EVAL_BATCH = 1 << 17,
-    EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH,
+    /* Level 7. It is stopped if it publishes, because the message would
+     * overtake one that its sender still holds. */
+    EVAL_SILENT = 1 << 18,
+    EVAL_FLAGS_ALL =
+        0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH | EVAL_SILENT,
 };
 
 /* The script store is this key in a keyspace that no map has, and no name. */

@@ -117,6 +117,7 @@ bool redis_may_escalate(struct redis_cmd *cmd, uint32_t part, enum status why)
 
     if ((why != STATUS_CROSS_GROUP && why != STATUS_TOO_LARGE) ||
         cmd->crosses || redis_is_keyed(cmd) ||
+        (cmd->is_batch && redis_batch_is_pinned(cmd->client)) ||
         !redis_has_rounds(cmd->client->door->l))
         return false;
     redis_part_operation(cmd, part, &o);

@@ -269,6 +269,11 @@ static void publish(struct script_context *c, const struct slice *words,
                      "channel mentioned in the command");
         return;
     }
+    if (c->eval->flags & EVAL_SILENT) {
+        script_context_stop(c, STATUS_INVALID,
+                            "ERR Script would publish: nothing was written");
+        return;
+    }
     if (c->messages->size + words[1].size + words[2].size > VALUE_BYTES_MAX) {
         script_context_too_large(c);
         return;

@@ -372,6 +372,21 @@ static void exists(struct redis_cmd *cmd, const struct redis_args *a)
     go_to_shelf(cmd, EVAL_EXISTS, words, n, answer_exists);
 }
 
+bool redis_script_may_run_late(struct redis *d,
+                               const struct redis_command *what,
+                               const struct redis_args *a)
+{
+    char sha[EVAL_SHA_BYTES];
+
+    if (what->start != exists)
+        return what->start == load;
+    for (uint32_t i = 2; i < a->n; i++)
+        if (sha_typed(redis_arg(a, i), sha) &&
+            !sources_find(sources_of(d), sha, NULL))
+            return false;
+    return true;
+}
+
 static const char not_shown[] = "NOSCRIPT No matching script.";
 
 static bool answer_source(struct redis_cmd *cmd,

@@ -27,6 +27,10 @@ bool redis_eval_first(struct redis_client *c, const struct redis_command *what,
 /* Can it be sent without looking for its source? */
 bool redis_eval_has_source(struct redis *d, const struct redis_command *what,
                            const struct redis_args *a);
+/* Is it a SCRIPT command whose reply no later EVAL can change? */
+bool redis_script_may_run_late(struct redis *d,
+                               const struct redis_command *what,
+                               const struct redis_args *a);
 redis_answer redis_answer_script;
 /* Must it be the only command of its client? */
 bool redis_eval_is_alone(const struct redis_client *c,

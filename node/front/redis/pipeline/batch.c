@@ -18,6 +18,7 @@ enum {
     PAUSE_FACTOR = 8, /* times the duration of a refused batch */
     PAUSE_MIN_MS = 50,
     PAUSE_MAX_MS = 10000,
+    PUBLISHES_MS = 1000, /* after a silent batch was stopped */
 };
 
 static void batch_free(struct redis_client *c)
@@ -76,7 +77,7 @@ static bool on_reply(struct redis_cmd *cmd, const struct operation_reply *r,
     if (r->status != STATUS_OK)
         return true;
     b->status = keep_answers(b, r->value, cmd->op.argument & EVAL_TRACKED);
-    b->published = b->survey.publishes && r->argument & EXEC_PUBLISHED;
+    b->published = r->argument & EXEC_PUBLISHED;
     return true;
 }
 
@@ -89,7 +90,7 @@ static void send_transaction(struct redis_cmd *cmd, const struct redis_batch *b)
     if (b->scripts) {
         eval_encode_multi(&e, &value);
         cmd->op = eval_of_multi(buf_slice(&b->key), buf_slice(&value));
-        cmd->op.argument |= EVAL_BATCH;
+        cmd->op.argument |= EVAL_BATCH | (b->survey.silent ? EVAL_SILENT : 0);
     } else {
         exec_encode(&e, &value);
         cmd->op = (struct operation){.op = OP_EXEC, .key = buf_slice(&b->key),
@@ -201,9 +202,10 @@ bool redis_batch_first(struct redis_client *c, const struct redis_command *what,
 {
     struct redis_pipeline *p = &c->pipeline;
     bool costly = what->flags & REDIS_SCRIPT || what->now == redis_multi;
+    bool message = what->start && what->flags & REDIS_PUBSUB;
 
-    if (!(costly || (what->call && (p->ordered || p->waited ||
-                                    p->script_group))) ||
+    if (!(costly || (message && p->waited && !c->count) ||
+          (what->call && (p->ordered || p->waited || p->script_group))) ||
         p->batch || redis_multi_is_replying(c))
         return true;
     if (c->count && (p->ordered || (p->script_group && may_batch(c) &&
@@ -234,7 +236,9 @@ static void fall_back(struct redis_client *c, const struct redis_batch *b)
     uint64_t pause_ms =
         PAUSE_MIN_MS + PAUSE_FACTOR * instant_since(now, b->sent).ms;
 
-    if (b->status == STATUS_TOO_LARGE) {
+    if (b->status == STATUS_TOO_LARGE && b->survey.silent) {
+        p->publishes_until = instant_add(now, MS(PUBLISHES_MS));
+    } else if (b->status == STATUS_TOO_LARGE) {
         p->commands_max = bounded(b->commands / SHRINK);
         if (b->commands <= COMMANDS_MIN)
             p->single_until = b->ends;
@@ -299,19 +303,18 @@ bool redis_batch_covers(const struct redis_client *c)
     return m && m->begins <= c->taken;
 }
 
-bool redis_batch_published(const struct redis_client *c)
+bool redis_batch_is_pinned(const struct redis_client *c)
 {
-    return c->pipeline.batch && c->pipeline.batch->published;
+    return c->pipeline.batch->survey.pinned;
 }
 
-/* The answers from the next one up to that of call `end`, without it. */
-static struct slice take_answers(struct redis_batch *b, uint32_t end)
+static struct slice take_answers(struct redis_batch *b, uint32_t n)
 {
     const uint8_t *from = b->answers.data + b->answer_at;
     struct reader r = reader_of(slice_of(from, b->answers.size - b->answer_at));
 
-    while (b->answered < end && answer_skip(&r) == STATUS_OK)
-        b->answered++;
+    while (n && answer_skip(&r) == STATUS_OK)
+        n--;
     b->answer_at += (size_t)(r.at - from);
     return slice_of(from, (size_t)(r.at - from));
 }
@@ -326,8 +329,8 @@ void redis_batch_answer(struct redis_cmd *cmd)
 
     b->member_at += sizeof *m;
     if (r.status == STATUS_OK) {
-        take_answers(b, m->first); /* of messages */
-        r.value = take_answers(b, m->first + m->n);
+        r.value = take_answers(b, m->n);
+        r.argument = b->published && c->multi->writes ? EXEC_PUBLISHED : 0;
     }
     if (c->multi->phase != REDIS_CLOSED) {
         answer_begin(&array, ANSWER_ARRAY, m->n);

@@ -16,7 +16,7 @@ enum {
 /* A command or a transaction that has calls in the batch. */
 struct batch_member {
     uint64_t begins, ends; /* offsets in the client's input */
-    uint32_t first, n;     /* its calls */
+    uint32_t n;            /* its calls */
     uint32_t at;           /* where they begin in `calls` */
 };
 
@@ -25,7 +25,10 @@ struct batch_survey {
     size_t bytes;    /* of input that a batch could take */
     bool wanted;
     bool crosses;
-    bool publishes;  /* a script or a transaction in it may */
+    bool publishes;  /* its leader sends the messages of transactions */
+    bool pinned;     /* ... and that must be the leader of their group */
+    bool defers;     /* this node sends messages in the replay */
+    bool silent;     /* ... and a script follows one: EVAL_SILENT */
     bool lock_free;  /* reads.c can run it */
 };
 
@@ -45,7 +48,6 @@ struct redis_batch {
     bool published;
     struct buf answers; /* of its calls, one after another */
     size_t member_at, answer_at;
-    uint32_t answered;
 
     /* For a client that tracks keys: tracking/access.c. */
     uint64_t changes;   /* that the loop had processed when it was sent */

@@ -34,6 +34,7 @@ struct scan {
     struct redis_args a;
     const struct redis_command *what; /* NULL: it gets an error */
     bool in_multi;
+    bool aborts; /* the transaction will fail with EXECABORT */
 };
 
 /* ---- one command ---- */
@@ -57,7 +58,7 @@ static bool is_guest(const struct scan *s)
             return true;
     return what->start == redis_wait || what->start == redis_waitaof ||
            what->start == redis_info || what->start == redis_pubsub ||
-           !strcmp(what->name, "script|load");
+           redis_script_may_run_late(s->c->door, what, &s->a);
 }
 
 static bool is_allowed(const struct scan *s)
@@ -91,9 +92,9 @@ static enum role role_of(const struct scan *s)
         return ROLE_MESSAGE;
     if (what->now == redis_multi)
         return s->in_multi ? ROLE_END : ROLE_MULTI;
-    if (what->now == redis_exec)
+    if (what->now == redis_exec && !s->aborts)
         return s->in_multi ? ROLE_EXEC : ROLE_GUEST;
-    if (what->now == redis_discard)
+    if (what->now == redis_exec || what->now == redis_discard)
         return s->in_multi ? ROLE_DISCARD : ROLE_GUEST;
     return s->a.n <= GUEST_WORDS_MAX && is_guest(s) ? ROLE_GUEST : ROLE_END;
 }
@@ -114,11 +115,14 @@ static enum role scan_next(struct scan *s)
         return ROLE_END;
     if (!s->what || !redis_arity_fits(s->what, s->a.n)) {
         s->what = NULL;
-        return s->in_multi ? ROLE_END : ROLE_GUEST;
+        s->aborts |= s->in_multi && s->a.n;
+        return ROLE_GUEST;
     }
     role = is_allowed(s) ? role_of(s) : ROLE_END;
-    if (role >= ROLE_MULTI)
+    if (role >= ROLE_MULTI) {
         s->in_multi = role == ROLE_MULTI;
+        s->aborts = false;
+    }
     return role;
 }
 
@@ -166,7 +170,6 @@ static void add_data(struct unit *u)
     if (what->flags & REDIS_SCRIPT) {
         u->step.kind = RULE_SCRIPT;
         u->step.alone |= !u->keys;
-        u->publishes = true;
         return;
     }
     if (what->flags & REDIS_WRITE && u->step.kind == RULE_READ)
@@ -186,6 +189,30 @@ static bool is_lock_free(const struct unit *u)
            u->hash_calls <= 1;
 }
 
+/* Messages keep their order only if each leaves from the same node as without
+ * a batch, and no earlier one is still held back. False: the batch has to end
+ * before the unit. */
+static bool add_messages(const struct unit *u, const struct rule *rule,
+                         struct batch_survey *out)
+{
+    struct batch_survey with = *out;
+
+    if (u->publishes && u->step.kind == RULE_READ) {
+        with.defers = true;
+    } else if (u->publishes) {
+        with.publishes = true;
+        with.pinned |= !u->step.several;
+    }
+    with.silent |= with.defers && u->step.kind == RULE_SCRIPT;
+    if ((with.publishes && with.defers) ||
+        (with.pinned && rule_would_cross(rule, &u->step)) ||
+        (with.silent && !out->silent &&
+         !instant_reached(node_now(), u->scan->c->pipeline.publishes_until)))
+        return false;
+    *out = with;
+    return true;
+}
+
 /* `role` is that of the unit's last command. */
 static void add_unit(struct unit *u, enum role role, struct rule *rule,
                      struct batch_survey *out)
@@ -195,7 +222,6 @@ static void add_unit(struct unit *u, enum role role, struct rule *rule,
     if (role == ROLE_DISCARD)
         return;
     if (u->calls) {
-        out->publishes |= u->publishes;
         out->lock_free &= is_lock_free(u);
     } else if (role == ROLE_MESSAGE) {
         u->step.kind = RULE_MESSAGE;
@@ -222,11 +248,13 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     while (left && (role = scan_next(&s)) != ROLE_END) {
         if (role == ROLE_DATA)
             add_data(&u);
+        u.publishes |= role == ROLE_MESSAGE;
         if (s.in_multi) {
-            u.publishes |= role == ROLE_MESSAGE;
             u.step.alone |= role == ROLE_MESSAGE || role == ROLE_GUEST;
             continue;
         }
+        if (role != ROLE_DISCARD && !add_messages(&u, &rule, &out))
+            break;
         add_unit(&u, role, &rule, &out);
         u = (struct unit){.scan = &s};
         out.bytes = s.at;
@@ -234,7 +262,6 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     }
     out.wanted = rule_wants_batch(&rule);
     out.crosses = rule.several;
-    out.publishes &= !out.lock_free;
     rule_release(&rule);
     resp_parser_release(&s.parser);
     return out;
@@ -242,21 +269,17 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
 
 /* ---- the calls ---- */
 
-/* Move what MULTI's queue holds to the batch. Messages go along if any member
- * may publish, so that all leave from one node, in their order. */
+/* Move what MULTI's queue holds to the batch. */
 static void take_queued(struct redis_multi *m, struct redis_batch *b,
                         uint64_t ends)
 {
-    struct batch_member member = {b->ends, ends, b->n_calls, m->n_calls,
+    struct batch_member member = {b->ends, ends, m->n_calls,
                                   (uint32_t)b->calls.size};
 
-    if (b->survey.publishes && m->n_messages) {
+    if (m->writes && m->n_messages) { /* as in exec.c */
         redis_multi_add_messages(m);
-        b->n_calls += m->n_messages;
-        b->writes = true;
-    }
-    if (m->writes) /* exec.c expects their answers only then */
         member.n += m->n_messages;
+    }
     if (m->n_calls)
         buf_append(&b->members, &member, sizeof member);
     if (m->key.size && (!b->key.size || (m->writes && !b->writes))) {
@@ -264,7 +287,7 @@ static void take_queued(struct redis_multi *m, struct redis_batch *b,
         buf_append(&b->key, m->key.data, m->key.size);
     }
     buf_append(&b->calls, m->calls.data, m->calls.size);
-    b->n_calls += m->n_calls;
+    b->n_calls += member.n;
     b->writes |= m->writes;
     b->scripts |= m->scripts;
 }
@@ -280,12 +303,16 @@ void batch_collect(struct redis_client *c, struct redis_batch *b)
     while ((role = scan_next(&s)) != ROLE_END) {
         buf_clear(&c->door->sink);
         if (role == ROLE_DATA || role == ROLE_MESSAGE ||
-            (role == ROLE_GUEST && s.in_multi))
+            (role == ROLE_GUEST && s.in_multi && s.what))
             redis_multi_queue(c, s.what, &s.a, &c->door->sink);
         if (m->spoiled || b->calls.size + m->calls.size > BATCH_BYTES)
             break;
         if (s.in_multi)
             continue;
+        /* The survey takes a write with a syntax error for a write. */
+        if (role == ROLE_EXEC && m->n_messages &&
+            m->writes != b->survey.publishes)
+            break;
         if (role != ROLE_DISCARD)
             take_queued(m, b, c->taken + s.at);
         b->ends = c->taken + s.at;

@@ -29,6 +29,7 @@ struct redis_pipeline {
     uint32_t commands_max;     /* of the next batch; 0: the default */
     uint64_t single_until;     /* no batch starts before this offset, */
     instant single_before;     /* ... nor one across groups before this time */
+    instant publishes_until;   /* its scripts are assumed to publish */
     struct buf unsettled;      /* writes with an unknown outcome: order.c */
     instant held_since;        /* a command waits for those; 0: none does */
 };
@@ -50,8 +51,8 @@ bool redis_batch_covers(const struct redis_client *c);
 void redis_batch_replay(struct redis_cmd *cmd, const struct redis_args *a);
 /* End such a command, whose `op` and `answer` are set. */
 void redis_batch_answer(struct redis_cmd *cmd);
-/* Has the batch already published the message of the current PUBLISH? */
-bool redis_batch_published(const struct redis_client *c);
+/* Must the client's batch run in its group, and not at the coordinator? */
+bool redis_batch_is_pinned(const struct redis_client *c);
 /* The client has gone. */
 void redis_pipeline_release(struct redis_client *c);
 

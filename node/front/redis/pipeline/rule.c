@@ -30,10 +30,16 @@ static bool must_wait(const struct rule *r, const struct rule_step *s)
     return overwrites_read(r, s);
 }
 
+bool rule_would_cross(const struct rule *r, const struct rule_step *s)
+{
+    return r->several || s->several ||
+           (r->group && s->group && r->group != s->group);
+}
+
 void rule_add(struct rule *r, const struct rule_step *s)
 {
     r->members += s->kind <= RULE_SCRIPT;
-    r->several |= s->several || (r->group && s->group && r->group != s->group);
+    r->several = rule_would_cross(r, s);
     if (s->group)
         r->group = s->group;
     if (r->steps++ && must_wait(r, s)) {

@@ -33,6 +33,8 @@ struct rule {
     struct redis_keys read_keys;
 };
 
+/* Would the batch need the coordinator if `s` were added? */
+bool rule_would_cross(const struct rule *r, const struct rule_step *s);
 void rule_add(struct rule *r, const struct rule_step *s);
 bool rule_wants_batch(const struct rule *r);
 void rule_release(struct rule *r);

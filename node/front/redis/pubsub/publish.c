@@ -89,8 +89,7 @@ static void start(struct redis_cmd *cmd, const struct redis_args *a,
                   enum space space)
 {
     const struct redis_multi *m = cmd->client->multi;
-    bool silent = (m && m->published) || /* by its leader */
-                  redis_batch_published(cmd->client);
+    bool silent = m && m->published; /* by its leader */
     const struct broadcast_message_row row = {
         space, cmd->database, redis_arg(a, 1),
         silent ? slice_str("") : redis_arg(a, 2), silent};
