@@ -1,5 +1,7 @@
 """test_redis_batches.py - pipelined commands share commits, and still behave
 as if each had been sent by itself."""
+import hashlib
+import json
 import random
 import re
 
@@ -10,14 +12,16 @@ from scrape import metric
 from spread import Placement, connect
 from test_backup import ask
 from test_long_members import restart_in_this_release, start_at_level_6
+from test_mixed_releases import THIRD, build_release, change
 from test_redis_messages import listener
 from test_redis_multi import transaction
 from test_redis_tracking import Cache
-from test_scripts import same
+from test_scripts import fails, same
 
 GET = "return redis.call('get', ARGV[1])"
 INCR = "return redis.call('incr', KEYS[1])"
 ANNOUNCE = "redis.call('publish', 'batches', ARGV[1]) " + INCR
+INCR_SHA = hashlib.sha1(INCR.encode()).hexdigest()
 STANDALONE = ["--redis-mode", "standalone"]
 
 KINDS = {
@@ -33,9 +37,13 @@ KINDS = {
     "script": lambda a, b: [("EVAL", INCR, 1, a)],
     "keyless": lambda a, b: [("EVAL", GET, 0, a)],
     "multi": lambda a, b: transaction(("INCR", a), ("GET", b)),
-    "guests": lambda a, b: transaction(("PUBLISH", "nobody", 1), ("INCR", a),
-                                       ("PING",)),
+    "guests": lambda a, b: transaction(("ECHO", 1), ("INCR", a), ("PING",)),
+    "aborted": lambda a, b: transaction(("INCR", a), ("GET",), ("INCR", b)),
+    "exists": lambda a, b: [("EVAL", INCR, 1, a),
+                            ("SCRIPT", "EXISTS", INCR_SHA)],
     "reading": lambda a, b: transaction(("GET", a), ("PUBLISH", "nobody", 1)),
+    "empty": lambda a, b: transaction(),
+    "message": lambda a, b: transaction(("PUBLISH", "nobody", 1)),
     "discard": lambda a, b: [("MULTI",), ("INCR", a), ("DISCARD",)],
     "publish": lambda a, b: [("PUBLISH", "nobody", a)],
     "local": lambda a, b: [("PING",), ("CLIENT", "GETNAME")],
@@ -45,7 +53,8 @@ KINDS = {
 }
 MIXES = ("script", "multi", "script get", "set publish", "get mset", "update",
          "mget set", "guests", "script wait local", "script load",
-         " ".join(KINDS))
+         "script publish", "script aborted", "script empty", "set message",
+         "exists", " ".join(KINDS))
 
 
 def syncs(c):
@@ -56,7 +65,7 @@ def scripts(keys):
     return [("EVAL", INCR, 1, key) for key in keys]
 
 
-def check_mix(c, database, kinds, seed):
+def check_mix(c, database, kinds, seed, most=30):
     rng = random.Random(seed)
     keys = [f"mix:{i}" for i in range(30)]
     commands = [command for _ in range(200) for command in
@@ -66,7 +75,7 @@ def check_mix(c, database, kinds, seed):
     r.ask("DEL", *keys)
     wanted = [r.ask(*command) for command in commands]
     counts = []
-    while len(counts) < 3 and min(counts, default=99) > 30:
+    while len(counts) < 3 and min(counts, default=most + 1) > most:
         r.ask("DEL", *keys)
         before = syncs(c)
         got = r.pipeline(commands)
@@ -75,7 +84,7 @@ def check_mix(c, database, kinds, seed):
             expect(ours == theirs, f"{kinds}, seed {seed}: {command} gave "
                    f"{ours}, but {theirs} by itself")
     # The groups' entries of one step may be synced separately.
-    expect(min(counts) <= 30, f"{kinds}, seed {seed}: {counts} syncs")
+    expect(min(counts) <= most, f"{kinds}, seed {seed}: {counts} syncs")
     r.ask("DEL", *keys)
     r.close()
 
@@ -99,23 +108,89 @@ def no_mix_costs_a_commit_per_command():
                     check_mix(c, database, kinds, seed)
 
 
+def announcing(key, number, *more):
+    return transaction(("INCR", key), ("PUBLISH", "batches", number), *more)
+
+
 @test
-def a_batch_publishes_each_message_once_and_in_order():
-    """Breaks if the messages of PUBLISH, MULTI and scripts pass each other."""
+def nothing_overtakes_a_batched_message():
+    """Breaks if a message is lost or doubled, or if that of a script or a
+    transaction arrives before an earlier PUBLISH."""
     c = shared_cluster()
-    r = connect(c.nodes[1], 0)
-    ear = listener(c.nodes[2], "SUBSCRIBE", "batches")
-    keys = [f"announced:{i}" for i in range(30)]
-    for ways in 1, 3:
-        r.pipeline([command for i, key in enumerate(keys) for command in (
-            [("INCR", key), ("PUBLISH", "batches", i)],
-            [("EVAL", ANNOUNCE, 1, key, i)],
-            transaction(("INCR", key), ("PUBLISH", "batches", i)))[i % ways]])
-        r.ask("PUBLISH", "batches", 30)
-        same([int(ear.read()[2]) for _ in range(31)], list(range(31)))
-    r.ask("DEL", *keys)
-    r.close()
+    ear = listener(c.nodes[1], "SUBSCRIBE", "batches")
+    for keys in [f"announced:{i}" for i in range(20)], ["announced"] * 20:
+        for way in range(3):
+            r = connect(c.nodes[1], 0)
+            r.pipeline([command for i, key in enumerate(keys) for command in (
+                *scripts([key]), ("PUBLISH", "batches", 2 * i),
+                *([("PUBLISH", "batches", 2 * i + 1)],
+                  [("EVAL", ANNOUNCE, 1, key, 2 * i + 1)],
+                  announcing(key, 2 * i + 1))[way])])
+            heard = [int(ear.read()[2]) for _ in range(40)]
+            same(sorted(heard), list(range(40)))
+            expect(all(n == max(heard[:at + 1]) for at, n in enumerate(heard)
+                       if n % 2 == 0), f"way {way}: {heard}")
+            same(sum(int(r.ask("GETDEL", key)) for key in set(keys)),
+                 40 if way else 20)
+            r.close()
     ear.close()
+
+
+@test(full=True)
+def publishing_transactions_stay_in_their_group():
+    """Breaks if one runs at the coordinator: its message could be overtaken by
+    a later one from the group's leader. It would then share the version of the
+    script's write. Also breaks if such transactions are never batched."""
+    with Cluster() as c:
+        a, b = Placement(c).apart("a", "b")
+        r = connect(c.nodes[1], 0)
+        ear = listener(c.nodes[2], "SUBSCRIBE", "batches")
+        beside = f"{{{a}}}beside"
+
+        def version(key):
+            return json.loads(c.cli("-o", "json", "get", key).text)["version"]
+        for script, more, shared in (
+                ((INCR, 1, beside), [], True),
+                ((INCR, 2, beside, b), [("INCR", b)], True),
+                ((INCR, 2, beside, b), [], False),
+                ((f"redis.call('incr', '{b}') {INCR}", 1, beside), [], False)):
+            r.pipeline([x for i in range(8) for x in
+                        (*announcing(a, i, *more), ("EVAL", *script))])
+            same([int(ear.read()[2]) for _ in range(8)], list(range(8)))
+            expect((version(a) == version(beside)) == shared, f"{script}")
+        same(r.ask("MGET", a, beside), [b"32"] * 2)
+
+
+@test(full=True)
+def any_unknown_write_holds_any_later_command():
+    """Breaks if an ordered connection uses a healthy group while a write of its
+    own may still take effect in a paused one."""
+    def kinds(key):
+        return [scripts([key]), scripts([key] * 5), transaction(("INCR", key)),
+                [("BLPOP", key, 1)], [("SET", key, 1)]]
+    with Cluster(replicas=1, options=STANDALONE) as c:
+        c.wait_homes()
+        place = Placement(c)
+        hosts = {c.leader_of(group): group for group in place.groups}
+        up = c.leader_of(0)
+        down = up % 3 + 1
+        healthy = place.key_in(hosts[up], "healthy")
+        later = [*kinds(healthy), [("FLUSHDB",)], [("PUBLISH", "nobody", 1)]]
+        firsts = [kinds(place.key_in(hosts[down], f"paused{i}"))[i]
+                  for i in range(5)]
+        clients = [connect(c.nodes[up], 0) for _ in firsts]
+        same(clients[0].ask("SET", place.key_in(hosts[down], "warm"), 1), "OK")
+        with c.without(down, asleep=True):
+            for r, first in zip(clients, firsts):
+                r.socket.sendall(b"".join(map(encode, first)))
+            for r, first in zip(clients, firsts):
+                fails([r.read() for _ in first][-1], "UNKNOWN")
+                r.socket.sendall(b"".join(map(encode, sum(later, []))))
+            for r in clients:
+                for commands in later:
+                    fails([r.read() for _ in commands][-1], "still unknown")
+        for n, r in enumerate(clients, 1):
+            wait_until(lambda: r.ask("INCR", healthy) == n, 20, "it goes on")
 
 
 @test
@@ -252,3 +327,19 @@ def scripts_are_batched_only_from_level_7():
         check_mix(c, 0, ["update", "multi", "publish"], 1)
         ask(c, "upgrade")
         check_mix(c, 0, ["script"], 1)
+
+
+@test(full=True)
+def release_3_runs_the_batches_of_this_release():
+    """Breaks if its leaders or its coordinator refuse or misread one, or if a
+    node cannot go back afterward."""
+    build_release(3)
+    with Cluster(start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = THIRD
+        c.start()
+        change(c, 1, "coatcheckd")
+        for database in range(3):
+            check_mix(c, database, ["update", "multi", "publish", "mset"], 1)
+            check_mix(c, database, list(KINDS), 2, most=2000)
+        change(c, 1, THIRD)

@@ -219,12 +219,14 @@ static void add_unit(struct unit *u, enum role role, struct rule *rule,
 {
     const struct redis_command *what = u->scan->what;
 
-    if (role == ROLE_DISCARD)
-        return;
-    if (u->calls) {
+    if (role == ROLE_DISCARD) { /* its MULTI still waits for a script */
+        u->step = (struct rule_step){.kind = RULE_OTHER};
+    } else if (u->calls) {
         out->lock_free &= is_lock_free(u);
-    } else if (role == ROLE_MESSAGE) {
+    } else if (u->publishes) {
         u->step.kind = RULE_MESSAGE;
+    } else if (role == ROLE_EXEC) {
+        u->step.kind = RULE_OTHER;
     } else if (what && what->start) {
         u->step.kind = RULE_OTHER;
         u->step.alone = what->flags & (REDIS_ALONE | REDIS_WRITE);
