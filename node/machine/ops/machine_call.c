@@ -133,6 +133,14 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
+static void call_need(struct noting *n, const struct operation *o)
+{
+    if (n->s->peek.expect)
+        page_prefetch_note(&calling_in(n->s)->prefetch, n->keyspace, o);
+    if (n->m->written.slots)
+        operation_named_keys(o, note_written, n);
+}
+
 static void commit_need(struct noting *n, struct slice value)
 {
     struct operation o;
@@ -143,10 +151,10 @@ static void commit_need(struct noting *n, struct slice value)
         assert(!"a commit that was not checked");
     r = reader_of(c.operations);
     while (operation_decode(&r, &o) == STATUS_OK)
-        if (o.op != OP_CALL)
+        if (o.op == OP_CALL)
+            call_need(n, &o);
+        else
             machine_fence_need(n->s, n->keyspace, &o);
-        else if (n->m->written.slots)
-            operation_named_keys(&o, note_written, n);
 }
 
 /* Nothing is named but a commit's fences. But later commands of the step are
@@ -157,12 +165,10 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
     if (s->needs_late)
         return STATUS_OK;
     s->needs_calls++;
-    if (s->peek.expect)
-        page_prefetch_note(&calling_in(s)->prefetch, keyspace, o);
     if (o->op == OP_COMMIT)
         commit_need(&(struct noting){m, s, keyspace}, o->value);
-    else if (m->written.slots)
-        operation_named_keys(o, note_written, &(struct noting){m, s, keyspace});
+    else
+        call_need(&(struct noting){m, s, keyspace}, o);
     /* A plain set may meet a deadline of it; a script's may have passed. */
     if (o->op != OP_CALL)
         s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms);
@@ -290,7 +296,8 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
         r->status = STATUS_BUSY;
         return false;
     }
-    page_prefetch_next(&x->prefetch, &h->doing->s->peek);
+    if (!h->doing->commit) /* which prefetches for each of its calls */
+        page_prefetch_next(&x->prefetch, &h->doing->s->peek);
     overlay_begin(h->overlay, &h->doing->s->set);
     h->command++;
     h->route = route;
@@ -476,9 +483,11 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
     while (reader_left(&rest)) {
         x->exec.calls = slice_of(rest.at, reader_left(&rest));
         buf_clear(&x->answer);
-        if (operation_decode(&rest, &o) == STATUS_OK && o.op == OP_CALL &&
-            run(x, &o, MIN_OF(c->clock_ms, d->s->clock_ms), &x->answer) ==
-                STATUS_INCOMPLETE) {
+        if (operation_decode(&rest, &o) != STATUS_OK || o.op != OP_CALL)
+            continue;
+        page_prefetch_next(&x->prefetch, &d->s->peek);
+        if (run(x, &o, MIN_OF(c->clock_ms, d->s->clock_ms), &x->answer) ==
+            STATUS_INCOMPLETE) {
             begin_to_wait(d, rest);
             break;
         }

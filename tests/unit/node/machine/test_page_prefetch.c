@@ -4,6 +4,7 @@
 
 #include "node/machine/collection/tree.h"
 #include "node/machine/page_prefetch.h"
+#include "proto/op/round.h"
 
 enum { MEMBERS = 5000, PAGES_MAX = 8192 };
 
@@ -125,6 +126,40 @@ static void it_finds_what_calls_read(void **state)
     }
 }
 
+static void apply_round(struct rig *r, enum op op, struct buf *value)
+{
+    rig_do(r, 1000, (struct operation){.op = op, .key = slice_str(""),
+                                       .value = buf_slice(value)});
+    buf_release(value);
+}
+
+static void it_covers_the_calls_of_a_commit(void **state)
+{
+    const struct round_id round = {1, 1};
+    struct buf value = {0}, room = {0};
+    struct slot_set slots = {0};
+    struct rig *r = *state;
+    char line[256];
+
+    fill(r, "HSET h", false, " v");
+    slot_set_add(&slots, slot_of(slice_str("h")));
+    prepare_encode(round, &slots, &value);
+    apply_round(r, OP_PREPARE, &value);
+    commit_encode(&(struct commit){round, 1000, 0, 1}, &value);
+    for (unsigned i = 0; i < 2 * PAGE_PREFETCH_CALLS; i++) {
+        struct operation o;
+        snprintf(line, sizeof line, "HSET h %0100u w", i);
+        o = typed_call(line, &room);
+        operation_encode(&o, &value);
+    }
+    memset(&seen, 0, sizeof seen);
+    apply_round(r, OP_COMMIT, &value);
+    assert_in_range(seen.read, 2 * PAGE_PREFETCH_CALLS, PAGES_MAX);
+    assert_int_equal(seen.surprises, 0);
+    end_loans();
+    buf_release(&room);
+}
+
 /* Broken: each way is gone twice where nothing is won by it. */
 static void it_leaves_small_trees_and_single_calls(void **state)
 {
@@ -186,6 +221,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RIG_TEST(it_finds_what_calls_read),
+        RIG_TEST(it_covers_the_calls_of_a_commit),
         RIG_TEST(it_leaves_small_trees_and_single_calls),
         RIG_TEST(damage_changes_no_answer),
         RIG_TEST(words_may_be_cut_off_or_too_many),
