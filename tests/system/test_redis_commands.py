@@ -96,7 +96,7 @@ def table(rows, groups, served):
 def the_manuals_table_of_commands_is_what_the_cluster_says():
     """Breaks if a command comes or goes and the manual does not say so."""
     groups = of_redis()
-    with Cluster(nodes=1, groups=1) as c:
+    with Cluster(nodes=1, groups=1, options=["--redis-mode=cluster"]) as c:
         served = {name: is_served(c.nodes[1].redis_port, name)
                   for name in groups}
     with open(MANUAL) as f:
