@@ -62,6 +62,34 @@ bool operation_named_keys(const struct operation *o, operation_key *visit,
     return all;
 }
 
+static bool sorts_by_pattern(const struct operation *call)
+{
+    const struct call_kind *k = call_kind_of(call);
+    struct buf room = {0};
+    struct call_words w;
+    bool any = k && (k->number == CALL_SORT || k->number == CALL_SORT_RO) &&
+               call_decode(call, &room, &w) == STATUS_OK && call_reads_any(&w);
+
+    buf_release(&room);
+    return any;
+}
+
+bool operation_reads_any(const struct operation *o)
+{
+    struct operation call;
+    struct reader r;
+    struct exec e;
+
+    if (o->op != OP_EXEC)
+        return operation_has_calls(o->op) && sorts_by_pattern(o);
+    if (exec_decode(o->value, &e) != STATUS_OK)
+        return false;
+    for (r = reader_of(e.calls); operation_decode(&r, &call) == STATUS_OK;)
+        if (sorts_by_pattern(&call))
+            return true;
+    return false;
+}
+
 static bool is_only_read(void *arg, uint32_t place, unsigned use)
 {
     (void)arg, (void)place;

@@ -18,6 +18,8 @@ static inline bool operation_has_calls(enum op op)
  * operation_check() likes; some may come twice. False: a visit was the last. */
 bool operation_named_keys(const struct operation *o, operation_key *visit,
                           void *arg);
+/* Is it, or does it contain, a call for which call_reads_any() holds? */
+bool operation_reads_any(const struct operation *o);
 /* Does it only read its keys, even if it is BITFIELD, SORT or GEORADIUS? */
 bool call_only_reads(const struct call_words *w);
 

@@ -389,17 +389,22 @@ bool participant_is_locked(const struct replica *r)
 struct meeting {
     uint32_t keyspace;
     const struct slot_set *held, *pending; /* either may be NULL */
-    unsigned keys;
 };
 
 static bool is_free(void *arg, struct slice key)
 {
-    struct meeting *m = arg;
+    const struct meeting *m = arg;
     uint16_t slot = slot_in(m->keyspace, key);
 
-    m->keys++;
     return !(m->held && slot_set_has(m->held, slot)) &&
            !(m->pending && slot_set_has(m->pending, slot));
+}
+
+/* A request that may use a locked key has to wait, not be refused: rounds that
+ * overlap leave a gap only for those that wait. */
+static bool may_meet(const struct operation *o, struct meeting *m)
+{
+    return !operation_keys(o, is_free, m) || operation_reads_any(o);
 }
 
 /* A script waits when it meets a lock: script_queue.h. */
@@ -407,12 +412,17 @@ bool participant_blocks(const struct replica *r, const struct routed *q)
 {
     const struct lock *k = locks_held(&r->machine.locks, q->keyspace);
     struct meeting m = {q->keyspace, k ? &k->slots : NULL,
-                        pending_of(r, q->keyspace), 0};
+                        pending_of(r, q->keyspace)};
     const struct operation *o = q->operation;
+    struct operation whole;
 
-    return (m.held || m.pending) && operation_is_write(o->op) &&
-           o->op != OP_EVAL && !(o->flags & OPERATION_ANY_GROUP) &&
-           !operation_keys(o, is_free, &m);
+    if (!(m.held || m.pending) || !operation_is_write(o->op) ||
+        o->op == OP_EVAL || o->flags & OPERATION_ANY_GROUP)
+        return false;
+    return may_meet(o, &m) ||
+           (o->op == OP_JOIN &&
+            parts_command(&r->machine.parts, o, UINT64_MAX, &whole) &&
+            may_meet(&whole, &m));
 }
 
 /* A scan need not show what began after it. */
@@ -457,8 +467,9 @@ static bool stops_read(const struct replica *r, const struct lock *k,
 
     if (pieces_goes_on(&o)) /* it reads a view from before */
         return false;
-    x->wide = x->op == OP_LOOK && call_kind_of(&o)->last != 1;
-    return is_releasing(r, k) || (m.held && !operation_keys(&o, is_free, &m)) ||
+    x->wide = x->op == OP_LOOK &&
+              (call_kind_of(&o)->last != 1 || operation_reads_any(&o));
+    return is_releasing(r, k) || (m.held && may_meet(&o, &m)) ||
            follows_wide(r, x);
 }
 

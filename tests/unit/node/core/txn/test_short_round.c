@@ -209,6 +209,50 @@ static void a_script_goes_before_the_next_round(void **state UNUSED)
     assert_string_equal(text_of(script("rw", Y, 0)), "2");
 }
 
+/* A list with the element 1, in Y's group but not in its slot. */
+static const char *list_beside_y(void)
+{
+    static char key[16];
+    unsigned i = 0;
+
+    do
+        snprintf(key, sizeof key, "list%u", i++);
+    while (group_of(key) != group_of(Y));
+    text_of(ask(leader_of(X), 1, multi("rpush %s 1; set {%s}1 7", key, Y), 0));
+    trial_run(&sim, 100);
+    return key;
+}
+
+/* Broken: it is refused at each try, because rounds leave it no gap. */
+static void a_sort_waits_for_the_keys_of_its_pattern(void **state UNUSED)
+{
+    const char *list = list_beside_y();
+    struct operation o;
+    char line[80];
+
+    begin_rounds();
+    snprintf(line, sizeof line, "sort_ro %s get {%s}*", list, Y);
+    assert_string_equal(done(Y, typed_call(line, &room))->text, "['7']");
+    begin_rounds();
+    snprintf(line, sizeof line, "sort %s by {%s}* store %s", list, Y, list);
+    assert_string_equal(done(Y, typed_call(line, &room))->text, "1");
+    begin_rounds();
+    o = typed_exec((struct exec){0}, line, &room);
+    o.key = slice_str(list);
+    assert_string_equal(done(Y, o)->text, "[1]");
+}
+
+/* Broken: the same, because a JOIN names only the first key. */
+static void a_write_in_parts_waits_for_all_its_keys(void **state UNUSED)
+{
+    char line[10000];
+
+    snprintf(line, sizeof line, "mset %s %09000d {%s}1 v", list_beside_y(), 0,
+             Y);
+    begin_rounds();
+    assert_int_equal(done(Y, typed_call(line, &room))->r.status, STATUS_OK);
+}
+
 /* Broken: rounds leave no gap in the log, and every sweep skips the key. */
 static void a_key_expires_between_rounds(void **state UNUSED)
 {
@@ -270,6 +314,8 @@ int main(void)
         TEST(a_read_goes_before_the_next_round),
         TEST(a_write_goes_before_the_next_round),
         TEST(a_script_goes_before_the_next_round),
+        TEST(a_sort_waits_for_the_keys_of_its_pattern),
+        TEST(a_write_in_parts_waits_for_all_its_keys),
         TEST(a_key_expires_between_rounds),
         TEST(a_write_after_a_peek_is_seen),
         TEST(a_refused_commit_is_sent_again_after_a_lock),
