@@ -269,10 +269,6 @@ static void read_failed(struct group *g, struct peer *p,
                  " instead=snapshot",
                  g->o.group, p->read_next, p->replica);
     }
-    /* libraft's snapshot has to move for that, beyond what it cannot cut. */
-    if (g->tail.last == g->snapshot_index &&
-        g->unreadable == g->snapshot_index && !group_submit_barrier(g, fx))
-        return;
     group_try_truncate(g, fx);
     group_settle(g, fx);
 }

@@ -178,13 +178,14 @@ static bool cuts_damaged(const struct group *g)
            g->unreadable <= g->flushed;
 }
 
-/* libraft cuts its log only for another snapshot than it has. There may never
- * be a later one: without that follower perhaps nothing is committed any more.
- * So it is told of the one before; what is sent is the real one. */
-static uint64_t index_before(const struct group *g, uint64_t index)
+/* libraft truncates only when its snapshot index changes, and a later snapshot
+ * may never come: the quorum may depend on the follower that is waiting. So
+ * move the index back by one, keeping all entries, to be able to set it again.
+ * False if the previous entry is gone: then libraft sends a snapshot anyway. */
+static bool rewind_snapshot(struct group *g, struct group_effects *fx)
 {
-    return index == g->snapshot_index && index > g->unreadable ? index - 1
-                                                               : index;
+    return g->snapshot_index > g->tail.first &&
+           step_snapshot(g, g->snapshot_index - 1, UINT_MAX, fx);
 }
 
 static void truncate_log(struct group *g, struct group_effects *fx)
@@ -194,12 +195,13 @@ static void truncate_log(struct group *g, struct group_effects *fx)
 
     damaged = cuts_damaged(g);
     if (damaged) {
-        index = index_before(g, g->flushed);
+        index = g->flushed;
         since = MIN_OF(since, index - 1);
     }
     if (!guard_may_truncate(g->install.active, group_snapshot_sending(g), index,
-                            since, g->commit) ||
-        index == g->snapshot_index)
+                            since, g->commit))
+        return;
+    if (index == g->snapshot_index && !(damaged && rewind_snapshot(g, fx)))
         return;
     trailing = damaged ? index - g->unreadable : trailing_of(g, index);
     if (!step_snapshot(g, index, (unsigned)trailing, fx))

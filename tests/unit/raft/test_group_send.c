@@ -459,6 +459,28 @@ static void that_works_in_an_idle_group_too(void **state)
     one_release(&x);
 }
 
+/* Broken: the leader waits for a later flush, which never comes if it needs
+ * this follower to commit anything. */
+static void an_unreadable_entry_at_the_snapshot_index_is_cut(void **state)
+{
+    struct tail_budget budget = {0};
+    struct one x = {.options.trailing = 100};
+    struct group_effect *e;
+
+    (void)state;
+    lagging(&x, &budget);
+    assert_int_equal(one_find(&x, GROUP_LOG_READ, 0)->log_read.index, 2);
+    group_flushed(x.g, x.now, 2, &x.fx);
+    fail_reads(&x, 8);
+    e = one_find(&x, GROUP_SNAPSHOT_WANTED, 0);
+    assert_non_null(e);
+    assert_int_equal(e->snapshot_wanted.to, 3);
+    assert_int_equal(e->snapshot_wanted.index, 2);
+    assert_int_equal(group_first(x.g), 3);
+    assert_false(group_wants_flush(x.g));
+    one_release(&x);
+}
+
 /* A disk that is only busy, or mended, is no reason. */
 static void a_read_that_succeeds_forgives_those_before(void **state)
 {
@@ -541,6 +563,7 @@ int main(void)
         cmocka_unit_test(wrong_or_missing_answers_send_nothing),
         cmocka_unit_test(who_needs_unreadable_entries_gets_a_snapshot),
         cmocka_unit_test(that_works_in_an_idle_group_too),
+        cmocka_unit_test(an_unreadable_entry_at_the_snapshot_index_is_cut),
         cmocka_unit_test(a_read_that_succeeds_forgives_those_before),
         cmocka_unit_test(a_stale_term_is_answered_with_zero),
         cmocka_unit_test(a_rejection_skips_what_cannot_match),
