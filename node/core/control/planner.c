@@ -287,7 +287,8 @@ static uint64_t could_stay(const struct thought *t, const struct map_group *g)
 
 /* It was never finished. Whom it was to replace goes as soon as nobody is
  * awaited any more: so another one comes for it at once, or, if there is no
- * place, that one stays (docs/decisions/0040). */
+ * place, that one stays (docs/decisions/0040). The forced move of a group's
+ * only replica is cancelled instead: it would end with two voters. */
 static struct plan replace_heir(struct thought *t, const struct map_group *g,
                                 const struct map_replica *r,
                                 enum plan_reason why)
@@ -296,8 +297,10 @@ static struct plan replace_heir(struct thought *t, const struct map_group *g,
                            .replica = r->id, .epoch = t->map->epoch};
     struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
                         .why = PLAN_COPYING};
+    bool is_last = balance_staying(g) == 1;
 
-    if (balance_staying(g) <= balance_wanted(t->map, g) &&
+    if (!(is_last && could_stay(t, g)) &&
+        balance_staying(g) <= balance_wanted(t->map, g) &&
         g->n_replicas < REPLICA_ROWS_MAX) {
         c.node = heir_of(t, g, r);
         if (!c.node && (heir_is_busy(t, g) ||
@@ -306,6 +309,10 @@ static struct plan replace_heir(struct thought *t, const struct map_group *g,
     }
     if (!c.node && balance_staying(g) <= balance_wanted(t->map, g))
         c.value = could_stay(t, g);
+    if (is_last && !c.node && !c.value) { /* the map would refuse it */
+        w.why = PLAN_NO_ROOM;
+        return wait_for(t, w);
+    }
     p = change(c, why);
     p.node = r->node;
     return p;
@@ -348,7 +355,7 @@ static struct plan replace(struct thought *t, const struct map_group *g,
                            .replica = r->id, .epoch = t->map->epoch};
     struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
                         .why = PLAN_NO_ROOM};
-    bool is_heir = r->state == REPLICA_CREATING && balance_staying(g) > 1;
+    bool is_heir = r->state == REPLICA_CREATING && g->n_replicas > 1;
 
     if (!is_heir && !is_settled(g) && !holds_up(t, g, r))
         return (struct plan){0};

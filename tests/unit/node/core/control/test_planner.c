@@ -390,6 +390,38 @@ static void an_heir_that_fails_gets_an_heir(void **state)
     release(s);
 }
 
+/* Broken: the group never grows, and the target node is never removed. */
+static void a_failed_move_of_the_only_replica_is_cancelled(void **state)
+{
+    (void)state;
+    for (unsigned dead = 0; dead < 2; dead++) {
+        struct context *s = context(1, 1);
+        struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 2,
+                               .replica = s->map->groups[1].replicas[0].id};
+        uint64_t heir;
+        struct plan p;
+        for (unsigned id = 2; id <= 4; id++)
+            join(s, id, "");
+        assert_int_equal(map_change_apply(s->map, &c, &heir, NULL), STATUS_OK);
+        if (dead) {
+            node(s, 2)->silent_since = NOW - REPLACE_AFTER_MS;
+            s->nodes[1].heard_ms = 1;
+        } else {
+            node(s, 2)->state = NODE_LEAVING;
+        }
+        all_told(s);
+        p = planner_next(s->map, &s->facts, NOW);
+        assert_int_equal(p.change.replica, heir);
+        assert_int_equal(p.change.value, c.replica);
+        assert_int_equal(map_change_apply(s->map, &p.change, NULL, NULL),
+                         STATUS_OK);
+        run(s);
+        assert_int_equal(s->map->groups[1].n_replicas, 3);
+        assert_int_equal(replicas_on(s, 2), 0);
+        release(s);
+    }
+}
+
 /* Broken: one replica cannot go before a dead one is back, which is not
  * replaced while somebody is to go: so it stays for ever. */
 static void who_holds_up_a_change_is_replaced(void **state)
@@ -633,6 +665,7 @@ int main(void)
         cmocka_unit_test(one_after_the_other_is_replaced),
         cmocka_unit_test(a_damaged_replica_is_made_anew_in_its_place),
         cmocka_unit_test(an_heir_that_fails_gets_an_heir),
+        cmocka_unit_test(a_failed_move_of_the_only_replica_is_cancelled),
         cmocka_unit_test(who_holds_up_a_change_is_replaced),
         cmocka_unit_test(zones_share_the_replicas_of_a_group),
         cmocka_unit_test(bytes_are_evened_out),
