@@ -217,9 +217,11 @@ def endless_scripts_end_and_hold_up_nobody():
         fails(stuck.read(), "killed by user")
         fails(r.ask("EVAL", "redis.call('del', 'k') local s = 'x' "
                     "while true do s = s .. s end", 0), "limit of memory")
-        busy = leader.cpu_seconds() + 0.2
-        stuck.send("EVAL", ENDLESS, 1, "k")
-        wait_until(lambda: leader.cpu_seconds() > busy, 30, "it runs")
+        # Its second run is the long one.
+        stuck.send("EVAL", "redis.log(redis.LOG_WARNING, 'begun') " + ENDLESS,
+                   1, "k")
+        wait_until(lambda: leader.said().count("script_says") >= 2, 30,
+                   "it runs")
         same(leader.stop(), 0)
         wait_until(lambda: r.ask("SCRIPT", "KILL") == "OK", 4, "it runs again")
         expect(isinstance(stuck.read(), Error), "it has ended")
