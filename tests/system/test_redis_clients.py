@@ -24,6 +24,19 @@ def lists(r, expected, *selection):
 
 
 @test
+def a_client_can_have_a_long_name():
+    """Breaks if BullMQ, which names a worker after its queue, is refused."""
+    r, other = (Resp(shared_cluster().nodes[n].redis_port) for n in (1, 2))
+    name = b"q" * 4096
+    expect(r.ask("CLIENT", "SETNAME", name) == "OK", "SETNAME")
+    expect("4096 bytes" in r.ask("CLIENT", "SETNAME", name + b"q"), "too long")
+    wait_until(lambda: name in other.ask("CLIENT", "LIST", "NAME", name), 30,
+               "another node lists it")
+    r.close()
+    other.close()
+
+
+@test
 def the_ordinary_port_reaches_the_clients_of_all_nodes():
     """Breaks if a dashboard misses workers at other nodes, if a cluster client
     sees them several times, or if an ID names two clients."""

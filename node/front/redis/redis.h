@@ -69,7 +69,7 @@ struct redis_multi;
 #define REDIS_VERSION "7.0.15"
 
 enum {
-    REDIS_NAME_MAX = 256,   /* of CLIENT SETNAME, SETINFO */
+    REDIS_NAME_MAX = 4096,  /* of CLIENT SETNAME, SETINFO */
     REDIS_DATABASES = 16,
     REDIS_TICKS = 10,       /* of the loop, in a second */
 };

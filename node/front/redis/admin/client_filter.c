@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { TEXT_MAX = 1024 }; /* longer than any name or address */
+enum { TEXT_MAX = 8192 }; /* longer than any name or address */
 
 static const char *const field_names[CLIENT_FIELDS] = {
     [CLIENT_ID] = "ID",           [CLIENT_TYPE] = "TYPE",

@@ -177,12 +177,24 @@ void redis_asking(struct redis_client *c, const struct redis_args *a,
         resp_simple(out, "OK");
 }
 
-static bool name_fits(struct slice name)
+/* False: an error about `what` is in `out`. */
+static bool check_name(struct slice name, const char *what, struct buf *out)
 {
-    for (size_t i = 0; i < name.size; i++)
-        if (name.data[i] < '!' || name.data[i] > '~')
-            return false;
-    return name.size <= REDIS_NAME_MAX;
+    char text[100];
+    size_t i = 0;
+
+    while (i < name.size && name.data[i] >= '!' && name.data[i] <= '~')
+        i++;
+    if (i < name.size)
+        snprintf(text, sizeof text, "ERR %s cannot contain spaces, newlines "
+                                    "or special characters.", what);
+    else if (name.size > REDIS_NAME_MAX)
+        snprintf(text, sizeof text, "ERR %s cannot be longer than %d bytes.",
+                 what, REDIS_NAME_MAX);
+    else
+        return true;
+    redis_error(out, text);
+    return false;
 }
 
 static void hello_reply(const struct redis_client *c, struct buf *out)
@@ -234,10 +246,8 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
         }
         if (redis_is(word, "SETNAME") && i + 1 < a->n) {
             name = redis_arg(a, ++i);
-            if (name_fits(name))
+            if (check_name(name, "Client names", out))
                 continue;
-            redis_error(out, "ERR Client names cannot contain spaces, "
-                             "newlines or special characters.");
             return;
         }
         snprintf(text, sizeof text, "ERR Syntax error in HELLO option '%.*s'",
@@ -287,11 +297,8 @@ static void client_id(struct redis_client *c, const struct redis_args *a,
 static void client_setname(struct redis_client *c, const struct redis_args *a,
                            struct buf *out)
 {
-    if (!name_fits(redis_arg(a, 2))) {
-        redis_error(out, "ERR Client names cannot contain spaces, newlines "
-                         "or special characters.");
+    if (!check_name(redis_arg(a, 2), "Client names", out))
         return;
-    }
     rename_client(&c->name, redis_arg(a, 2));
     resp_simple(out, "OK");
 }
@@ -317,12 +324,7 @@ static void client_setinfo(struct redis_client *c, const struct redis_args *a,
         snprintf(text, sizeof text, "ERR Unrecognized option '%.*s'",
                  (int)MIN_OF(what.size, (size_t)64), (const char *)what.data);
         redis_error(out, text);
-    } else if (!name_fits(value)) {
-        snprintf(text, sizeof text, "ERR %s cannot contain spaces, newlines "
-                                    "or special characters.",
-                 lib ? "lib-name" : "lib-ver");
-        redis_error(out, text);
-    } else {
+    } else if (check_name(value, lib ? "lib-name" : "lib-ver", out)) {
         rename_client(lib ? &c->lib_name : &c->lib_version, value);
         resp_simple(out, "OK");
     }

@@ -158,6 +158,7 @@ static void note_slow(const struct redis_client *c, unsigned database,
                       struct slow_request *r, struct slice arguments,
                       struct slice reply)
 {
+    enum { NAME_SHOWN = 256 };
     char keyspace[REDIS_KEYSPACE_SIZE], code[REDIS_STATS_NAME_SIZE] = "";
     struct reader in = reader_of(arguments);
 
@@ -172,6 +173,7 @@ static void note_slow(const struct redis_client *c, unsigned database,
     r->user = pass_name(&c->pass);
     r->address = slice_str(c->pass.from);
     r->client_name = slice_str(c->name ? c->name : "");
+    r->client_name.size = MIN_OF(r->client_name.size, (size_t)NAME_SHOWN);
     r->reply_bytes = reply.size;
     activity_note_slow(c->door->l, DOOR_REDIS, r);
 }
