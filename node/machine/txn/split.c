@@ -299,6 +299,13 @@ static enum status read_each(struct pass *x, const struct call_words *w,
     return st;
 }
 
+/* A replica would fail a call with such an answer, and so lose its write.
+ * XREADGROUP is replayed stream by stream. */
+static bool is_too_long(const struct call_words *w, size_t answer_size)
+{
+    return answer_size > CALL_ANSWER_MAX && w->kind->number != CALL_XREADGROUP;
+}
+
 /* It has just run, and written. */
 static enum status replace(struct pass *x, const struct call_words *w,
                            struct slice answer)
@@ -308,7 +315,8 @@ static enum status replace(struct pass *x, const struct call_words *w,
     enum status st;
 
     scratch_host_changes(draft, &changes);
-    switch (w->kind->number) {
+    scratch_host_limit(draft, SCRATCH_HOST_ASSIGNED);
+    switch (is_too_long(w, answer.size) ? CALL_ASSIGN : w->kind->number) {
     case CALL_SMOVE:
     case CALL_LMOVE:
     case CALL_BLMOVE:
@@ -408,7 +416,7 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
         return STATUS_TOO_LARGE;
     x->adds = may_add(w);
     x->drains += call_drains(w->kind->number);
-    if (replayed)
+    if (replayed && !is_too_long(w, answer->size - at))
         file_call(x, w, chance, scratch_host_work(c->draft));
     else
         st = replace(x, w, slice_of(answer->data + at, answer->size - at));
