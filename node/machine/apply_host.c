@@ -574,12 +574,16 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
 /* ---- calls ---- */
 
 /* A COMMIT has only calls that succeeded at the coordinator, which may have
- * learned of the level before this group's leader. */
+ * learned of the level before this group's leader. But it never shortens a
+ * claim: a level 6 coordinator can send one that level 6 replicas fail. */
 static bool allows(struct call *c, unsigned level)
 {
     const struct apply_host *h = c->on;
 
-    return h->doing->commit || h->doing->s->entry.level >= level;
+    if (h->doing->commit)
+        return c->kind->number != CALL_XCLAIM &&
+               c->kind->number != CALL_XAUTOCLAIM;
+    return h->doing->s->entry.level >= level;
 }
 
 struct apply_host_mark apply_host_mark(struct apply_host *h)

@@ -2,6 +2,8 @@
 #include "node/front/redis/call.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "node/machine/calls/args.h"
 #include "node/machine/calls/scratch_host.h"
@@ -233,6 +235,52 @@ bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
         return false;
     redis_write_answer(out, cmd->protocol, r->value);
     return true;
+}
+
+/* Without BLOCK, the word before STREAMS is the COUNT, if there is one. */
+static bool encode_shorter_xread(const struct call_words *w, struct buf *value)
+{
+    enum { COUNT_MAX = 32768, DIVISOR = 8 };
+    uint32_t at = call_stream_option(w, "STREAMS"), rest = w->n - at;
+    struct operation unused;
+    struct slice *words;
+    int64_t count;
+    char text[24];
+
+    if (at < 2 || !call_word_integer(w->words[at - 1], &count) || count <= 0 ||
+        count > COUNT_MAX)
+        count = COUNT_MAX;
+    if (!at || count == 1)
+        return false;
+    snprintf(text, sizeof text, "%d", (int)(count + DIVISOR - 1) / DIVISOR);
+    words = xcalloc(3 + rest, sizeof *words);
+    words[0] = w->words[0];
+    words[1] = slice_str("COUNT");
+    words[2] = slice_str(text);
+    memcpy(words + 3, w->words + at, rest * sizeof *words);
+    call_encode(&(struct call_words){w->kind, words, 3 + rest}, 0, value,
+                &unused);
+    free(words);
+    return true;
+}
+
+bool redis_call_shorten(struct redis_cmd *cmd)
+{
+    struct buf room = {0}, value = {0};
+    struct call_words w;
+    bool shorter = cmd->crosses && !cmd->part_of && !cmd->large &&
+                   !cmd->is_batch && cmd->op.op == OP_LOOK &&
+                   call_decode(&cmd->op, &room, &w) == STATUS_OK &&
+                   w.kind->number == CALL_XREAD &&
+                   encode_shorter_xread(&w, &value);
+
+    buf_release(&room);
+    if (shorter) {
+        buf_release(&cmd->gathered);
+        cmd->gathered = value;
+        cmd->op.value = buf_slice(&value);
+    }
+    return shorter;
 }
 
 /* Words that name no key make no sense, or ask for help. */

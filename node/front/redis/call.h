@@ -15,6 +15,10 @@ redis_start redis_call;
 /* Replies with the answer that is the value of `r`. */
 redis_answer redis_answer_call;
 
+/* `cmd` was too large. True: it is an XREAD across groups, whose operation now
+ * has a lower COUNT. Otherwise a backlog would stop its reader forever. */
+bool redis_call_shorten(struct redis_cmd *cmd);
+
 /* Do all nodes know calls, as far as this one's map tells? */
 bool redis_has_calls(const struct loop *l);
 

@@ -17,6 +17,7 @@
 #include "node/core/txn/progress.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pieces.h"
@@ -552,6 +553,11 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
         return;
     if (escalates(cmd, part, w, r))
         return;
+    if (why == STATUS_TOO_LARGE && redis_call_shorten(cmd)) {
+        redis_cmd_begins(cmd);
+        redis_retry_later(cmd, part, STATUS_BUSY);
+        return;
+    }
     if (w && w->voided && is_decided(r)) {
         struct redis *d = cmd->client->door;
         if (!begins_anew(cmd, part, w, r))

@@ -24,6 +24,8 @@ struct consuming {
     struct stream_consumer x;
     uint32_t n;   /* entries in the reply */
     size_t bytes; /* of the batch, with earlier streams */
+    size_t tail;  /* of a claim: the least that its reply has after entries */
+    bool full;    /* of a claim: its reply has no room for more */
 };
 
 static void begin(struct consuming *w, struct slice consumer)
@@ -211,16 +213,32 @@ struct claim {
     stream_id last;
 };
 
+/* A claim ends early only where it would otherwise fail. A coordinator has its
+ * own limit, and does not shorten it: its COMMIT would not. */
+static bool overflows(struct consuming *w)
+{
+    struct call *c = w->c;
+
+    w->full = w->n && c->out->size - c->begins + w->tail > CALL_ANSWER_MAX &&
+              !c->host->answer_max && call_allows(c, SINCE_7);
+    return w->full;
+}
+
 /* The entry exists. */
 static void claim_entry(struct consuming *w, const struct claim *how,
                         const struct stream_pending *p)
 {
+    size_t before = w->c->out->size;
     struct stream_entry e;
 
     if (how->just_id)
         stream_id_answer(w->c->out, p->id);
     else if (stream_find_entry(&w->s, p->id, &e))
         stream_answer_entry(w->c, &e);
+    if (overflows(w)) {
+        w->c->out->size = before;
+        return;
+    }
     assign(w, p->id, how->time,
            how->deliveries >= 0 ? (uint64_t)how->deliveries
                                 : p->deliveries + !how->just_id);
@@ -293,7 +311,7 @@ void call_xclaim(struct call *c)
     }
     begin(&w, c->words[3]);
     entries = answer_begin(c->out, ANSWER_ARRAY, 0);
-    for (uint32_t i = 5; i < options && !call_lost(c); i++)
+    for (uint32_t i = 5; i < options && !w.full && !call_lost(c); i++)
         if (stream_id_parse(c->words[i], 0, &id))
             claim_id(&w, &how, id);
     if (!c->failed)
@@ -330,17 +348,59 @@ static void move_forward(struct buf *out, size_t from, size_t to)
     memcpy(out->data + to, item, size);
 }
 
+/* The size of XAUTOCLAIM's shortest cursor and of an empty array. */
+static size_t least_tail(struct buf *out)
+{
+    size_t before = out->size, size;
+
+    stream_id_answer(out, 0);
+    answer_begin(out, ANSWER_ARRAY, 0);
+    size = out->size - before;
+    out->size = before;
+    return size;
+}
+
+/* Drops a pending entry that was deleted, if the reply has room to say so. */
+static bool drop_deleted(struct consuming *w, stream_id id, struct buf *deleted)
+{
+    size_t before = deleted->size;
+
+    stream_id_answer(deleted, id);
+    w->tail += deleted->size - before;
+    if (overflows(w)) {
+        deleted->size = before;
+        return false;
+    }
+    stream_remove_pending(&w->s, w->g.name, id);
+    return true;
+}
+
+/* If not even the cursor fits, 0-0 makes the client start over. */
+static void answer_cursor(struct consuming *w, stream_id id, size_t at)
+{
+    struct buf *out = w->c->out;
+    size_t before = out->size;
+
+    w->tail = 0;
+    stream_id_answer(out, id);
+    if (overflows(w)) {
+        out->size = before;
+        stream_id_answer(out, 0);
+    }
+    move_forward(out, before, at);
+}
+
 /* The reply is [next id, claimed entries, deleted ids]. */
 void call_xautoclaim(struct call *c)
 {
     struct claim how = {.time = (int64_t)c->clock_ms, .deliveries = -1};
-    struct consuming w = {.c = c};
-    struct stream_pending p;
+    struct consuming w = {.c = c, .tail = least_tail(c->out)};
+    struct stream_pending p = {0};
     struct stream_cursor r;
     struct buf deleted = {0};
     uint32_t n_deleted = 0;
     int64_t count = 100;
-    size_t entries, next;
+    size_t entries;
     uint64_t attempts;
     stream_id first;
 
@@ -352,24 +412,23 @@ void call_xautoclaim(struct call *c)
     r = stream_pendings(&w.s, w.g.name, NULL, first, STREAM_ID_MAX);
     answer_begin(c->out, ANSWER_ARRAY, 3);
     entries = answer_begin(c->out, ANSWER_ARRAY, 0);
-    while (attempts-- && w.n + n_deleted < count &&
+    while (attempts-- && w.n + n_deleted < count && !w.full &&
            stream_next_pending(&r, &p)) {
         if (!stream_find_entry(&w.s, p.id, NULL)) {
-            stream_remove_pending(&w.s, w.g.name, p.id);
+            if (!drop_deleted(&w, p.id, &deleted))
+                break;
             stream_cursor_shift(&r);
-            stream_id_answer(&deleted, p.id);
             n_deleted++;
         } else if (stream_idle(c, p.time) >= how.min_idle) {
             claim_entry(&w, &how, &p);
         }
     }
     if (!c->failed) {
+        stream_id next = w.full || stream_next_pending(&r, &p) ? p.id : 0;
         answer_count(c->out, entries, w.n);
-        next = c->out->size;
-        stream_id_answer(c->out, stream_next_pending(&r, &p) ? p.id : 0);
-        move_forward(c->out, next, entries);
         answer_begin(c->out, ANSWER_ARRAY, n_deleted);
         buf_append(c->out, deleted.data, deleted.size);
+        answer_cursor(&w, next, entries);
     }
     buf_release(&deleted);
     end(&w);

@@ -1,0 +1,100 @@
+"""test_stream_backlogs.py - consumers whose backlog exceeds one reply."""
+from cluster import Cluster
+from harness import test
+from test_collections_life import all_done, door
+from test_long_members import (far_from_a, restart_in_this_release,
+                               start_at_level_6)
+from test_many_queues import fails, same
+from test_moves import ask
+
+KEY = "{a}jobs"
+ACROSS = "redis.call('INCR', KEYS[2]) return redis.call(unpack(ARGV))"
+
+
+def fill(r, n, size):
+    """Add entries that are pending for ann, and return their IDs."""
+    ids = [b"%d-0" % i for i in range(1, n + 1)]
+    r.ask("DEL", KEY)
+    r.ask("XGROUP", "CREATE", KEY, "g", 0, "MKSTREAM")
+    all_done(r, [["XADD", KEY, i, "f", bytes(size)] for i in ids])
+    same(r.ask("XCLAIM", KEY, "g", "ann", 0, *ids, "FORCE", "JUSTID"), ids)
+    return ids
+
+
+def ids_of(entries):
+    same(isinstance(entries, list) or entries, True)
+    return [entry[0] for entry in entries]
+
+
+def owned(r, name):
+    return ids_of(r.ask("XPENDING", KEY, "g", "-", "+", 1 << 20, name))
+
+
+def check_claims(r, ids, *prefix):
+    cursor, claimed = "-", []
+    while cursor != b"0-0":
+        got = r.ask(*prefix, "XAUTOCLAIM", KEY, "g", "bob", 0, cursor, "COUNT",
+                    len(ids))
+        same(isinstance(got, list) or got, True)
+        cursor, claimed = got[0], claimed + ids_of(got[1])
+        same(owned(r, "bob"), claimed)
+    same(claimed, ids)
+    claimed = []
+    while claimed != ids:
+        claimed += ids_of(r.ask(*prefix, "XCLAIM", KEY, "g", "ann", 0,
+                                *ids[len(claimed):]))
+        same(owned(r, "ann"), claimed)
+
+
+def check_reads(r, ids, other):
+    read = [0]
+    while read[1:] != ids:
+        got = r.ask("XREAD", "STREAMS", KEY, other, read[-1], 0)
+        same(ids_of(got), [KEY.encode()])
+        read += ids_of(got[0][1])
+
+
+@test(full=True)
+def a_large_backlog_is_claimed_and_read_in_parts():
+    """Breaks if a consumer fails forever above 16 MiB, skips an entry, or owns
+    one that it was not sent."""
+    with Cluster(3, 2) as c:
+        r, far = door(c), far_from_a(c, "far")
+        for n, size in (100, 200000), (5000, 4000):
+            ids = fill(r, n, size)
+            check_claims(r, ids)
+            check_claims(r, ids, "EVAL", ACROSS, 2, KEY, far)
+            r.ask("DEL", far)
+            check_reads(r, ids, far)
+
+
+@test(full=True)
+def a_script_across_groups_pops_more_than_one_reply_holds():
+    """Breaks if the script commits, but the replicas drop its pop."""
+    jobs = [bytes([i]) * 1000000 for i in range(20)]
+    with Cluster(1, 2) as c:
+        r, far = door(c), far_from_a(c, "far")
+        for pop in (["LPOP", KEY, 19],
+                    ["LMPOP", 2, "none", KEY, "LEFT", "COUNT", 19]):
+            all_done(r, [["RPUSH", KEY, job] for job in jobs])
+            got = r.ask("EVAL", ACROSS, 2, KEY, far, *pop)
+            same(got if pop[0] == "LPOP" else got[1], jobs[:19])
+            same(r.ask("LLEN", KEY), 1)
+            same(r.ask("LPOP", KEY), jobs[19])
+
+
+@test(full=True)
+def partial_claims_wait_for_level_7():
+    """Breaks if a claim that release 3 refuses takes effect beside it, or in a
+    replay."""
+    claim = "XAUTOCLAIM", KEY, "g", "bob", 0, 0
+    with Cluster(1, 2, start=False) as c:
+        start_at_level_6(c)
+        ids = fill(door(c), 100, 200000)
+        fails(door(c).ask(*claim), "not executed")
+        restart_in_this_release(c)
+        fails(door(c).ask(*claim), "not executed")
+        ask(c, "upgrade")
+        restart_in_this_release(c)
+        same(owned(door(c), "ann"), ids)
+        check_claims(door(c), ids)
