@@ -257,6 +257,7 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
         }
         if (role != ROLE_DISCARD && !add_messages(&u, &rule, &out))
             break;
+        u.step.bytes = s.at - out.bytes;
         add_unit(&u, role, &rule, &out);
         u = (struct unit){.scan = &s};
         out.bytes = s.at;

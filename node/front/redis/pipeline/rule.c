@@ -5,6 +5,10 @@
  * connections share the coordinator. */
 enum { WAITS_IN_GROUP = 2, WAITS_ACROSS = 4, WAITS_ORDERED = 2 };
 
+/* A round logs each write twice. From this average size on, that costs more
+ * than a commit for each. */
+enum { LARGE_WRITE_BYTES = 64 << 10 };
+
 static bool overwrites_read(const struct rule *r, const struct rule_step *s)
 {
     if (s->kind == RULE_SCRIPT)
@@ -39,6 +43,7 @@ bool rule_would_cross(const struct rule *r, const struct rule_step *s)
 void rule_add(struct rule *r, const struct rule_step *s)
 {
     r->members += s->kind <= RULE_SCRIPT;
+    r->written += s->kind == RULE_WRITE ? s->bytes : 0;
     r->several = rule_would_cross(r, s);
     if (s->group)
         r->group = s->group;
@@ -63,6 +68,8 @@ bool rule_wants_batch(const struct rule *r)
                       : r->several ? WAITS_ACROSS
                                    : WAITS_IN_GROUP;
 
+    if (r->several && r->written / LARGE_WRITE_BYTES >= r->members)
+        return false;
     return r->members > 1 && r->waits >= enough;
 }
 

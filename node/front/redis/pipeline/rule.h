@@ -17,6 +17,7 @@ struct rule_step {
     bool alone;       /* it waits for all others, and they wait for it */
     uint64_t buckets;
     uint64_t key;     /* the hash of its only key, or 0 */
+    size_t bytes;     /* of its request */
 };
 
 /* Zero-initialise, and set `ordered`. */
@@ -24,6 +25,7 @@ struct rule {
     bool ordered;
     unsigned steps, members; /* all; those that use data */
     unsigned waits;
+    size_t written;          /* the bytes of all writes */
     uint32_t group;
     bool several;            /* the batch needs the coordinator */
 

@@ -67,6 +67,26 @@ static void on_an_ordered_connection_all_commands_wait(void **state UNUSED)
     assert_false(batches(true, "m- wa m-", 1));
 }
 
+static bool batches_writes(size_t bytes, unsigned groups)
+{
+    struct rule r = {.ordered = true};
+    bool wanted;
+
+    for (unsigned i = 0; i < 8; i++)
+        rule_add(&r, &(struct rule_step){.kind = RULE_WRITE, .bytes = bytes,
+                                         .group = 1 + i % groups});
+    wanted = rule_wants_batch(&r);
+    rule_release(&r);
+    return wanted;
+}
+
+static void large_writes_avoid_the_coordinator(void **state UNUSED)
+{
+    assert_true(batches_writes(20 << 10, 2));
+    assert_false(batches_writes(100 << 10, 2));
+    assert_true(batches_writes(100 << 10, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -74,6 +94,7 @@ int main(void)
         cmocka_unit_test(each_kind_of_wait_leads_to_a_batch),
         cmocka_unit_test(a_round_needs_more_waits_than_a_group),
         cmocka_unit_test(on_an_ordered_connection_all_commands_wait),
+        cmocka_unit_test(large_writes_avoid_the_coordinator),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
