@@ -150,7 +150,7 @@ static void each_type_has_its_row(void **state)
     is_row(c, "set", "\"elements_base64\":[\"/w==\"]");
     caller_says(c, "zadd k -inf a 0.1 b");
     is_row(c, "zset",
-           "\"elements\":[[\"a\",\"-inf\"],[\"b\",\"0.10000000000000001\"]]");
+           "\"elements\":[[\"a\",\"-inf\"],[\"b\",\"0.1\"]]");
     caller_says(c, "rpush k b \"\" a");
     is_row(c, "list", "\"elements\":[\"b\",\"\",\"a\"]");
     caller_says(c, "xadd k 5-1 f v g w");
