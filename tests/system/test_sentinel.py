@@ -2,12 +2,13 @@
 import contextlib
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
 from harness import test
 from kubernetes import ROOT
 from namespaces import NetCluster
-from resp import Error, Resp
+from resp import Error, Resp, encode
 from test_alarms import slow_syncs, wait_not_leading
 from test_mixed_releases import THIRD, build_release
 
@@ -244,6 +245,35 @@ def sentinel_clients_leave_a_hung_disk():
             agree(c, (1, 2, 3), on=(2, 3))
             expect(idle.file.read() == b"", "disconnected")
             expect(bystander.ask("SET", "k", "v") == "OK", "the others serve")
+
+
+def increment_until_closed(r):
+    """Pipelines that go as batches. Returns how many INCRs were answered."""
+    answered = 0
+    with contextlib.suppress(ConnectionError):
+        while True:
+            r.socket.sendall((encode(("INCR", "n")) + encode(("GET", "n"))) * 8)
+            for _ in range(8):
+                r.read()
+                answered += 1
+                r.read()
+    return answered
+
+
+@test(full=True)
+def a_client_that_is_sent_away_gets_the_replies_of_its_batch():
+    """Breaks if an executed write stays unanswered: it would be sent again."""
+    loops = ["--threads", "2"]  # a single loop may sync, and so hang, itself
+    with ThreadPoolExecutor(4) as pool, \
+            Cluster(groups=1, sentinel=True, options=loops) as c:
+        established(c)
+        clients = [pool.submit(increment_until_closed,
+                               connect(c, 1, "redis_port")) for _ in range(4)]
+        with slow_syncs(c.nodes[1], 600000) as strace:
+            wait_not_leading(c.nodes[1], strace, "disk_hung")
+            answered = sum(client.result(120) for client in clients)
+            executed = int(connect(c, 2, "redis_port").ask("GET", "n"))
+            expect(executed <= answered, f"{executed} ran, {answered} answered")
 
 
 @test

@@ -7,8 +7,8 @@
 #include <sys/random.h>
 
 #include "node/front/redis/admin/clients.h"
-#include "node/front/redis/backpressure.h"
 #include "node/front/redis/admin/query.h"
+#include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/abandoned.h"
 #include "node/front/redis/commands/block.h"

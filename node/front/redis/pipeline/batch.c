@@ -38,6 +38,23 @@ static void batch_free(struct redis_client *c)
     c->pipeline.batch = NULL;
 }
 
+static void batch_end(struct redis_client *c)
+{
+    bool closes = c->pipeline.batch->closes;
+
+    batch_free(c);
+    if (closes)
+        redis_farewell(c, NULL);
+}
+
+void redis_pipeline_close(struct redis_client *c)
+{
+    if (c->pipeline.batch)
+        c->pipeline.batch->closes = true;
+    else
+        redis_farewell(c, NULL);
+}
+
 void redis_pipeline_release(struct redis_client *c)
 {
     batch_free(c);
@@ -249,7 +266,7 @@ static void fall_back(struct redis_client *c, const struct redis_batch *b)
     } else {
         p->single_until = b->ends;
     }
-    batch_free(c);
+    batch_end(c);
 }
 
 static void begin_replay(struct redis_client *c, struct redis_batch *b)
@@ -283,7 +300,7 @@ bool redis_batch_before(struct redis_client *c)
         begin_replay(c, b);
     else
         fall_back(c, b);
-    return true;
+    return !c->ending;
 }
 
 /* ---- replaying ---- */
@@ -377,5 +394,5 @@ void redis_batch_after(struct redis_client *c)
     if (b->tracks_script && b->status == STATUS_OK && c->tracker)
         redis_tracking_batch_reads(c, slice_of(b->answers.data + b->reads_at,
                                                b->answers.size - b->reads_at));
-    batch_free(c);
+    batch_end(c);
 }

@@ -41,6 +41,7 @@ struct redis_batch {
     struct buf key, calls;
     uint32_t n_calls;
     bool writes, scripts;
+    bool closes;        /* the connection ends after it */
     instant sent;
     uint32_t sent_us;
 

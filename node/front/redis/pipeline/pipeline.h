@@ -53,6 +53,9 @@ void redis_batch_replay(struct redis_cmd *cmd, const struct redis_args *a);
 void redis_batch_answer(struct redis_cmd *cmd);
 /* Must the client's batch run in its group, and not at the coordinator? */
 bool redis_batch_is_pinned(const struct redis_client *c);
+/* Close the connection once all commands in progress are answered. Those of a
+ * batch are still in the input, which redis_farewell() would drop. */
+void redis_pipeline_close(struct redis_client *c);
 /* The client has gone. */
 void redis_pipeline_release(struct redis_client *c);
 

@@ -83,7 +83,7 @@ static void evict_clients(struct redis *d, bool subscribers_too)
         if (!c->conn || c->over_http || c->port == REDIS_PORT_CLUSTER ||
             (redis_is_sentinel(c) && !(subscribers_too && c->subscriber.all)))
             continue;
-        redis_farewell(c, NULL);
+        redis_pipeline_close(c);
         n++;
     }
     if (n)
