@@ -107,6 +107,19 @@ def score_texts(r):
 
 
 @test
+def a_script_that_would_create_a_long_key_writes_nothing():
+    """Breaks if its earlier writes stay although it has declared the key."""
+    r = door(shared_cluster())
+    script = "redis.call('incr', KEYS[1]) redis.pcall('set', ARGV[1], 1)"
+    declared = "EVAL", script, 2, "before long", LONG, LONG
+    for reply in (r.ask(*declared), r.pipeline(
+            [["MULTI"], ["INCR", "before long"], declared, ["EXEC"]])[-1]):
+        expect("longer than 65535" in str(reply), f"{reply}")
+    same(r.ask("EVAL", script, 1, "before long", LONG), None)
+    same(r.ask("GETDEL", "before long"), b"1")
+
+
+@test
 def scores_come_back_as_written():
     """Breaks if a score has 17 digits, or a Lua argument has lost them."""
     r = door(shared_cluster())

@@ -95,6 +95,8 @@ const char script_context_no_right[] =
     "at least one of the keys mentioned in the "
     "command arguments";
 
+static const char key_too_long[] = "ERR the key is longer than 65535 bytes";
+
 /* Libraries pass an empty name for a key that they have no use for. */
 static bool look_at_key(void *arg, uint32_t place, unsigned use)
 {
@@ -102,7 +104,7 @@ static bool look_at_key(void *arg, uint32_t place, unsigned use)
     struct slice key = x->w->words[place];
 
     if (key.size > KEY_BYTES_MAX)
-        x->fault = "ERR the key is longer than 65535 bytes";
+        x->fault = key_too_long;
     else if (!key.size && x->w->kind->traits & CALL_WRITES)
         x->fault = "ERR the key is empty";
     else if (key.size && !eval_may(x->eval, use, key))
@@ -120,6 +122,19 @@ static const char *fault_of(const struct script_context *c,
         call_reads_any(w) && !eval_may(c->eval, USE_READ, slice_str("")))
         return script_context_no_right;
     return x.fault;
+}
+
+/* Such a script writes nothing if a command fails for the length of a key. */
+static bool declares_long_key(const struct script_context *c)
+{
+    const struct eval *e = c->step ? c->step : c->eval;
+    struct reader r = reader_of(e->words);
+
+    eval_word(&r);
+    for (uint32_t i = 0; i < e->n_keys; i++)
+        if (eval_word(&r).size > KEY_BYTES_MAX)
+            return true;
+    return false;
 }
 
 static void keep(struct script_context *c, const struct call_words *w,
@@ -195,6 +210,10 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
 
     if (fault == script_context_no_right)
         c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
+    if (fault == key_too_long && declares_long_key(c)) {
+        script_context_stop(c, STATUS_INVALID, fault);
+        return false;
+    }
     if (fault)
         return fail(answer, fault);
     if (c->eval->flags & EVAL_TRACKED && call_only_reads(w))
@@ -445,7 +464,9 @@ static void run_step(struct script_context *c, const struct operation *o,
     } else if (o->op == OP_EVAL && script.flags & EVAL_UNKNOWN) {
         fail(answer, eval_no_script);
     } else if (o->op == OP_EVAL) {
+        c->step = &script;
         c->tools->run(c->tools->interpreter, c, &script, answer);
+        c->step = NULL;
     } else if (w.kind->number == CALL_MESSAGE) {
         const struct slice words[] = {
             slice_str(call_word_is(w.words[1], "1") ? "SPUBLISH" : "PUBLISH"),

@@ -60,6 +60,7 @@ struct script_context_tools {
 struct script_context {
     const struct script_context_tools *tools;
     const struct eval *eval; /* whose grants count */
+    const struct eval *step; /* the script that runs in a MULTI, or NULL */
     struct scratch_host *draft;
     uint32_t keyspace;
     uint64_t clock_ms;
