@@ -1,6 +1,7 @@
 """test_stream_backlogs.py - consumers whose backlog exceeds one reply."""
-from cluster import Cluster
+from cluster import Cluster, Failure
 from harness import test
+from resp import Error, Resp
 from test_collections_life import all_done, door
 from test_long_members import (far_from_a, restart_in_this_release,
                                start_at_level_6)
@@ -9,6 +10,39 @@ from test_moves import ask
 
 KEY = "{a}jobs"
 ACROSS = "redis.call('INCR', KEYS[2]) return redis.call(unpack(ARGV))"
+# What a time limit or an election can cause on a busy machine.
+TRANSIENT = "CLUSTERDOWN", "TRYAGAIN", "UNKNOWN", "ERR Script ended after"
+
+
+class Interrupted(Failure):
+    """A command got a transient error."""
+
+
+class Consumer(Resp):
+    def read(self):
+        reply = super().read()
+        if isinstance(reply, Error) and reply.startswith(TRANSIENT):
+            raise Interrupted(reply)
+        return reply
+
+
+def run_cases(nodes, check, cases, retries=4):
+    """A case that is interrupted starts over in a new cluster, where no write
+    of unknown outcome can disturb it. A wrong result fails at once."""
+    while cases:
+        with Cluster(nodes, 2) as c:
+            c.wait_homes()
+            r = Consumer(c.nodes[1].redis_port, seconds=240)
+            far = far_from_a(c, "far")
+            try:
+                while cases:
+                    check(r, far, *cases[0])
+                    cases = cases[1:]
+            except Interrupted as error:
+                if not retries:
+                    raise
+                retries -= 1
+                print(f"    {cases[0]}: {error}")
 
 
 def fill(r, n, size):
@@ -58,29 +92,30 @@ def check_reads(r, ids, other):
 def a_large_backlog_is_claimed_and_read_in_parts():
     """Breaks if a consumer fails forever above 16 MiB, skips an entry, or owns
     one that it was not sent."""
-    with Cluster(3, 2) as c:
-        r, far = door(c), far_from_a(c, "far")
-        for n, size in (100, 200000), (5000, 4000):
-            ids = fill(r, n, size)
-            check_claims(r, ids)
-            check_claims(r, ids, "EVAL", ACROSS, 2, KEY, far)
-            r.ask("DEL", far)
-            check_reads(r, ids, far)
+    def check(r, far, n, size):
+        ids = fill(r, n, size)
+        check_claims(r, ids)
+        check_claims(r, ids, "EVAL", ACROSS, 2, KEY, far)
+        r.ask("DEL", far)
+        check_reads(r, ids, far)
+
+    run_cases(3, check, [(100, 200000), (5000, 4000)])
 
 
 @test(full=True)
 def a_script_across_groups_pops_more_than_one_reply_holds():
     """Breaks if the script commits, but the replicas drop its pop."""
     jobs = [bytes([i]) * 1000000 for i in range(20)]
-    with Cluster(1, 2) as c:
-        r, far = door(c), far_from_a(c, "far")
-        for pop in (["LPOP", KEY, 19],
-                    ["LMPOP", 2, "none", KEY, "LEFT", "COUNT", 19]):
-            all_done(r, [["RPUSH", KEY, job] for job in jobs])
-            got = r.ask("EVAL", ACROSS, 2, KEY, far, *pop)
-            same(got if pop[0] == "LPOP" else got[1], jobs[:19])
-            same(r.ask("LLEN", KEY), 1)
-            same(r.ask("LPOP", KEY), jobs[19])
+
+    def check(r, far, *pop):
+        all_done(r, [["RPUSH", KEY, job] for job in jobs])
+        got = r.ask("EVAL", ACROSS, 2, KEY, far, *pop)
+        same(got if pop[0] == "LPOP" else got[1], jobs[:19])
+        same(r.ask("LLEN", KEY), 1)
+        same(r.ask("LPOP", KEY), jobs[19])
+
+    run_cases(1, check, [("LPOP", KEY, 19),
+                         ("LMPOP", 2, "none", KEY, "LEFT", "COUNT", 19)])
 
 
 @test(full=True)
