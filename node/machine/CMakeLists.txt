@@ -10,7 +10,7 @@ add_library(coat_machine STATIC
   collection/collection.c collection/packed.c collection/page.c
   collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c
-  collection/tree_change.c collection/long_member.c
+  collection/tree_change.c collection/long_member.c collection/removal.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
   move/move_next.c
   ops/machine_access.c ops/machine_call.c ops/machine_condition.c

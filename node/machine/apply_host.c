@@ -12,18 +12,12 @@ enum {
     WORK_LOOKS = 256,
     WORK_OF_LCS = 1024,
     ROW_BYTES = 192, /* of a key, also of an absent one */
+    REMOVED_PAGE_BYTES = 512, /* its row, undo record and tombstone */
     TRIAL_PAGES = 64,
     TRIAL_BYTES = 256 << 10,
 };
 
 /* ---- limits ---- */
-
-/* What a row had been counted with. */
-struct host_charge {
-    struct overlay_row *row;
-    uint64_t command;
-    uint32_t held;
-};
 
 static bool is_over(const struct apply_host *h)
 {
@@ -566,9 +560,12 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
     enum status st =
         c->stop != STATUS_OK ? c->stop : page_row(c, tree, page, &row);
 
-    if (st == STATUS_OK)
-        overlay_remove(h->overlay, row);
-    return st;
+    if (st != STATUS_OK)
+        return st;
+    overlay_remove(h->overlay, row);
+    h->sum.freed += row->note.command == h->command ? row->note.held : 0;
+    h->sum.freed -= REMOVED_PAGE_BYTES;
+    return STATUS_OK;
 }
 
 /* ---- calls ---- */
@@ -584,6 +581,17 @@ static bool allows(struct call *c, unsigned level)
         return c->kind->number != CALL_XCLAIM &&
                c->kind->number != CALL_XAUTOCLAIM;
     return h->doing->s->entry.level >= level;
+}
+
+/* Not in a COMMIT, which must not fail and has no level of its own. */
+static bool defer(struct call *c, const struct removal *r)
+{
+    struct apply_host *h = c->on;
+
+    if (h->trial || h->doing->commit || !allows(c, SINCE_7))
+        return false;
+    h->removal = *r;
+    return true;
 }
 
 struct apply_host_mark apply_host_mark(struct apply_host *h)
@@ -634,7 +642,8 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
     static const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,
         plant,    read_page, write_page, remove_page, tell_key_event,
-        patch_page, .allows = allows};
+        patch_page, .allows = allows, .defer = defer};
+    const bool is_step = removal_is_pending(&h->removal);
     const struct apply_host_mark mark = apply_host_mark(h);
     struct owning all = {h, w, STATUS_OK};
     struct apply_host_sum done;
@@ -650,7 +659,8 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
     h->last = NULL;
     buf_clear(&h->charges);
     h->sum.work += w->kind->number == CALL_LCS ? WORK_OF_LCS : 0;
-    st = call_run(&host, h, w, chance, clock_ms, out);
+    st = is_step ? removal_step(&host, h, w, clock_ms, &h->removal)
+                 : call_run(&host, h, w, chance, clock_ms, out);
     if (st == STATUS_OK && !h->trial) {
         overlay_keep(h->overlay, mark.overlay);
         if (call_drains(w->kind->number))
@@ -659,6 +669,8 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
             h->sum.fills = true;
         return st;
     }
+    if (!is_step)
+        h->removal = (struct removal){0};
     done = h->sum;
     apply_host_take_back(h, &mark);
     if (st == STATUS_INCOMPLETE || h->trial) {

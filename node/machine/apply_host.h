@@ -14,6 +14,7 @@
 #define NODE_MACHINE_APPLY_HOST_H
 
 #include "node/machine/calls/call.h"
+#include "node/machine/collection/removal.h"
 #include "node/machine/machine_state.h"
 #include "node/machine/overlay.h"
 
@@ -21,6 +22,7 @@ enum {
     APPLY_HOST_WORK_MAX = 131072,       /* of a command; beyond it: TOO_LARGE */
     APPLY_HOST_BYTES_MAX = 128 << 20,   /* ... of records and old and new
                                            values */
+    APPLY_HOST_REMOVAL_MAX = 640 << 20, /* ... that its removals hold */
     APPLY_HOST_ENTRY_WORK = 65536,      /* behind so much of an entry: BUSY */
     APPLY_HOST_ENTRY_BYTES = 64 << 20,
     APPLY_HOST_PREVIOUS_BYTES = 32 << 20, /* of old values that an entry
@@ -30,6 +32,8 @@ enum {
 /* What a command has done so far. */
 struct apply_host_sum {
     uint64_t work, bytes, looks;
+    int64_t freed;       /* of `bytes`, by removing pages, less their rows */
+    int64_t removals;    /* bytes that steps of removals hold; not in `bytes` */
     uint64_t previous;   /* bytes of old values, in its entry */
     int64_t keys, weight; /* that its keyspace grows by */
     bool wrote;
@@ -46,6 +50,14 @@ struct apply_host {
     uint32_t pages;          /* of this call */
     struct overlay_row *last;   /* the user's key that it used last */
     struct buf key, charges;
+    struct removal removal;  /* that the last call has deferred */
+};
+
+/* What a row had been counted with before the last call. */
+struct host_charge {
+    struct overlay_row *row;
+    uint64_t command;
+    uint32_t held;
 };
 
 /* Where a command stands. */
@@ -62,7 +74,8 @@ void apply_host_take_back(struct apply_host *h,
                           const struct apply_host_mark *m);
 
 /* Execute a call as call_run() does, behind a mark of its own. What does not
- * end OK is taken back; but its work counts, unless it is INCOMPLETE. */
+ * end OK is taken back; but its work counts, unless it is INCOMPLETE. While
+ * its removal is pending, this runs one step of that instead. */
 MUST_CHECK enum status apply_host_run(struct apply_host *h,
                                       const struct call_words *w,
                                       uint32_t chance, uint64_t clock_ms,

@@ -276,7 +276,8 @@ MUST_CHECK enum status machine_apply(struct machine *m, struct machine_step *s,
 /* While a call waits: what a later entry of the step lacks is missing, too.
  * False: enough for one round. */
 bool machine_try(struct machine *m, struct machine_step *s, struct slice entry);
-/* Gives how many keys; they are good until machine_found(). */
+/* Gives how many keys; they are good until machine_found(). With none, the
+ * call only pauses: let other work run first. */
 unsigned machine_missing(struct machine_step *s, const struct slice **keys,
                          const uint32_t **wants);
 /* STATUS_CORRUPT, STATUS_WRONG_VERSION: damage in the store. */

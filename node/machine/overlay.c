@@ -588,6 +588,16 @@ void overlay_remove(struct overlay *d, struct overlay_row *row)
     row->edit = (struct overlay_edit){.kind = OVERLAY_REMOVED};
 }
 
+void overlay_shed(struct overlay *d, struct overlay_row *row)
+{
+    if (is_users(row) || row->edit.kind == OVERLAY_AS_IT_IS)
+        return;
+    give_back(row->below.data);
+    d->bytes -= row->below.have;
+    row->below.data = NULL;
+    row->below.have = 0;
+}
+
 void overlay_move_deadline(struct overlay *d, struct overlay_row *row,
                            uint64_t deadline)
 {

@@ -115,6 +115,9 @@ uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
 uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
                        size_t offset);
 void overlay_remove(struct overlay *d, struct overlay_row *row);
+/* Free what is below an edited page; after a rollback it is read again. Only
+ * between calls. */
+void overlay_shed(struct overlay *d, struct overlay_row *row);
 /* Only the deadline of a user's key changes, which was read and is there. */
 void overlay_move_deadline(struct overlay *d, struct overlay_row *row,
                            uint64_t deadline);

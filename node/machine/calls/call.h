@@ -27,6 +27,7 @@
 struct call;
 struct call_piece;
 struct collection;
+struct removal;
 
 enum {
     HELD_WHOLE = INT32_MAX,        /* wanted: all of a string */
@@ -88,6 +89,8 @@ struct call_host {
     /* May the call store what came with this feature level, 7 or later? If not,
      * the call fails as it did before, unless the host stops it. NULL: yes. */
     bool (*allows)(struct call *c, unsigned level);
+    /* Will the host do this after the call (removal.h)? NULL: no. */
+    bool (*defer)(struct call *c, const struct removal *r);
 
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* Replicas get the call's result by ASSIGN, in at most so many bytes. 0:

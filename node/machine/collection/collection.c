@@ -347,9 +347,8 @@ static bool unpack(struct collection *k)
     return true;
 }
 
-/* Is it much less work to put what stays into a new tree than to remove `n`?
- * Each member of a sorted set that goes costs a page of the other tree. */
-static bool is_mostly_cut(const struct collection *k, uint64_t n)
+/* Each member of a sorted set that goes costs a page of the other tree. */
+bool collection_is_mostly_cut(const struct collection *k, uint64_t n)
 {
     enum { CUT_LEAST = 1024 };
     uint64_t count = collection_count(k), stay = count - n;
@@ -602,7 +601,7 @@ void collection_cut(struct collection *k, uint64_t from, uint64_t n)
     if (!count)
         return;
     k->changed = true;
-    if (is_mostly_cut(k, count)) {
+    if (collection_is_mostly_cut(k, count)) {
         if (may_move(k, 0, first) && may_move(k, first + count, rest))
             rebuild(k, first, first + count, rest);
         else if (!call_over(k->call))
@@ -619,7 +618,7 @@ void collection_keep(struct collection *k, uint64_t from, uint64_t n)
 {
     uint32_t count = within(k, from, n);
 
-    if (is_mostly_cut(k, collection_count(k) - count)) {
+    if (collection_is_mostly_cut(k, collection_count(k) - count)) {
         k->changed = true;
         rebuild(k, 0, (uint32_t)from, count);
     } else {

@@ -4,7 +4,10 @@
  * What the store has in memory is read at once. A call that meets anything else
  * is taken back, and its command WAITS: the records are fetched, and the entry
  * goes on at this call. Before that the next calls are tried out, so that one
- * round brings what they lack, too. */
+ * round brings what they lack, too.
+ *
+ * A large removal (removal.h) also waits between its steps, for no record, so
+ * that the event loop can do other work. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -18,6 +21,7 @@ enum {
     TRIALS_MAX = 64,          /* before one round */
     TRIAL_BYTES_MAX = 4096,   /* of such a call's words */
     STEP_WORK = 16384,        /* then a step ends with its entry */
+    PAUSE_WORK = 2048,        /* of a removal, between two pauses */
 };
 
 /* What a step keeps for its calls. */
@@ -28,6 +32,7 @@ struct calling {
     struct buf messages;     /* of the command, as struct take has them */
     struct buf unheard;      /* of trials */
     uint64_t entry_work, entry_bytes, step_work;
+    uint64_t unpaused_work;  /* of removals */
     unsigned trials;         /* left */
     bool open;               /* a command has begun, here: */
     struct apply_host_mark began;
@@ -182,15 +187,49 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
 
 /* ---- rounds ---- */
 
+/* A step has the limits of a call to itself. Only the memory that it leaves
+ * occupied adds up. */
+static enum status remove_some(struct calling *x, const struct call_words *w,
+                               uint64_t clock_ms)
+{
+    struct apply_host *h = &x->host;
+    const struct apply_host_sum before = h->sum;
+    const unsigned n_made = h->doing->s->n_made;
+    const struct host_charge *charges;
+    enum status st;
+
+    h->sum.work = h->sum.bytes = 0;
+    h->sum.freed = 0;
+    st = apply_host_run(h, w, 0, clock_ms, NULL);
+    h->doing->s->n_made = n_made; /* the call has listed the change */
+    charges = (const void *)h->charges.data;
+    for (size_t i = 0; i < h->charges.size / sizeof *charges; i++)
+        overlay_shed(h->overlay, charges[i].row);
+    x->unpaused_work += h->sum.work;
+    h->sum.removals += (int64_t)h->sum.bytes - h->sum.freed;
+    h->sum.work = before.work;
+    h->sum.bytes = before.bytes;
+    return h->sum.removals > APPLY_HOST_REMOVAL_MAX ? STATUS_TOO_LARGE : st;
+}
+
+/* After INCOMPLETE, it is called again with the same `o` and `out`. */
 static enum status run(struct calling *x, const struct operation *o,
                        uint64_t clock_ms, struct buf *out)
 {
+    struct apply_host *h = &x->host;
     struct call_words w;
     enum status st = call_decode(o, &x->words, &w);
 
-    return st == STATUS_OK
-               ? apply_host_run(&x->host, &w, call_chance_of(o), clock_ms, out)
-               : st;
+    if (st == STATUS_OK && !removal_is_pending(&h->removal))
+        st = apply_host_run(h, &w, call_chance_of(o), clock_ms, out);
+    while (st == STATUS_OK && removal_is_pending(&h->removal)) {
+        if (x->unpaused_work >= PAUSE_WORK) {
+            x->unpaused_work = 0;
+            return STATUS_INCOMPLETE;
+        }
+        st = remove_some(x, &w, clock_ms);
+    }
+    return st;
 }
 
 /* Nothing is left of it but what the overlay misses. */
@@ -255,7 +294,7 @@ static void begin_to_wait(struct doing *d, struct reader rest)
     struct calling *x = d->s->calling;
 
     d->s->waits = true;
-    x->trials = TRIALS_MAX;
+    x->trials = removal_is_pending(&x->host.removal) ? 0 : TRIALS_MAX;
     try_list(x, d, x->host.route, rest);
     try_commands(d->m, d->s, d->s->entry);
 }
@@ -301,6 +340,7 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
     overlay_begin(h->overlay, &h->doing->s->set);
     h->command++;
     h->route = route;
+    h->removal = (struct removal){0};
     h->sum = (struct apply_host_sum){.previous = h->sum.previous};
     buf_clear(&x->answer);
     buf_clear(&x->messages);
@@ -342,6 +382,7 @@ static void end(struct calling *x, enum status st, struct slice answer,
 
     x->entry_work += h->sum.work;
     x->entry_bytes += h->sum.bytes + answer.size;
+    x->entry_bytes += (uint64_t)MAX_OF(h->sum.removals, 0);
     x->step_work += h->sum.work;
     x->open = false;
     r->status = st == STATUS_OK ? count(h->doing, &h->sum) : st;

@@ -3,6 +3,7 @@
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
 #include "node/machine/collection/collection.h"
+#include "node/machine/collection/removal.h"
 
 static struct collection *open_list(struct call *c, uint32_t i)
 {
@@ -239,8 +240,12 @@ void call_ltrim(struct call *c)
     struct collection *k = open_range(c, &from, &n);
 
     if (k && length(k)) {
+        const struct removal ends = {.key = 1, .type = LAYOUT_TYPE_LIST,
+                                     .n = from,
+                                     .tail = collection_count(k) - from - n};
         collection_touch(k); /* Redis tells it even if nothing goes */
-        collection_keep(k, from, n);
+        if (!n || !removal_defer(c, k, ends))
+            collection_keep(k, from, n);
         collection_end(k, KEY_EVENT_LTRIM);
     }
     answer_ok(c->out);

@@ -3,6 +3,7 @@
 
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
+#include "node/machine/collection/removal.h"
 
 bool stream_parse_id(struct call *c, struct slice text, uint64_t missing,
                      stream_id *out)
@@ -98,8 +99,12 @@ static uint64_t trim(struct stream_state *s, const struct trim *t)
     if (n && t->policy == STREAM_ACKED) {
         n = stream_trim_acked(s, among, n);
     } else if (n) {
-        collection_cut(s->k, 0, n);
-        s->length -= n;
+        const struct removal oldest = {.key = 1, .type = LAYOUT_TYPE_STREAM,
+                                       .n = n};
+        if (!removal_defer(s->call, s->k, oldest)) {
+            collection_cut(s->k, 0, n);
+            s->length -= n;
+        }
     }
     if (n)
         stream_end(s, KEY_EVENT_XTRIM);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/piece.h"
+#include "node/machine/collection/removal.h"
 #include "node/machine/types/zset.h"
 
 enum by { BY_RANK, BY_SCORE, BY_NAME };
@@ -230,7 +231,10 @@ void call_zremrange(struct call *c)
     if (!k)
         return;
     if (r.n) {
-        collection_cut(k, r.from, r.n);
+        const struct removal range = {
+            .key = 1, .type = LAYOUT_TYPE_ZSET, .from = r.from, .n = r.n};
+        if (!removal_defer(c, k, range))
+            collection_cut(k, r.from, r.n);
         collection_end(k, key_events[r.by]);
     }
     answer_integer(c->out, (int64_t)r.n);

@@ -373,7 +373,8 @@ void stores_fetch(struct loop *l, const struct effect *e)
                            : STATUS_IO_ERROR;
     struct fetch_job *j;
 
-    if (st != STATUS_INCOMPLETE) {
+    /* A fetch of nothing is a pause: the loop runs before it is answered. */
+    if (st != STATUS_INCOMPLETE && (got.n || !store)) {
         fetched(l, e->group, st, got.records);
         fetched_free(&got);
         return;

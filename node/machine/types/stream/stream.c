@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "node/machine/collection/removal.h"
 #include "proto/base/planted.h"
 
 enum { ROW_GROUP = 1, ROW_IN_GROUP = 2 };
@@ -353,8 +354,14 @@ void stream_remove_group(struct stream_state *s, struct slice group)
     struct row_name n;
     struct slice start = begin_name(&n, ROW_IN_GROUP, group);
     struct stream_cursor r = rows_from(s, start, start.size);
+    /* The group's own row precedes these, and is gone before they are. */
+    const struct removal rows = {.key = 2, .type = LAYOUT_TYPE_STREAM,
+                                 .from = r.at - 1, .n = stream_left(r)};
 
-    collection_cut(s->k, r.at, stream_left(r));
+    if (removal_defer(s->call, s->k, rows))
+        s->length += rows.n; /* so that the note does not count them */
+    else
+        collection_cut(s->k, r.at, rows.n);
     collection_remove(s->k, begin_name(&n, ROW_GROUP, group));
 }
 

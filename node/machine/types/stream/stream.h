@@ -139,7 +139,8 @@ bool stream_next_group(struct stream_cursor *r, struct stream_group *out);
 bool stream_find_group(struct stream_state *s, struct slice name,
                        struct stream_group *out);
 bool stream_put_group(struct stream_state *s, const struct stream_group *g);
-/* With its consumers and pending entries. */
+/* With its consumers and pending entries, for XGROUP DESTROY. The group
+ * exists, and only stream_end() may follow. */
 void stream_remove_group(struct stream_state *s, struct slice group);
 
 struct stream_cursor stream_consumers(struct stream_state *s,

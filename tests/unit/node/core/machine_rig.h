@@ -20,6 +20,7 @@ struct rig {
     struct mem_table store;
     uint64_t index;            /* of the last entry */
     uint64_t clock;            /* the state's */
+    unsigned pauses;           /* rounds that fetched nothing */
     unsigned level;            /* with which entries are marked; 0: none */
     struct entry_writer entry; /* the open one */
     struct buf entries[RIG_ENTRIES];
@@ -118,7 +119,8 @@ static inline void rig_execute(struct rig *r, struct slice entry,
         const uint32_t *wants;
         unsigned n = machine_missing(&r->step, &keys, &wants);
         struct fetched *got = rig_answers(r, keys, wants, n, bytes_max);
-        assert_true(n > 0);
+        assert_true(n > 0 || r->level >= 7);
+        r->pauses += !n;
         assert_int_equal(machine_found(&r->step, got), STATUS_OK);
         free(got);
         r->rounds++;

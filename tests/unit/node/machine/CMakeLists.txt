@@ -36,7 +36,7 @@ coat_unit_tests(
   state/sessions_index state/written
   LIBS coat_machine)
 coat_unit_tests(
-  apply_host overlay page_prefetch
+  apply_host overlay page_prefetch removal
   calls/piece calls/read_call collection/long_member
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   ops/machine_call ops/machine_evict ops/machine_round

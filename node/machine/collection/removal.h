@@ -1,0 +1,42 @@
+/* removal.h - removes a large range from a collection in steps.
+ *
+ * A call runs without a pause, and holds every page that it reads. So a call
+ * that ends by removing many elements only records their places, and its host
+ * removes them step by step before it runs another call. Decision 0121.
+ *
+ * The sizes below shape the pages: they change only with a feature level. */
+#ifndef NODE_MACHINE_COLLECTION_REMOVAL_H
+#define NODE_MACHINE_COLLECTION_REMOVAL_H
+
+#include "node/machine/collection/collection.h"
+
+enum {
+    REMOVAL_AT_ONCE_MAX = 10000, /* elements that a call removes itself */
+    REMOVAL_STEP = 1000,
+};
+
+/* What remains to be removed: `n` places from `from` on, and the last `tail`.*/
+struct removal {
+    uint32_t key; /* its place among the call's words */
+    enum layout_type type;
+    uint64_t from, n, tail;
+};
+
+static inline bool removal_is_pending(const struct removal *r)
+{
+    return r->n || r->tail;
+}
+
+/* True: the host will remove these elements of `k`. They are still counted,
+ * and the call must end `k` with them at these places. False: the call has to
+ * remove them itself. */
+MUST_CHECK bool removal_defer(struct call *c, struct collection *k,
+                              struct removal r);
+
+/* For the host: run the next step, as call_run() runs the call `w` that
+ * deferred it. `r` advances only on OK. */
+MUST_CHECK enum status removal_step(const struct call_host *host, void *on,
+                                    const struct call_words *w,
+                                    uint64_t clock_ms, struct removal *r);
+
+#endif
