@@ -12,7 +12,7 @@ enum {
     WORK_LOOKS = 256,
     WORK_OF_LCS = 1024,
     ROW_BYTES = 192, /* of a key, also of an absent one */
-    REMOVED_PAGE_BYTES = 512, /* its row, undo record and tombstone */
+    FREED_PAGE_BYTES = 1024,
     TRIAL_PAGES = 64,
     TRIAL_BYTES = 256 << 10,
 };
@@ -50,6 +50,20 @@ static inline enum status charge(struct apply_host *h, struct overlay_row *row,
     }
     h->sum.work += size > FETCH_SMALL_BYTES ? size / WORK_BYTES : 0;
     return is_over(h) ? STATUS_TOO_LARGE : STATUS_OK;
+}
+
+/* A large removal frees a page. Its row, undo record and tombstone stay, about
+ * 512 bytes. Any command may have APPLY_HOST_WORK_MAX of those uncounted, so
+ * only further ones count, at twice their size. */
+static void refund(struct apply_host *h, struct overlay_row *row)
+{
+    const struct host_charge was = {row, row->note.command, row->note.held};
+
+    buf_append(&h->charges, &was, sizeof was);
+    h->sum.bytes -= was.command == h->command ? was.held : 0;
+    row->note.held = 0;
+    if (++h->sum.freed > APPLY_HOST_WORK_MAX)
+        h->sum.bytes += FREED_PAGE_BYTES;
 }
 
 /* A call that runs again is counted as if for the first time. */
@@ -563,8 +577,8 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
     if (st != STATUS_OK)
         return st;
     overlay_remove(h->overlay, row);
-    h->sum.freed += row->note.command == h->command ? row->note.held : 0;
-    h->sum.freed -= REMOVED_PAGE_BYTES;
+    if (removal_is_pending(&h->removal))
+        refund(h, row);
     return STATUS_OK;
 }
 

@@ -22,7 +22,6 @@ enum {
     APPLY_HOST_WORK_MAX = 131072,       /* of a command; beyond it: TOO_LARGE */
     APPLY_HOST_BYTES_MAX = 128 << 20,   /* ... of records and old and new
                                            values */
-    APPLY_HOST_REMOVAL_MAX = 640 << 20, /* ... that its removals hold */
     APPLY_HOST_ENTRY_WORK = 65536,      /* behind so much of an entry: BUSY */
     APPLY_HOST_ENTRY_BYTES = 64 << 20,
     APPLY_HOST_PREVIOUS_BYTES = 32 << 20, /* of old values that an entry
@@ -32,8 +31,7 @@ enum {
 /* What a command has done so far. */
 struct apply_host_sum {
     uint64_t work, bytes, looks;
-    int64_t freed;       /* of `bytes`, by removing pages, less their rows */
-    int64_t removals;    /* bytes that steps of removals hold; not in `bytes` */
+    uint64_t freed;      /* pages, by large removals; not in `work` */
     uint64_t previous;   /* bytes of old values, in its entry */
     int64_t keys, weight; /* that its keyspace grows by */
     bool wrote;

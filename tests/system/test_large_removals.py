@@ -39,3 +39,15 @@ def large_removals_succeed_from_level_7():
              [1, "OK", 2, 10000])
         restart_in_this_release(c)
         same(door(c).ask(*length), 10000)
+
+
+@test(full=True)
+def a_removal_beyond_its_limit_changes_nothing():
+    """Breaks if freed pages take memory without bound."""
+    with Cluster(1, 1) as c:
+        r = door(c)
+        push(r, 275)
+        fails(r.ask("LTRIM", KEY, 263000, -1), "too much at once")
+        same(r.ask("LLEN", KEY), 275000)
+        same(r.ask("LTRIM", KEY, 250000, -1), "OK")
+        same(r.ask("LLEN", KEY), 25000)

@@ -33,7 +33,7 @@ static const char look_too_large[] =
     "read (less under a memory limit): request ranges, or scan";
 static const char call_too_large[] =
     "a write may touch at most 65536 pages of 1 KiB, a transaction 131072 "
-    "pages and 128 MiB, a large removal 640 MiB, and a reply is limited to "
+    "pages and 128 MiB, a large removal 128 MiB, and a reply is limited to "
     "16 MiB: split the request";
 
 /* A command of the shard's own is decided. */

@@ -347,8 +347,9 @@ static bool unpack(struct collection *k)
     return true;
 }
 
-/* Each member of a sorted set that goes costs a page of the other tree. */
-bool collection_is_mostly_cut(const struct collection *k, uint64_t n)
+/* Is it much less work to put what stays into a new tree than to remove `n`?
+ * Each member of a sorted set that goes costs a page of the other tree. */
+static bool is_mostly_cut(const struct collection *k, uint64_t n)
 {
     enum { CUT_LEAST = 1024 };
     uint64_t count = collection_count(k), stay = count - n;
@@ -367,6 +368,14 @@ static bool may_move(struct collection *k, uint32_t from, uint32_t n)
 {
     return !k->paged->long_members ||
            paged_fits(k->paged, from, n, MOVED_BYTES_MAX);
+}
+
+bool collection_cut_rebuilds(struct collection *k, uint64_t from, uint64_t n)
+{
+    uint32_t end = (uint32_t)(from + n);
+
+    return is_mostly_cut(k, n) && may_move(k, 0, (uint32_t)from) &&
+           may_move(k, end, (uint32_t)collection_count(k) - end);
 }
 
 /* Only the first `head` stay, and `n` from `from` on. It keeps its seed, so
@@ -601,7 +610,7 @@ void collection_cut(struct collection *k, uint64_t from, uint64_t n)
     if (!count)
         return;
     k->changed = true;
-    if (collection_is_mostly_cut(k, count)) {
+    if (is_mostly_cut(k, count)) {
         if (may_move(k, 0, first) && may_move(k, first + count, rest))
             rebuild(k, first, first + count, rest);
         else if (!call_over(k->call))
@@ -618,7 +627,7 @@ void collection_keep(struct collection *k, uint64_t from, uint64_t n)
 {
     uint32_t count = within(k, from, n);
 
-    if (collection_is_mostly_cut(k, collection_count(k) - count)) {
+    if (is_mostly_cut(k, collection_count(k) - count)) {
         k->changed = true;
         rebuild(k, 0, (uint32_t)from, count);
     } else {

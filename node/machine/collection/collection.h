@@ -86,8 +86,8 @@ void collection_sift(struct collection *k, uint64_t from, uint64_t n,
 void collection_cut(struct collection *k, uint64_t from, uint64_t n);
 /* Remove all others, at the same cost. */
 void collection_keep(struct collection *k, uint64_t from, uint64_t n);
-/* Is it much less work to put what stays into a new tree than to remove `n`? */
-bool collection_is_mostly_cut(const struct collection *k, uint64_t n);
+/* Would collection_cut() copy the little that stays into a new tree? */
+bool collection_cut_rebuilds(struct collection *k, uint64_t from, uint64_t n);
 
 /* Sorted sets and streams: how many elements are `before`, which is true of the
  * first ones and of none behind them. It is given only name and score, also of

@@ -4,7 +4,7 @@
 bool removal_defer(struct call *c, struct collection *k, struct removal r)
 {
     if (r.n + r.tail <= REMOVAL_AT_ONCE_MAX || !c->host->defer ||
-        call_over(c) || collection_is_mostly_cut(k, r.n + r.tail) ||
+        call_over(c) || collection_cut_rebuilds(k, r.from, r.n + r.tail) ||
         !c->host->defer(c, &r))
         return false;
     collection_touch(k);

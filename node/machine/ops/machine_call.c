@@ -187,29 +187,26 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
 
 /* ---- rounds ---- */
 
-/* A step has the limits of a call to itself. Only the memory that it leaves
- * occupied adds up. */
+/* A step has the limits on pages and work to itself. It shares the limit on
+ * bytes with its command. */
 static enum status remove_some(struct calling *x, const struct call_words *w,
                                uint64_t clock_ms)
 {
     struct apply_host *h = &x->host;
-    const struct apply_host_sum before = h->sum;
+    const uint64_t work = h->sum.work;
     const unsigned n_made = h->doing->s->n_made;
     const struct host_charge *charges;
     enum status st;
 
-    h->sum.work = h->sum.bytes = 0;
-    h->sum.freed = 0;
+    h->sum.work = 0;
     st = apply_host_run(h, w, 0, clock_ms, NULL);
     h->doing->s->n_made = n_made; /* the call has listed the change */
     charges = (const void *)h->charges.data;
     for (size_t i = 0; i < h->charges.size / sizeof *charges; i++)
         overlay_shed(h->overlay, charges[i].row);
     x->unpaused_work += h->sum.work;
-    h->sum.removals += (int64_t)h->sum.bytes - h->sum.freed;
-    h->sum.work = before.work;
-    h->sum.bytes = before.bytes;
-    return h->sum.removals > APPLY_HOST_REMOVAL_MAX ? STATUS_TOO_LARGE : st;
+    h->sum.work = work;
+    return st;
 }
 
 /* After INCOMPLETE, it is called again with the same `o` and `out`. */
@@ -380,10 +377,9 @@ static void end(struct calling *x, enum status st, struct slice answer,
     struct apply_host *h = &x->host;
     struct machine_step *s = h->doing->s;
 
-    x->entry_work += h->sum.work;
+    x->entry_work += h->sum.work + h->sum.freed;
     x->entry_bytes += h->sum.bytes + answer.size;
-    x->entry_bytes += (uint64_t)MAX_OF(h->sum.removals, 0);
-    x->step_work += h->sum.work;
+    x->step_work += h->sum.work + h->sum.freed;
     x->open = false;
     r->status = st == STATUS_OK ? count(h->doing, &h->sum) : st;
     if (r->status != STATUS_OK) {

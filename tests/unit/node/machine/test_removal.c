@@ -1,6 +1,8 @@
 /* test_removal.c - large ranges are removed in steps, and atomically. */
 #include "tests/unit/node/machine/calling.h"
 
+#include "node/machine/apply_host.h"
+
 #define says(line, text) assert_string_equal(rig_says(r, line), text)
 
 enum { ELEMENTS = 16000, BATCH = 500 };
@@ -31,28 +33,121 @@ static void a_list_loses_both_ends_in_one_change(void **state)
     says("LPOS k a12250", "17998");
 }
 
-/* One replica has every page in memory, the other none. */
-static void replicas_store_the_same(void **state)
+/* Of the last command, if it succeeded. A step's calls begin with its host. */
+static struct apply_host_sum counted(const struct rig *r)
 {
-    struct rig *both[2] = {*state};
-    void *warm;
+    return ((const struct apply_host *)r->step.calling)->sum;
+}
 
-    rig_setup(&warm);
-    both[1] = warm;
-    both[1]->step.peek = (struct peek){peek_all, warm, 1};
-    for (unsigned i = 0; i < 2; i++) {
-        struct rig *r = both[i];
-        fill(r, "ZADD k ", " a");
-        fill(r, "ZADD k ", " b");
-        rig_exec(r, (struct exec){0},
-                 "ZADD k 200 c;ZREMRANGEBYSCORE k 101 6100;ZCARD k");
-        assert_string_equal(rig_ends(r), "[1 12001 20000]");
-        assert_true(r->pauses > 0);
-        says("ZRANK k a6101", "200");
-        says("ZREM k a101 c b6100", "0");
+static void peek_some(void *arg, uint32_t group, struct slice key,
+                      uint32_t want, peek_found *found, void *with)
+{
+    if (key.data[key.size - 1] % 3)
+        peek_all(arg, group, key, want, found, with);
+}
+
+/* The first command waits, so the removals are tried out. Their pages were
+ * read, patched and rolled back before. */
+static void remove_in_used_pages(struct rig *r, bool one_step)
+{
+    static const char *const entries[] = {
+        "ZADD k 200 c;ZADD k 300 d;ZRANGE k 0 3000",
+        "ZREMRANGEBYRANK k 9 11000;SETRANGE s 9000000 x;GET s;GET s"};
+
+    fill(r, "ZADD k ", " a");
+    fill(r, "ZADD k ", " b");
+    fill(r, "ZADD k ", " c");
+    for (unsigned i = 0; i < ARRAY_LEN(entries); i++) {
+        rig_exec(r, (struct exec){0}, entries[i]);
+        rig_close(r, r->clock);
+        if (!one_step)
+            rig_apply(r);
     }
-    assert_int_equal(both[0]->store.digest, both[1]->store.digest);
-    rig_teardown(&warm);
+    rig_call(r, "INCR n");
+    rig_exec(r, (struct exec){0},
+             "ZADD k 250 e;ZREMRANGEBYRANK k 5 10504;ZADD k 250 e;"
+             "ZREMRANGEBYRANK k 5 10504;ZCARD k");
+    rig_ends(r);
+    assert_string_equal(rig_said(r, 1), "[1 10500 1 10500 27004]");
+}
+
+/* These sums decide TOO_LARGE, and BUSY for the rest of the entry. */
+static void replicas_count_the_same(void **state)
+{
+    struct rig *cold = *state;
+
+    remove_in_used_pages(cold, false);
+    assert_true(counted(cold).freed > 0 && cold->pauses > 0);
+    for (unsigned i = 1; i < 6; i++) {
+        struct rig *r;
+        void *other;
+        rig_setup(&other);
+        r = other;
+        if (i >= 2)
+            r->step.peek = (struct peek){i < 4 ? peek_some : peek_all, r, 1};
+        remove_in_used_pages(r, i % 2);
+        assert_int_equal(counted(r).bytes, counted(cold).bytes);
+        assert_int_equal(counted(r).freed, counted(cold).freed);
+        assert_int_equal(counted(r).work, counted(cold).work);
+        assert_int_equal(counted(r).looks, counted(cold).looks);
+        assert_int_equal(r->store.digest, cold->store.digest);
+        rig_teardown(&other);
+    }
+    assert_string_equal(rig_says(cold, "ZRANK k a7100"), "301");
+    assert_string_equal(rig_says(cold, "ZREM k a101 c b6100"), "0");
+}
+
+/* A transaction that holds about 124 MiB + `more` bytes, and then removes from
+ * a copy of k. Another command follows in its entry. */
+static enum status remove_after(struct rig *r, uint64_t more)
+{
+    static const char rewrite[] = "SETRANGE s 4194303 x;";
+    struct buf calls = {0};
+    char last[64];
+
+    says("COPY k c REPLACE", "1");
+    rig_do(r, r->clock, rig_op(OP_SET, "t", "", 0));
+    for (unsigned i = 0; i < 30; i++)
+        buf_append(&calls, rewrite, strlen(rewrite));
+    snprintf(last, sizeof last, "SETRANGE t %u x;ZREMRANGEBYRANK c 0 11999",
+             (unsigned)(more / 2));
+    buf_append(&calls, last, strlen(last) + 1);
+    rig_exec(r, (struct exec){0}, (const char *)calls.data);
+    buf_release(&calls);
+    rig_call(r, "INCR n");
+    rig_ends(r);
+    assert_string_equal(rig_said(r, 1), "!BUSY");
+    return r->results[0].status;
+}
+
+static void steps_share_the_bytes_of_their_command(void **state)
+{
+    struct rig *r = *state;
+    uint64_t room;
+
+    fill(r, "ZADD k ", " a");
+    fill(r, "ZADD k ", " b");
+    r->level = 0;
+    assert_int_equal(remove_after(r, 0), STATUS_OK);
+    room = APPLY_HOST_BYTES_MAX - counted(r).bytes;
+    r->level = 7; /* what just fits in one call also fits in steps */
+    assert_int_equal(remove_after(r, room), STATUS_OK);
+    room += APPLY_HOST_BYTES_MAX - counted(r).bytes;
+    assert_int_equal(remove_after(r, room + 4), STATUS_TOO_LARGE);
+    says("ZCARD c", "32000");
+}
+
+/* By the average size little stays, but it is too much to copy. */
+static void long_members_that_stay_do_not_prevent_steps(void **state)
+{
+    struct rig *r = *state;
+
+    fill(r, "ZADD k ", " a");
+    assert_string_equal(rig_many(r, "ZADD k 50", 1, 5000), "1");
+    assert_string_equal(rig_many(r, "ZADD k inf", 1, 9 << 20), "1");
+    says("ZREMRANGEBYSCORE k 0 15000", "15001");
+    assert_true(counted(r).freed > 0);
+    says("ZCARD k", "1001");
 }
 
 static void a_stream_keeps_its_other_groups(void **state)
@@ -76,6 +171,25 @@ static void a_stream_keeps_its_other_groups(void **state)
     says("XGROUP DELCONSUMER k c x", "4");
 }
 
+static void a_keyspace_counts_what_stays(void **state)
+{
+    const struct keyspace_limits limits = {.changed = 1, .bytes_max = 400000};
+    struct rig *r = *state;
+    struct buf value = {0};
+
+    r->level = 7;
+    keyspace_limits_encode(&limits, &value);
+    rig_do(r, 1000, (struct operation){.op = OP_KEYSPACE,
+                                       .value = buf_slice(&value)});
+    buf_release(&value);
+    assert_string_equal(rig_many(r, "RPUSH k", 30000, 8), "30000");
+    rig_exec(r, (struct exec){0}, "LTRIM k 12000 -1;SETRANGE s 300000 x");
+    assert_string_equal(rig_ends(r), "!QUOTA");
+    says("LTRIM k 12000 -1", "+OK");
+    assert_int_equal(keyspaces_counted(&r->m.keyspaces, 0)->bytes,
+                     1 + 18000 * (8 + 4));
+}
+
 /* The pages that it has freed are needed again within the same entry. */
 static void a_failed_transaction_removes_nothing(void **state)
 {
@@ -95,8 +209,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RIG_TEST(a_list_loses_both_ends_in_one_change),
-        RIG_TEST(replicas_store_the_same),
+        RIG_TEST(replicas_count_the_same),
+        RIG_TEST(steps_share_the_bytes_of_their_command),
+        RIG_TEST(long_members_that_stay_do_not_prevent_steps),
         RIG_TEST(a_stream_keeps_its_other_groups),
+        RIG_TEST(a_keyspace_counts_what_stays),
         RIG_TEST(a_failed_transaction_removes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
