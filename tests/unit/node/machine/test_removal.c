@@ -47,7 +47,8 @@ static void peek_some(void *arg, uint32_t group, struct slice key,
 }
 
 /* The first command waits, so the removals are tried out. Their pages were
- * read, patched and rolled back before. */
+ * read, patched and rolled back before. LTRIM frees pages that LREM has counted
+ * and only then misses the page of spare numbers. */
 static void remove_in_used_pages(struct rig *r, bool one_step)
 {
     static const char *const entries[] = {
@@ -57,6 +58,8 @@ static void remove_in_used_pages(struct rig *r, bool one_step)
     fill(r, "ZADD k ", " a");
     fill(r, "ZADD k ", " b");
     fill(r, "ZADD k ", " c");
+    rig_many(r, "RPUSH l", 30000, 50);
+    says("LTRIM l 2000 -1", "+OK");
     for (unsigned i = 0; i < ARRAY_LEN(entries); i++) {
         rig_exec(r, (struct exec){0}, entries[i]);
         rig_close(r, r->clock);
@@ -66,9 +69,9 @@ static void remove_in_used_pages(struct rig *r, bool one_step)
     rig_call(r, "INCR n");
     rig_exec(r, (struct exec){0},
              "ZADD k 250 e;ZREMRANGEBYRANK k 5 10504;ZADD k 250 e;"
-             "ZREMRANGEBYRANK k 5 10504;ZCARD k");
+             "ZREMRANGEBYRANK k 5 10504;ZCARD k;LREM l 0 x;LTRIM l 12000 -1");
     rig_ends(r);
-    assert_string_equal(rig_said(r, 1), "[1 10500 1 10500 27004]");
+    assert_string_equal(rig_said(r, 1), "[1 10500 1 10500 27004 0 +OK]");
 }
 
 /* These sums decide TOO_LARGE, and BUSY for the rest of the entry. */
