@@ -11,7 +11,8 @@ import subprocess
 import tempfile
 
 import redis_suite
-from cluster import build_folder, die_with_parent, free_base_port, wait_until
+from cluster import (Failure, build_folder, die_with_parent, free_base_port,
+                     wait_until)
 from harness import skip
 from resp import Resp
 
@@ -54,13 +55,17 @@ class RealRedis:
     def __enter__(self):
         self.folder = tempfile.mkdtemp(prefix="coatcheck-redis-")
         self.port = free_base_port(1) + 13
+        log = os.path.join(self.folder, "server.log")
         self.process = subprocess.Popen(
             [*self.command, "--port", str(self.port), "--save", "",
-             "--bind", "127.0.0.1", "--dir", self.folder],
+             "--bind", "127.0.0.1", "--dir", self.folder, "--logfile", log],
             env={**os.environ, "LC_ALL": "C"},  # for SORT
             stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
 
         def up():
+            if self.process.poll() is not None:
+                with open(log) as f:
+                    raise Failure(f"the real server ended: {f.read()[-500:]}")
             try:
                 Resp(self.port).close()
                 return True
