@@ -158,6 +158,7 @@ static void a_standalone_client_sees_everything(void **state UNUSED)
         assert_true(redis_tells(c, &staged.groups[1]));
         assert_int_equal(redis_sees_all_nodes(c), level == 6);
     }
+    assert_true(staged_says(c, "client setname \"\"\r\n")); /* frees it */
 }
 
 /* Broken: a peer's truncated filter disconnects every client. */
