@@ -178,7 +178,9 @@ enum status layout_value_parse(struct slice value, struct layout_value *out)
         return STATUS_CORRUPT;
     if ((value.data[0] != LAYOUT_VALUE_FORMAT || value.data[1]) &&
         (value.data[0] != LAYOUT_VALUE_TYPED || !value.data[1] ||
-         value.data[1] > LAYOUT_TYPE_LAST ||
+         (value.data[1] > LAYOUT_TYPE_LAST &&
+          (value.data[1] != LAYOUT_TYPE_PAGED ||
+           get_u16(value.data + 2) != LAYOUT_TREE)) ||
          get_u16(value.data + 2) & ~known_flags(value.data[1])))
         return STATUS_WRONG_VERSION;
     out->type = value.data[1];
@@ -221,7 +223,7 @@ struct slice layout_type_byte(enum layout_type type)
     static const uint8_t types[] = {0, 1, 2, 3, 4, 5};
 
     static_assert(ARRAY_LEN(types) == LAYOUT_TYPE_LAST + 1, "each has one");
-    return slice_of(&types[type], 1);
+    return slice_of(&types[layout_public_type(type)], 1);
 }
 
 uint64_t layout_weight(struct slice record, size_t size)

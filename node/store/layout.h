@@ -28,7 +28,7 @@
  *   'r' client index part          first results
  *                                  (node/machine/state/sessions.h)
  *   't' keyspace:u32be tree:u64be page:u32be
- *                                  a page of a large collection
+ *                                  a page of a large collection or string
  *   'v'                            the group's half of a move of slots (at most
  *                                  one; node/machine/move/move.h)
  *   'w' keyspace:u32be tree:u64be  whose tree it is: u8 0, the user's key
@@ -232,6 +232,14 @@ enum layout_type {
     LAYOUT_TYPE_STREAM = 5,
     LAYOUT_TYPE_LAST = LAYOUT_TYPE_STREAM,
 };
+/* Only in records: a string in pages (node/machine/paged_string.h). */
+enum { LAYOUT_TYPE_PAGED = 128 };
+
+/* The type that clients see of a record. */
+static inline uint8_t layout_public_type(uint8_t type)
+{
+    return type == LAYOUT_TYPE_PAGED ? LAYOUT_TYPE_BYTES : type;
+}
 
 enum layout_flag {
     LAYOUT_TREE = 1, /* a collection that has pages; else it is packed */
@@ -241,7 +249,7 @@ enum layout_flag {
 };
 
 struct layout_value {
-    uint8_t type;          /* enum layout_type */
+    uint8_t type;          /* enum layout_type, or LAYOUT_TYPE_PAGED */
     uint16_t flags;        /* enum layout_flag */
     uint64_t version;      /* grows with every change of the key */
     uint64_t expire_at_ms; /* on the group clock; 0 is never */
@@ -328,14 +336,14 @@ enum { LAYOUT_PACKED_HEAD_BYTES = 4, LAYOUT_TREE_HEAD_BYTES = 28 };
 /* So much of any record is enough for layout_value_check(). */
 enum { LAYOUT_HEADS_BYTES = LAYOUT_EXPIRY_BYTES + LAYOUT_TREE_HEAD_BYTES };
 
-/* Of a value that is no string. STATUS_CORRUPT: too short. */
+/* Of a value that is no flat string. STATUS_CORRUPT: too short. */
 MUST_CHECK enum status layout_collection_parse(uint16_t flags,
                                                struct slice body,
                                                struct layout_collection *out);
 /* Can a data record that begins so be read, a collection's head too? As
  * layout_value_parse(). */
 MUST_CHECK enum status layout_value_check(struct slice record);
-/* A type as one static byte. */
+/* The public type as one static byte. */
 struct slice layout_type_byte(enum layout_type type);
 /* What quotas count of the value in a data record of `size` bytes that begins
  * so, and which layout_value_check() likes. */

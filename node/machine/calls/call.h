@@ -24,6 +24,7 @@
 #include "proto/call/calls.h"
 #include "proto/call/key_event.h"
 
+struct assembled;
 struct call;
 struct call_piece;
 struct collection;
@@ -91,6 +92,12 @@ struct call_host {
     bool (*allows)(struct call *c, unsigned level);
     /* Will the host do this after the call (removal.h)? NULL: no. */
     bool (*defer)(struct call *c, const struct removal *r);
+    /* May a string become paged? No answer depends on it. NULL: no. */
+    bool (*may_page)(struct call *c);
+    /* Lend `size` bytes from offset `at` of a flat string that was read and has
+     * them, until the host is used again. May be NULL. */
+    enum status (*read_range)(struct call *c, struct slice key, size_t at,
+                              size_t size, struct slice *out);
 
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* Replicas get the call's result by ASSIGN, in at most so many bytes. 0:
@@ -115,6 +122,7 @@ struct call {
     uint32_t expired_fields;   /* removed since the last key event */
     struct collection *opened; /* collection.c's list */
     struct call_piece *piece;  /* of its answer: piece.h; NULL: all of it */
+    struct assembled *assembled; /* call_read()'s list of paged strings */
 };
 
 typedef void call_function(struct call *c);
@@ -202,6 +210,9 @@ void *call_alloc(struct call *c, size_t size);
 struct slice call_keep(struct call *c, struct slice bytes);
 
 /* The host's functions, which stop the call if they have to. False: absent. */
+bool call_read_record(struct call *c, struct slice key, uint32_t want,
+                      struct held *out);
+/* The same, but a paged string is assembled and looks like a flat one. */
 bool call_read(struct call *c, struct slice key, uint32_t want,
                struct held *out);
 void call_write(struct call *c, struct slice key, const struct held *h);
