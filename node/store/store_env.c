@@ -70,6 +70,12 @@ static void set_tables(struct store_env *e, rocksdb_options_t *o)
     rocksdb_block_based_options_set_cache_index_and_filter_blocks(t, 1);
     rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(
         t, 1);
+    /* In partitions of 4 KiB, so that a miss does not read half a MiB. Only
+     * their directories, about a hundredth of them, stay in the cache. */
+    rocksdb_block_based_options_set_index_type(
+        t, rocksdb_block_based_table_index_type_two_level_index_search);
+    rocksdb_block_based_options_set_partition_filters(t, 1);
+    rocksdb_block_based_options_set_pin_top_level_index_and_filter(t, 1);
     /* 10 bits per key: about 1 in 100 absent keys reads a block. The options
      * take the policy. */
     rocksdb_block_based_options_set_filter_policy(
@@ -155,19 +161,27 @@ static void set_rest(struct store_env *e, rocksdb_options_t *o)
     rocksdb_options_set_is_fd_close_on_exec(o, 1);
 }
 
-static rocksdb_options_t *make_options(struct store_env *e)
+rocksdb_options_t *store_options_with(const rocksdb_options_t *base,
+                                      const char *text)
 {
-    rocksdb_options_t *plain = rocksdb_options_create();
     rocksdb_options_t *o = rocksdb_options_create();
     char *err = NULL;
 
-    /* No setter reaches this one: closing without a flush is our decision. */
-    rocksdb_get_options_from_string(
-        plain, "avoid_flush_during_shutdown=true", o, &err);
+    rocksdb_get_options_from_string(base, text, o, &err);
     if (err) {
         log_error("store_options", "text=\"%s\"", err);
         abort();
     }
+    return o;
+}
+
+static rocksdb_options_t *make_options(struct store_env *e)
+{
+    rocksdb_options_t *plain = rocksdb_options_create();
+    /* Closing without a flush is our decision. */
+    rocksdb_options_t *o =
+        store_options_with(plain, "avoid_flush_during_shutdown=true");
+
     rocksdb_options_destroy(plain);
     set_tables(e, o);
     set_writes(o);
@@ -202,8 +216,8 @@ static void set_threads(struct store_env *e)
         patient_end();
 }
 
-/* In few parts if it is small: a file's index, which is half a MiB, would push
- * all others out of its part. */
+/* In few parts if it is small: an unpartitioned index, which is half a MiB,
+ * would push all others out of its part. */
 static rocksdb_cache_t *cache_new(uint64_t bytes)
 {
     rocksdb_lru_cache_options_t *o = rocksdb_lru_cache_options_create();
@@ -234,7 +248,7 @@ struct store_env *store_env_new(const struct store_env_options *options)
 
     e->read_any = rocksdb_readoptions_create();
     e->read_cache = rocksdb_readoptions_create();
-    rocksdb_readoptions_set_read_tier(e->read_cache, 1);
+    store_set_cache_only(e->read_cache);
     e->write = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(e->write, 1);
     rocksdb_writeoptions_set_no_slowdown(e->write, 1);

@@ -181,6 +181,11 @@ struct store_view {
     struct store_base *base;
 };
 
+/* A copy of `base` with the options in `text`, for those that have no setter.
+ * The caller destroys it. */
+rocksdb_options_t *store_options_with(const rocksdb_options_t *base,
+                                      const char *text);
+
 /* The options that a store is opened with; the caller destroys them. */
 rocksdb_options_t *store_env_open_options(struct store_env *env);
 
@@ -287,6 +292,14 @@ static inline uint64_t store_property(struct store *s, const char *name)
     uint64_t v = 0;
 
     return rocksdb_property_int(s->db, name, &v) ? 0 : v;
+}
+
+/* Forbid disk reads. RocksDB 7.8 ignores the tier when it needs a partition of
+ * an index, but starts no read after the deadline, which is long past. */
+static inline void store_set_cache_only(rocksdb_readoptions_t *o)
+{
+    rocksdb_readoptions_set_read_tier(o, 1);
+    rocksdb_readoptions_set_deadline(o, 1);
 }
 
 /* The read options for `view` (NULL: now) and `tier`. */

@@ -39,16 +39,15 @@ void store_scrub_free(struct store_scrub *s)
 }
 
 /* The shared cache knows a table by its content, not its place: it would answer
- * with what the live store has read while the block was sound. */
+ * with what the live store has read while the block was sound. So the scrub
+ * has a cache of its own. Pinning makes RocksDB read every index and filter
+ * partition when it opens a table. */
 static rocksdb_options_t *options_of(const struct store_env *env)
 {
-    rocksdb_options_t *o = rocksdb_options_create_copy(env->base);
-    rocksdb_block_based_table_options_t *tables =
-        rocksdb_block_based_options_create();
+    rocksdb_options_t *o = store_options_with(
+        env->base, "block_based_table_factory={block_cache=1M;"
+                   "metadata_cache_options={partition_pinning=kAll}}");
 
-    rocksdb_block_based_options_set_no_block_cache(tables, 1);
-    rocksdb_options_set_block_based_table_factory(o, tables);
-    rocksdb_block_based_options_destroy(tables);
     rocksdb_options_set_max_open_files(o, OPEN_FILES);
     rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
     /* Never jump over a key's older values. */
@@ -76,6 +75,7 @@ static enum status begin(struct store_scrub *s)
     if (!s->db)
         return verdict(s, err);
     s->how = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_fill_cache(s->how, 0);
     rocksdb_readoptions_set_ignore_range_deletions(s->how, 1);
     rocksdb_readoptions_set_readahead_size(s->how, AHEAD_BYTES);
     s->it = rocksdb_create_iterator(s->db, s->how);

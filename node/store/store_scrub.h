@@ -2,8 +2,9 @@
  *
  * A snapshot is files, so a damaged block would be copied as it is. This reads
  * them past all caches of ours and checks each block's sum: also where records
- * are deleted or overwritten, as a compaction will need those. Filters are not
- * judged: RocksDB does without one that is damaged.
+ * are deleted or overwritten, as a compaction will need those. That includes
+ * the partitions of indexes and filters. An unpartitioned filter or a filter's
+ * directory is not checked: RocksDB does without one that is damaged.
  *
  * Everything here MAY WAIT for the disk: on worker threads, one at a time. */
 #ifndef NODE_STORE_STORE_SCRUB_H

@@ -19,7 +19,7 @@ struct store_base *store_base_new(struct store *s)
     rocksdb_readoptions_set_snapshot(b->read_any, b->snapshot);
     b->read_cache = rocksdb_readoptions_create();
     rocksdb_readoptions_set_snapshot(b->read_cache, b->snapshot);
-    rocksdb_readoptions_set_read_tier(b->read_cache, 1);
+    store_set_cache_only(b->read_cache);
     return b;
 }
 

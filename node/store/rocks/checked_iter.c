@@ -21,7 +21,8 @@ static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
     rocksdb_readoptions_set_iterate_upper_bound(o, (const char *)upper.data,
                                                 upper.size);
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(o, 1);
-    rocksdb_readoptions_set_read_tier(o, how->tier == STORE_CACHE_ONLY);
+    if (how->tier == STORE_CACHE_ONLY)
+        store_set_cache_only(o);
     rocksdb_readoptions_set_fill_cache(o, !how->keep_cache);
     return o;
 }

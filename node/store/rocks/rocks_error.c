@@ -25,6 +25,8 @@ static const struct rule rules[] = {
     {"IO error", "While lock file", STATUS_BUSY},
     {"Result incomplete", "Write stall", STATUS_STALLED},
     {"Result incomplete", "", STATUS_INCOMPLETE},
+    /* store_set_cache_only() */
+    {"Operation timed out", "Deadline exceeded", STATUS_INCOMPLETE},
     {"Corruption", "", STATUS_CORRUPT},
     {"NotFound", "", STATUS_NOT_FOUND},
     {"Invalid argument", "error_if_exists is true", STATUS_EXISTS},
