@@ -6,7 +6,7 @@
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
 #                             bystanders|rest|resume|latency|nodes|versus|
-#                             cloud|order|all]
+#                             cloud|order|ycsb|kvrocks|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -34,6 +34,8 @@
 #   versus     beside Valkey, etcd or other builds; not part of all
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
 #   order      versus: standalone mode, ordered against unordered
+#   ycsb       half an hour on data 20 times the memory; not part of all
+#   kvrocks    one node beside Kvrocks, with small caches; not part of all
 #
 # Builds a release into build-bench and runs the Python script of that name
 # next to this one; OPTIONs go there, --help shows them. With --build DIR it
@@ -49,6 +51,7 @@ figures | operations | data | failover | members | restart | redis | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
+ycsb | kvrocks) what=storage/$1 && shift ;;
 order)
     what=versus && shift
     set -- --redis-mode standalone unordered --no-peer --no-etcd --no-leases \
@@ -63,7 +66,8 @@ make_release() {
     command -v python3 &&
         cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
             -DCOAT_TESTS=ON &&
-        ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk
+        ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk \
+            ycsb_client
 }
 
 if [[ " $* " =~ \ --build[\ =] ]]; then
@@ -83,5 +87,5 @@ list=("$what")
         large snapshot scale moves backup idle console secure transactions rest
         bystanders resume latency nodes)
 for one in "${list[@]}"; do
-    python3 -B "$here/$one.py" --build "$build" "$@"
+    PYTHONPATH=$here python3 -B "$here/$one.py" --build "$build" "$@"
 done

@@ -25,6 +25,9 @@ endif()
 # Many watches of one process: tests/bench/data.py.
 add_executable(watchers ${CMAKE_SOURCE_DIR}/tests/bench/watchers.c)
 target_link_libraries(watchers PRIVATE coat_client)
+# The load of tests/bench/storage/ycsb.py.
+add_executable(ycsb_client ${CMAKE_SOURCE_DIR}/tests/bench/storage/ycsb_client.c)
+target_link_libraries(ycsb_client PRIVATE coat_client m)
 # An emulated volume: tests/bench/cloud.py.
 add_library(slow_disk MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/slow_disk.c)
