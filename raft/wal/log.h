@@ -56,6 +56,9 @@ struct wal {
     wal_instant retry_at; /* not before; 0: at once */
     enum status create_status; /* of the last try */
 
+    bool keeps_free;        /* see wal_keep_free() */
+    wal_instant busy_until; /* WAL_BUSY_US after a segment was last filled */
+
     uint64_t removing;     /* 0: none */
     unsigned remove_tries; /* that failed, one after the other */
     wal_instant remove_at; /* not before; 0: at once */

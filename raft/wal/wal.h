@@ -49,6 +49,8 @@ enum {
     /* The largest payload of one entry. */
     WAL_ENTRY_BYTES_MAX = VALUE_BYTES_MAX + KEY_BYTES_MAX + 1 + 4096,
     WAL_REWRITE_MAX = 1 << 24, /* see wal_may_rewrite() */
+    WAL_FREE_MAX = 8,          /* see wal_keep_free() */
+    WAL_BUSY_US = 30000000,
     WAL_SPAN_ENTRIES = 64,
     WAL_SPAN_RANGES = 8,
 };
@@ -205,7 +207,14 @@ bool wal_accepts_deletes(const struct wal *w);
 enum status wal_stuck(const struct wal *w);
 /* Bytes of all segment files, ready ones included. */
 uint64_t wal_bytes(const struct wal *w);
-/* The oldest segment is held by entries of *group, the first of them *index:
+/* The same without the free segments that wait to be recycled or removed. */
+uint64_t wal_used_bytes(const struct wal *w);
+/* Segments become free in bursts, and a new file has to be filled with zeros.
+ * So, if `allowed`, a log that has filled a segment in the last WAL_BUSY_US
+ * keeps up to WAL_FREE_MAX free segments for recycling, instead of one. Call
+ * this from a timer: the decision holds until the next call. */
+void wal_keep_free(struct wal *w, bool allowed, wal_instant now);
+/* The oldest segment in use is held by entries of *group, from *index on:
  * flushing its store and releasing, or rewriting them, frees it. False when
  * only the segment being written is held. Costs O(groups), more after
  * rewriting. */

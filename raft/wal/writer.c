@@ -70,8 +70,15 @@ static bool next_create(struct wal *w, wal_instant now,
     return true;
 }
 
+void wal_keep_free(struct wal *w, bool allowed, wal_instant now)
+{
+    w->keeps_free = allowed && now.us < w->busy_until.us;
+}
+
 static bool next_remove(struct wal *w, wal_instant now, struct wal_effect *out)
 {
+    unsigned keep = w->keeps_free ? WAL_FREE_MAX : 1;
+
     if (w->removing || now.us < w->remove_at.us)
         return false;
     w->remove_at = (wal_instant){0};
@@ -81,10 +88,10 @@ static bool next_remove(struct wal *w, wal_instant now, struct wal_effect *out)
         bool missing = oldest->missing;
         bool fit = wal_segment_reusable(oldest, w->options.segment_bytes);
 
-        /* One that fits is kept: the next switch recycles it. */
+        /* Some that fit are kept: the next switches recycle them. */
         if (fit &&
             (w->creating || wants_segment(w) ||
-             !segment_free(w, w->segments.first + 1)))
+             !segment_free(w, w->segments.first + keep)))
             return false;
         if (!missing) {
             w->removing = w->segments.first;
@@ -216,8 +223,10 @@ void wal_on_written(struct wal *w, enum status status, wal_instant now)
     w->unsealed = b->records > 0;
     if (b->flags & WAL_BATCH_OPENING)
         w->opened = b->segment;
-    if (b->flags & WAL_BATCH_FOOTER)
+    if (b->flags & WAL_BATCH_FOOTER) {
         wal_segments_at(&w->segments, b->segment)->sealed = true;
+        w->busy_until = after(now, WAL_BUSY_US);
+    }
     wal_give_spare(w, b);
 }
 

@@ -201,7 +201,7 @@ void effects_relief(struct cluster *c, struct sim_node *n)
     e.flush_wanted.keep = wal_accepts_entries(w)   ? KEEP_TRAILING
                           : wal_accepts_deletes(w) ? KEEP_SNAPSHOTS
                                                    : KEEP_NOTHING;
-    if ((wal_bytes(w) >= 6 * (uint64_t)c->o.segment_bytes ||
+    if ((wal_used_bytes(w) >= 6 * (uint64_t)c->o.segment_bytes ||
          !wal_accepts_entries(w)) &&
         wal_pinning(w, &e.flush_wanted.group, &e.flush_wanted.index))
         loop_post_event(c, &n->loops[0], loop_of(n, e.flush_wanted.group),

@@ -361,8 +361,10 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
         if (n->replicas[i].restart_wanted)
             start_again(c, n, &n->replicas[i]);
     network_try_gone(c, n);
-    if (n->up)
+    if (n->up) {
+        wal_keep_free(n->journal.wal, n->id % 2, cluster_us(c, n));
         effects_relief(c, n);
+    }
     if (n->up)
         effects_pump(c, n);
 }

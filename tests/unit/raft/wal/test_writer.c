@@ -261,6 +261,51 @@ static void surplus_segments_are_removed(void **state)
     assert_int_equal(disk.files, 1 + options.reserve + 1 + 1);
 }
 
+/* Fill `n` segments, then free all of them at once. */
+static void burst(unsigned n, uint64_t us)
+{
+    fill_segments(n, us);
+    wal_keep_free(wal, true, at_us(us));
+    wal_release(wal, 1, wal_last(wal, 1));
+    disk_pump(&disk, wal, &options, at_us(us));
+}
+
+/* Would break: each burst removes files, and the next one creates them anew. */
+static void a_busy_log_reuses_its_free_segments(void **state)
+{
+    uint64_t index, released;
+    uint32_t group;
+    (void)state;
+
+    begin();
+    for (unsigned i = 0; i < 10; i++)
+        burst(4, 1000000);
+    assert_int_equal(disk.removes, 0);
+    assert_true(disk.creates <= 4 + WAL_FREE_MAX);
+    /* They do not count as log, nor hide who holds the oldest entries. */
+    assert_int_equal(wal_used_bytes(wal), 4u * options.segment_bytes);
+    released = wal_last(wal, 1);
+    fill_segments(2, 1000000);
+    assert_true(wal_used_bytes(wal) < wal_bytes(wal));
+    assert_true(wal_pinning(wal, &group, &index));
+    assert_int_equal(index, released + 1);
+}
+
+static void free_segments_go_when_idle_or_short_of_space(void **state)
+{
+    (void)state;
+    begin();
+    for (unsigned idle = 0; idle < 2; idle++) {
+        wal_instant then = at_us(1000000 + idle * WAL_BUSY_US);
+
+        burst(20, 1000000);
+        assert_int_equal(disk.files, 4 + WAL_FREE_MAX);
+        wal_keep_free(wal, idle, then);
+        disk_pump(&disk, wal, &options, then);
+        assert_int_equal(disk.files, 4 + 1);
+    }
+}
+
 /* An old segment holds the only durable votes until a younger opening restates
  * them: a crash while that is being written must find the old one. */
 static void old_segment_stays_until_an_opening_is_durable(void **state)
@@ -508,6 +553,8 @@ int main(void)
         TEST(reserve_is_made_in_advance),
         TEST(released_segments_are_recycled),
         TEST(surplus_segments_are_removed),
+        TEST(a_busy_log_reuses_its_free_segments),
+        TEST(free_segments_go_when_idle_or_short_of_space),
         TEST(old_segment_stays_until_an_opening_is_durable),
         TEST(obsolete_segment_stays_until_that_is_durable),
         TEST(full_disk_is_survived_on_the_reserve),
