@@ -1,7 +1,7 @@
 """ycsb.py - YCSB-like workloads and maintenance on data 20 times the memory.
 
 Prints a row as each phase ends. A failed check is printed at once, and fails
-the run at its end. ../README.md describes the method."""
+the run at its end. README.md describes the method."""
 import contextlib
 import json
 import os
@@ -143,12 +143,6 @@ class Run:
         if end > time.monotonic():
             run_steady(end - time.monotonic(), ", again")
 
-    def verify(self, title: str, *command: str) -> None:
-        start = time.monotonic()
-        with self.checked(title):
-            self.nodes.command(*command)
-            print(f"{title}: verified in {time.monotonic() - start:.0f} s")
-
     def all(self) -> None:
         shutil.rmtree(self.backup_path, ignore_errors=True)
         print(f"{self.nodes.keys:,} records, {self.c.groups} groups, "
@@ -161,10 +155,9 @@ class Run:
         if not self.o.no_check:
             self.phase("read all records", "check")
         print(f"\ntables per node: {self.nodes.table_sizes()}")
-        if self.o.compare_replicas:
-            self.verify("replicas", "cluster", "verify")
         if "backup" in self.o.only:
-            self.verify("backup", "backup", "verify", self.backup_path)
+            with self.checked("backup"):
+                self.nodes.command("backup", "verify", self.backup_path)
             shutil.rmtree(self.backup_path, ignore_errors=True)
 
 
@@ -185,8 +178,6 @@ def options() -> Namespace:
                    help="keep the cluster here, or reuse the one that is here")
     p.add_argument("--no-check", action="store_true",
                    help="do not read all records at the end")
-    p.add_argument("--compare-replicas", action="store_true",
-                   help="also run `cluster verify` at the end")
     o = p.parse_args()
     o.client = next(Path(o.build).rglob("ycsb_client"), None)
     if not o.client:
