@@ -3,85 +3,11 @@
 
 #include <assert.h>
 
+#include "node/machine/apply_limits.h"
 #include "node/machine/calls/scratch_host.h"
 #include "proto/call/call_check.h"
 
-enum {
-    HEADER = LAYOUT_VALUE_HEADER_BYTES,
-    WORK_BYTES = 4096,
-    WORK_LOOKS = 256,
-    WORK_OF_LCS = 1024,
-    ROW_BYTES = 192, /* of a key, also of an absent one */
-    FREED_PAGE_BYTES = 1024,
-    TRIAL_PAGES = 64,
-    TRIAL_BYTES = 256 << 10,
-};
-
-/* ---- limits ---- */
-
-static bool is_over(const struct apply_host *h)
-{
-    return (h->sum.work > APPLY_HOST_WORK_MAX ||
-            h->sum.bytes > (h->trial ? TRIAL_BYTES : APPLY_HOST_BYTES_MAX)) &&
-           (h->trial || !h->doing->commit);
-}
-
-/* A key or page is looked at, for the first time or again. */
-static enum status count_look(struct apply_host *h)
-{
-    h->sum.work += ++h->sum.looks % WORK_LOOKS == 0;
-    return is_over(h) ? STATUS_TOO_LARGE : STATUS_OK;
-}
-
-/* So much of a record is read or written; a command holds it once. */
-static inline enum status charge(struct apply_host *h, struct overlay_row *row,
-                                 size_t size)
-{
-    struct host_charge *was;
-
-    if (row->note.command != h->command || size > row->note.held) {
-        was = (void *)buf_grow(&h->charges, sizeof *was);
-        *was = (struct host_charge){row, row->note.command, row->note.held};
-        if (row->note.command != h->command)
-            row->note.held = 0;
-        h->sum.bytes += size - row->note.held;
-        row->note.command = h->command;
-        row->note.held = (uint32_t)size;
-    }
-    h->sum.work += size > FETCH_SMALL_BYTES ? size / WORK_BYTES : 0;
-    return is_over(h) ? STATUS_TOO_LARGE : STATUS_OK;
-}
-
-/* A large removal frees a page. Its row, undo record and tombstone stay, about
- * 512 bytes. Any command may have APPLY_HOST_WORK_MAX of those uncounted, so
- * only further ones count, at twice their size. */
-static void refund(struct apply_host *h, struct overlay_row *row)
-{
-    const struct host_charge was = {row, row->note.command, row->note.held};
-
-    buf_append(&h->charges, &was, sizeof was);
-    h->sum.bytes -= was.command == h->command ? was.held : 0;
-    row->note.held = 0;
-    if (++h->sum.freed > APPLY_HOST_WORK_MAX)
-        h->sum.bytes += FREED_PAGE_BYTES;
-}
-
-/* A call that runs again is counted as if for the first time. */
-static void uncharge(struct apply_host *h)
-{
-    while (h->charges.size) {
-        const struct host_charge *was =
-            (void *)(h->charges.data + (h->charges.size -= sizeof *was));
-        was->row->note.command = was->command;
-        was->row->note.held = was->held;
-    }
-}
-
-/* Then it reads nothing more: what it finds must not change what it counts. */
-static bool is_refused(const struct call *c)
-{
-    return c->stop != STATUS_OK && c->stop != STATUS_INCOMPLETE;
-}
+enum { HEADER = LAYOUT_VALUE_HEADER_BYTES };
 
 /* ---- keys ---- */
 
@@ -91,7 +17,7 @@ struct found {
     struct slice key;                /* the user's, in the row */
     struct held held;                /* also what has expired: */
     bool expired;
-    struct layout_collection holds;  /* of a string: zero */
+    struct layout_collection holds;  /* of a flat string: zero */
 };
 
 static struct slice user_key(const struct overlay_row *row)
@@ -505,7 +431,10 @@ static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
     if ((*out)->note.call == h->call)
         return STATUS_OK;
     (*out)->note.call = h->call;
-    h->sum.work++;
+    if (h->prepaid)
+        h->prepaid--;
+    else
+        h->sum.work++;
     return ++h->pages > (h->trial           ? TRIAL_PAGES
                          : h->doing->commit ? UINT32_MAX
                                             : CALL_PAGES_MAX)
@@ -597,6 +526,15 @@ static bool allows(struct call *c, unsigned level)
     return h->doing->s->entry.level >= level;
 }
 
+/* The entry decides in a COMMIT too. Its coordinator need not agree, because
+ * both forms of a string give the same answers. */
+static bool may_page(struct call *c)
+{
+    const struct apply_host *h = c->on;
+
+    return h->doing->s->entry.level >= SINCE_7;
+}
+
 /* Not in a COMMIT, which must not fail and has no level of its own. */
 static bool defer(struct call *c, const struct removal *r)
 {
@@ -656,7 +594,8 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
     static const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,
         plant,    read_page, write_page, remove_page, tell_key_event,
-        patch_page, .allows = allows, .defer = defer};
+        patch_page, .allows = allows, .defer = defer, .may_page = may_page,
+        .assembles = count_assembled};
     const bool is_step = removal_is_pending(&h->removal);
     const struct apply_host_mark mark = apply_host_mark(h);
     struct owning all = {h, w, STATUS_OK};
@@ -669,7 +608,7 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
     if (all.status != STATUS_OK)
         return all.status;
     h->call++;
-    h->pages = 0;
+    h->pages = h->prepaid = 0;
     h->last = NULL;
     buf_clear(&h->charges);
     h->sum.work += w->kind->number == CALL_LCS ? WORK_OF_LCS : 0;

@@ -46,6 +46,7 @@ struct apply_host {
     bool trial;              /* only to learn what is missing: little is read */
     uint64_t command, call;  /* numbers that never return */
     uint32_t pages;          /* of this call */
+    uint32_t prepaid;        /* its next pages, whose work is counted */
     struct overlay_row *last;   /* the user's key that it used last */
     struct buf key, charges;
     struct removal removal;  /* that the last call has deferred */

@@ -215,8 +215,8 @@ static bool is_goal(struct slice key, struct slice record, struct goal *out)
 {
     struct layout_value v;
 
-    if (layout_value_parse(record, &v) != STATUS_OK || !v.type ||
-        !(v.flags & LAYOUT_TREE))
+    if (layout_value_parse(record, &v) != STATUS_OK ||
+        !layout_public_type(v.type) || !(v.flags & LAYOUT_TREE))
         return false;
     out->keyspace = get_be32(key.data + 1);
     out->scored = v.type == LAYOUT_TYPE_ZSET;

@@ -295,6 +295,7 @@ const char *args_type(unsigned type)
         [LAYOUT_TYPE_SET] = "set",      [LAYOUT_TYPE_ZSET] = "zset",
         [LAYOUT_TYPE_LIST] = "list",    [LAYOUT_TYPE_STREAM] = "stream"};
 
+    type = layout_public_type((uint8_t)type);
     return type < ARRAY_LEN(names) ? names[type] : "unknown";
 }
 
@@ -322,9 +323,8 @@ const char *args_range(const struct call_words *w, struct args_range *out)
     return out->bits || is(w, 4, "BYTE") ? NULL : ARGS_SYNTAX;
 }
 
-/* Within `all` bytes or bits. False: none of them. */
-static bool clip(const struct args_range *range, int64_t all, int64_t *from,
-                 int64_t *to)
+bool args_clip(const struct args_range *range, int64_t all, int64_t *from,
+               int64_t *to)
 {
     *from = range->from < 0 ? MAX_OF(range->from + all, 0) : range->from;
     *to = range->to < 0 ? MAX_OF(range->to + all, 0) : range->to;
@@ -337,7 +337,7 @@ struct slice args_range_of(const struct args_range *range, struct slice value,
 {
     int64_t from, to;
 
-    return clip(range, (int64_t)size, &from, &to)
+    return args_clip(range, (int64_t)size, &from, &to)
                ? slice_of(value.data + from, (size_t)(to - from + 1))
                : slice_str("");
 }
@@ -363,7 +363,7 @@ int64_t args_bits_in(const struct args_range *range, struct slice value)
 
     if (!range->bits)
         return count(args_range_of(range, value, value.size));
-    if (!clip(range, (int64_t)value.size * 8, &from, &to))
+    if (!args_clip(range, (int64_t)value.size * 8, &from, &to))
         return 0;
     first = from / 8;
     last = to / 8;

@@ -72,6 +72,9 @@ struct args_range {
 };
 /* GETRANGE, SUBSTR, BITCOUNT. */
 const char *args_range(const struct call_words *w, struct args_range *out);
+/* Its first and last among `all` bytes or bits. False: it has none of them. */
+bool args_clip(const struct args_range *range, int64_t all, int64_t *from,
+               int64_t *to);
 
 /* ---- what they mean ---- */
 

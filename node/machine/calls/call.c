@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/machine/paged_string.h"
+
 void call_stop(struct call *c, enum status why)
 {
     if (c->stop == STATUS_OK)
@@ -206,8 +208,8 @@ struct slice call_keep(struct call *c, struct slice bytes)
 
 /* ---- the host ---- */
 
-bool call_read(struct call *c, struct slice key, uint32_t want,
-               struct held *out)
+bool call_read_record(struct call *c, struct slice key, uint32_t want,
+                      struct held *out)
 {
     enum status st = STATUS_OK;
 
@@ -249,4 +251,89 @@ void call_key_event(struct call *c, struct slice key, enum key_event key_event)
 {
     if (c->host->key_event && !call_over(c))
         c->host->key_event(c, key, key_event);
+}
+
+/* ---- paged strings ---- */
+
+/* SORT may read the same strings for each element, so a call keeps them, in a
+ * trie by the bits of their tree ids. No call edits a string that it reads so.
+ */
+struct assembled {
+    struct assembled *children[2];
+    uint64_t tree;
+    size_t size;
+    uint8_t bytes[];
+};
+
+bool call_is_paged(struct call *c, const struct held *record,
+                   struct paged_string *out)
+{
+    enum status st;
+
+    if (record->type != LAYOUT_TYPE_PAGED)
+        return false;
+    st = paged_string_parse(record->body, out);
+    call_stop(c, st);
+    return st == STATUS_OK;
+}
+
+static enum status read_page(void *arg, uint64_t tree, uint32_t page,
+                             struct slice *out)
+{
+    struct call *c = arg;
+
+    return c->host->page(c, tree, page, out);
+}
+
+static enum status count_assembled(struct call *c, size_t size)
+{
+    return c->host->assembles ? c->host->assembles(c, size) : STATUS_OK;
+}
+
+bool call_assemble(struct call *c, const struct paged_string *s, size_t at,
+                   size_t size, uint8_t *out)
+{
+    enum status st = count_assembled(c, size);
+
+    if (st == STATUS_OK)
+        st = paged_string_read(s, at, size, out, read_page, c);
+    call_stop(c, st);
+    return c->stop == STATUS_OK;
+}
+
+/* Its first `size` bytes. NULL: the call is over. */
+static const uint8_t *prefix_of(struct call *c, const struct paged_string *s,
+                                size_t size)
+{
+    struct assembled **link = &c->assembled;
+
+    for (uint64_t bits = s->tree;
+         *link && ((*link)->tree != s->tree || (*link)->size < size); bits /= 2)
+        link = &(*link)->children[bits % 2];
+    if (*link) {
+        call_stop(c, count_assembled(c, size));
+    } else if (!call_lost(c) && (*link = call_alloc(c, sizeof **link + size))) {
+        **link = (struct assembled){.tree = s->tree, .size = size};
+        call_assemble(c, s, 0, size, (*link)->bytes);
+    }
+    return *link && !call_over(c) ? (*link)->bytes : NULL;
+}
+
+bool call_read(struct call *c, struct slice key, uint32_t want,
+               struct held *out)
+{
+    const uint8_t *bytes = NULL;
+    struct paged_string s;
+
+    if (!call_read_record(c, key, want, out) || out->type != LAYOUT_TYPE_PAGED)
+        return out->present;
+    if (call_is_paged(c, out, &s)) {
+        want = MIN_OF(want, s.size);
+        bytes = want ? prefix_of(c, &s, want) : out->body.data;
+    }
+    *out = !bytes ? (struct held){0}
+                  : (struct held){.present = true, .version = out->version,
+                                  .deadline = out->deadline, .size = s.size,
+                                  .body = slice_of(bytes, want)};
+    return out->present;
 }

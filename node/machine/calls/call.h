@@ -28,6 +28,7 @@ struct assembled;
 struct call;
 struct call_piece;
 struct collection;
+struct paged_string;
 struct removal;
 
 enum {
@@ -98,6 +99,9 @@ struct call_host {
      * them, until the host is used again. May be NULL. */
     enum status (*read_range)(struct call *c, struct slice key, size_t at,
                               size_t size, struct slice *out);
+    /* The call uses `size` bytes of a paged string in one piece. They count
+     * towards the limits like a flat string's, holes included. May be NULL. */
+    enum status (*assembles)(struct call *c, size_t size);
 
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* Replicas get the call's result by ASSIGN, in at most so many bytes. 0:
@@ -220,5 +224,13 @@ void call_remove(struct call *c, struct slice key);
 void call_expire(struct call *c, struct slice key, uint64_t deadline);
 void call_rename(struct call *c, struct slice from, struct slice to);
 void call_key_event(struct call *c, struct slice key, enum key_event key_event);
+
+/* Is the record that of a paged string? Damage stops the call. */
+bool call_is_paged(struct call *c, const struct held *record,
+                   struct paged_string *out);
+/* Copy `size` of its bytes from `at` on to `out`. False: the call has stopped,
+ * and they are unknown. */
+bool call_assemble(struct call *c, const struct paged_string *s, size_t at,
+                   size_t size, uint8_t *out);
 
 #endif

@@ -1,6 +1,8 @@
 /* scratch_host.c - see scratch_host.h. */
 #include "node/machine/calls/scratch_rows.h"
 
+#include "node/machine/paged_string.h"
+
 /* ---- keys ---- */
 
 static enum status parse(const struct row *row, struct layout_value *v)
@@ -77,6 +79,37 @@ static enum status read_key(struct call *c, struct slice key, uint32_t want,
     return STATUS_OK;
 }
 
+/* The first ranges of a long string are borrowed from the store. A script that
+ * reads many gets a copy, because each may cost the store the whole value. */
+static enum status read_range(struct call *c, struct slice key, size_t at,
+                              size_t size, struct slice *out)
+{
+    enum { BORROWED_MAX = 16 };
+    const uint32_t end = (uint32_t)(LAYOUT_VALUE_HEADER_BYTES + at + size);
+    struct scratch_host *d = c->on;
+    struct layout_value v;
+    struct slice record;
+    struct row *row;
+    size_t whole;
+    enum status st = key_row(c, key, 0, &row, &v);
+
+    if (st != STATUS_OK)
+        return st;
+    if (row->now.have < end && end > STRING_FLAT_MAX &&
+        row->borrowed < BORROWED_MAX && size <= d->setup.bytes_max) {
+        row->borrowed++;
+        st = d->setup.read(d->setup.arg, row->key, end, &record, &whole);
+    } else {
+        st = scratch_rows_load(d, row, end);
+        record = slice_of(row->now.data, row->now.have);
+    }
+    if (st == STATUS_NOT_FOUND || (st == STATUS_OK && record.size < end))
+        return STATUS_CORRUPT;
+    if (st == STATUS_OK)
+        *out = slice_of(record.data + end - size, size);
+    return st;
+}
+
 static enum status write_key(struct call *c, struct slice key,
                              const struct held *h)
 {
@@ -143,7 +176,8 @@ bool call_lives_by_default(const struct call *c, const struct held *to,
     case CALL_RESTORE_ASKING:
         return false;
     default:
-        return to->type && (made || c->kind->traits & CALL_STORES);
+        return layout_public_type(to->type) &&
+               (made || c->kind->traits & CALL_STORES);
     }
 }
 
@@ -297,6 +331,22 @@ static bool allows(struct call *c, unsigned level)
     return false;
 }
 
+static bool may_page(struct call *c)
+{
+    const struct scratch_host *d = c->on;
+
+    return !d->setup.level || d->setup.level >= SINCE_7;
+}
+
+/* The bytes are in the call's own memory. */
+static enum status assembles(struct call *c, size_t size)
+{
+    const struct scratch_host *d = c->on;
+
+    (void)size;
+    return c->memory.bytes > d->setup.bytes_max ? STATUS_TOO_LARGE : STATUS_OK;
+}
+
 enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                              uint32_t chance, uint64_t clock_ms,
                              struct buf *out)
@@ -304,7 +354,8 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
     static const struct call_host host = {
         read_key, write_meant, remove_key, expire_key, rename_key,
         plant, read_page, write_page, remove_page, tell, .relies = relies,
-        .allows = allows};
+        .allows = allows, .may_page = may_page, .read_range = read_range,
+        .assembles = assembles};
     enum status st;
 
     scratch_rows_begin(d);

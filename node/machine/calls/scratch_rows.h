@@ -20,6 +20,7 @@ struct row {
     struct known now;
     uint64_t changed, touched, born; /* numbers of calls */
     uint8_t events[2];               /* of the call `changed` */
+    uint8_t borrowed;                /* ranges read without a copy */
 };
 
 enum { SCRATCH_ROWS_SIZES = 128 };

@@ -178,7 +178,7 @@ static bool visit(void *arg, struct slice key, const struct layout_value *v)
     struct script_context *c = x->context;
 
     x->steps -= STEPS_A_KEY + (int64_t)key.size / 8;
-    if (!is_wanted(x, key, v->type))
+    if (!is_wanted(x, key, layout_public_type(v->type)))
         return goes_on(x);
     if (layout_value_expired(v, c->clock_ms)) {
         c->expired_ms = MAX_OF(c->expired_ms, layout_value_end(v));

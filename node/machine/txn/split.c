@@ -185,7 +185,7 @@ static enum status assign_pieces(struct pass *x,
         assign_head_encode(&head, &bytes);
         words[2] = buf_slice(&bytes);
         if (head.type == LAYOUT_TYPE_BYTES || head.type == ASSIGN_ABSENT ||
-            PLANTED(SPLIT_NOT_REPLAYED)) /* a string has only one form */
+            PLANTED(SPLIT_NOT_REPLAYED)) /* no answer shows its form */
             file_call(x, &(struct call_words){call_kind(CALL_ASSIGN), words, 4},
                       (uint32_t)rng_next(&x->context.rng), 1);
         else

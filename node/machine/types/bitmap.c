@@ -3,9 +3,14 @@
 #include "node/machine/calls/functions.h"
 
 #include "node/machine/calls/args.h"
+#include "node/machine/types/string/string_value.h"
 #include "node/machine/types/type_string.h"
 
-enum { BITS_MAX = VALUE_BYTES_MAX * 8 };
+enum {
+    BITS_MAX = VALUE_BYTES_MAX * 8,
+    FIELD_BYTES_MAX = 9, /* that 64 bits can touch */
+    READ_AHEAD = 16,     /* BITPOS: spans per span that it has searched */
+};
 
 /* The index of argument `i` among `n` names, or `n`. */
 static unsigned choice(const struct call *c, uint32_t i,
@@ -37,6 +42,35 @@ static int64_t find_bit(struct slice value, bool bit, int64_t from, int64_t to)
     return -1;
 }
 
+/* The same in a string. The bit may come early, so missing pages are named in
+ * growing steps. */
+static int64_t search(struct string_value *s, bool bit, int64_t from,
+                      int64_t to)
+{
+    const size_t end = (size_t)to / 8 + 1;
+    size_t at = (size_t)from / 8, ahead = READ_AHEAD;
+
+    string_select(s, at, end);
+    while (at < end && ahead) {
+        const struct slice span = string_span(s, at, end);
+        const int64_t base = (int64_t)at * 8, first = MAX_OF(from - base, 0);
+        int64_t found = bit ? -1 : first;
+
+        at += span.size;
+        if (call_over(s->call)) {
+            ahead--;
+            continue;
+        }
+        if (span.data)
+            found = find_bit(span, bit, first,
+                             MIN_OF(to, (int64_t)at * 8 - 1) - base);
+        if (found >= 0)
+            return base + found;
+        ahead += READ_AHEAD;
+    }
+    return -1;
+}
+
 static bool parse_bitpos(struct call *c, int64_t *bit, struct args_range *r)
 {
     *r = (struct args_range){.to = -1, .bits = call_is(c, 5, "BIT")};
@@ -57,20 +91,20 @@ void call_bitpos(struct call *c)
 {
     int64_t bit, unit, all, from, to, found = -1;
     struct args_range r;
-    struct held h;
+    struct string_value s;
 
     if (!parse_bitpos(c, &bit, &r) ||
-        !string_read(c, c->words[1], HELD_WHOLE, &h))
+        !string_open(c, c->words[1], HELD_WHOLE, &s))
         return;
     unit = r.bits ? 1 : 8;
-    all = (int64_t)h.body.size * 8 / unit;
+    all = (int64_t)s.size * 8 / unit;
     from = r.from < 0 ? MAX_OF(r.from + all, 0) : r.from;
     to = r.to < 0 ? MAX_OF(r.to + all, 0) : r.to;
     to = MIN_OF(to, all - 1);
     if (from <= to)
-        found = find_bit(h.body, bit, from * unit, to * unit + unit - 1);
+        found = search(&s, bit, from * unit, to * unit + unit - 1);
     /* Zeroes follow the value, unless the range has an end. */
-    if (!bit && found < 0 && (!h.present || (from <= to && c->n < 5)))
+    if (!bit && found < 0 && (!s.present || (from <= to && c->n < 5)))
         found = all * unit;
     answer_integer(c->out, found);
 }
@@ -95,30 +129,61 @@ static void combine(enum logic how, uint8_t *result, struct slice source)
         result[i] = (uint8_t)combined(how, result[i], source.data[i]);
 }
 
-static void combine_from(struct call *c, uint32_t first, enum logic how,
-                         uint8_t *result)
+struct bitop {
+    struct call *call;
+    size_t size;     /* of the longest source */
+    uint8_t *result;
+    uint8_t *buffer; /* for one paged source at a time */
+};
+
+static size_t source_size(struct call *c, uint32_t i)
 {
+    struct paged_string paged;
     struct held h;
 
-    for (uint32_t i = first; i < c->n && !call_over(c); i++)
-        if (string_read(c, c->words[i], HELD_WHOLE, &h))
-            combine(how, result, h.body);
+    call_read_record(c, c->words[i], HELD_WHOLE, &h);
+    if (layout_public_type(h.type) != LAYOUT_TYPE_BYTES)
+        call_wrong_type(c);
+    return call_is_paged(c, &h, &paged) ? paged.size : h.size;
+}
+
+/* Borrowed until the next one is read. Empty if the call has stopped. */
+static struct slice read_source(struct bitop *b, uint32_t i)
+{
+    struct call *c = b->call;
+    struct paged_string paged;
+    struct held h;
+
+    if (call_lost(c))
+        return slice_str("");
+    call_read_record(c, c->words[i], HELD_WHOLE, &h);
+    if (call_is_paged(c, &h, &paged)) {
+        if (!b->buffer)
+            b->buffer = call_alloc(c, b->size);
+        if (b->buffer && call_assemble(c, &paged, 0, paged.size, b->buffer))
+            return slice_of(b->buffer, paged.size);
+    }
+    return call_over(c) ? slice_str("") : h.body;
+}
+
+static void combine_from(struct bitop *b, uint32_t first, enum logic how)
+{
+    for (uint32_t i = first; i < b->call->n; i++)
+        combine(how, b->result, read_source(b, i));
 }
 
 /* DIFF, DIFF1 and ANDOR compare the first source with the union of the rest. */
-static void compare_first(struct call *c, enum logic how, uint8_t *result,
-                          size_t size)
+static void compare_first(struct bitop *b, enum logic how)
 {
-    struct held h;
+    struct slice first;
 
-    combine_from(c, 4, OR, result);
-    if (call_over(c) || !string_read(c, c->words[3], HELD_WHOLE, &h))
-        return;
-    combine(how == DIFF1 ? OR : AND, result, h.body);
+    combine_from(b, 4, OR);
+    first = read_source(b, 3);
+    combine(how == DIFF1 ? OR : AND, b->result, first);
     if (how != ANDOR)
-        combine(XOR, result, h.body);
+        combine(XOR, b->result, first);
     if (how != DIFF1)
-        memset(result + h.body.size, 0, size - h.body.size);
+        memset(b->result + first.size, 0, b->size - first.size);
 }
 
 /* Adds the source's bits to `seen`; `once` keeps those seen only once. */
@@ -137,17 +202,15 @@ static void count_bits(uint8_t *once, uint8_t *seen, struct slice source)
     combine(OR, seen, source);
 }
 
-static void exactly_one(struct call *c, uint8_t *result, size_t size)
+static void exactly_one(struct bitop *b)
 {
-    uint8_t *seen = call_alloc(c, size);
-    struct held h;
+    uint8_t *seen = call_alloc(b->call, b->size);
 
     if (!seen)
         return;
-    memset(seen, 0, size);
-    for (uint32_t i = 3; i < c->n && !call_over(c); i++)
-        if (string_read(c, c->words[i], HELD_WHOLE, &h))
-            count_bits(result, seen, h.body);
+    memset(seen, 0, b->size);
+    for (uint32_t i = 3; i < b->call->n; i++)
+        count_bits(b->result, seen, read_source(b, i));
 }
 
 void call_bitop(struct call *c)
@@ -157,7 +220,8 @@ void call_bitop(struct call *c)
     enum logic how = choice(c, 1, names, LOGICS);
     bool compares = how == DIFF || how == DIFF1 || how == ANDOR;
     struct slice key = c->words[2];
-    struct held h, old;
+    struct held old;
+    struct bitop b;
     uint8_t *result;
     size_t size = 0, shortest = SIZE_MAX;
 
@@ -168,11 +232,12 @@ void call_bitop(struct call *c)
                       "keys.", names[how]);
     if (how == NOT && c->n != 4)
         call_error(c, "ERR BITOP NOT must be called with a single source key.");
-    for (uint32_t i = 3; i < c->n && !c->failed; i++)
-        if (string_read(c, c->words[i], HELD_WHOLE, &h)) {
-            size = MAX_OF(size, h.body.size);
-            shortest = MIN_OF(shortest, h.body.size);
-        }
+    for (uint32_t i = 3; i < c->n && !c->failed; i++) {
+        const size_t n = source_size(c, i);
+
+        size = MAX_OF(size, n);
+        shortest = MIN_OF(shortest, n);
+    }
     if (c->failed)
         return;
     call_read(c, key, 0, &old);
@@ -187,12 +252,13 @@ void call_bitop(struct call *c)
     memset(result, 0, size); /* a short source continues with zeroes */
     if (how == AND)
         memset(result, UINT8_MAX, shortest);
+    b = (struct bitop){.call = c, .size = size, .result = result};
     if (compares)
-        compare_first(c, how, result, size);
+        compare_first(&b, how);
     else if (how == ONE)
-        exactly_one(c, result, size);
+        exactly_one(&b);
     else
-        combine_from(c, 3, how, result);
+        combine_from(&b, 3, how);
     string_write(c, key, slice_of(result, size), 0, KEY_EVENT_SET);
 }
 
@@ -211,6 +277,7 @@ struct field {
 struct fields {
     struct field *v;
     uint32_t n;
+    size_t first;         /* the lowest byte of any field */
     size_t read, written; /* bytes up to the end of the last such field */
 };
 
@@ -249,7 +316,8 @@ static bool parse_fields(struct call *c, struct fields *all)
     static const uint32_t lengths[] = {3, 4, 4, 2, UINT32_MAX};
     struct field f = {.overflow = WRAP};
 
-    *all = (struct fields){.v = call_alloc(c, (c->n / 3 + 1) * sizeof f)};
+    *all = (struct fields){.v = call_alloc(c, (c->n / 3 + 1) * sizeof f),
+                           .first = SIZE_MAX};
     for (uint32_t i = 2; i < c->n && !call_over(c); i += lengths[f.action]) {
         f.action = choice(c, i, actions, ACTIONS);
         if (lengths[f.action] > c->n - i) {
@@ -261,6 +329,7 @@ static bool parse_fields(struct call *c, struct fields *all)
         } else if (parse_field(c, i + 1, &f)) {
             size_t *end = f.action == GET ? &all->read : &all->written;
             *end = MAX_OF(*end, (size_t)(f.at + f.bits + 7) / 8);
+            all->first = MIN_OF(all->first, (size_t)f.at / 8);
             all->v[all->n++] = f;
         }
     }
@@ -280,18 +349,21 @@ static int64_t wrapped(const struct field *f, uint64_t n)
     return (int64_t)(f->is_signed && n > mask / 2 ? n | ~mask : n);
 }
 
+/* These two take the bytes from the one with the field's first bit on. */
 static int64_t get_field(struct slice value, const struct field *f)
 {
     uint64_t n = 0;
 
     for (int64_t i = 0; i < f->bits; i++)
-        n = n << 1 | args_bit_of(value, f->at + i);
+        n = n << 1 | args_bit_of(value, f->at % 8 + i);
     return wrapped(f, n);
 }
 
 static void put_field(uint8_t *value, const struct field *f, uint64_t n)
 {
-    for (int64_t at = f->at + f->bits - 1; at >= f->at; at--, n >>= 1) {
+    const int64_t first = f->at % 8;
+
+    for (int64_t at = first + f->bits - 1; at >= first; at--, n >>= 1) {
         unsigned mask = 0x80 >> at % 8, others = value[at / 8] & ~mask;
         value[at / 8] = (uint8_t)(n & 1 ? others | mask : others);
     }
@@ -315,22 +387,30 @@ static bool next_number(const struct field *f, int64_t old, int64_t *out)
     return f->overflow != FAIL;
 }
 
-/* `value` has room for all fields that are written. True: one has changed. */
-static bool update(struct call *c, const struct fields *all, uint8_t *value,
-                   size_t size, bool grown)
+/* `s` has room for all fields that are written. True: one has changed. */
+static bool run_fields(struct string_value *s, const struct fields *all,
+                       bool grown)
 {
+    struct buf *out = s->call->out;
     bool changed = false;
 
     for (const struct field *f = all->v; f < all->v + all->n; f++) {
-        int64_t old = get_field(slice_of(value, size), f), next;
+        const size_t at = (size_t)f->at / 8;
+        const size_t size = (size_t)(f->at + f->bits + 7) / 8 - at;
+        uint8_t bytes[FIELD_BYTES_MAX];
+        int64_t old, next;
+
+        string_get(s, at, size, bytes);
+        old = get_field(slice_of(bytes, size), f);
         if (f->action == GET) {
-            answer_integer(c->out, old);
+            answer_integer(out, old);
         } else if (next_number(f, old, &next)) {
-            answer_integer(c->out, f->action == SET ? old : next);
-            put_field(value, f, (uint64_t)next);
+            answer_integer(out, f->action == SET ? old : next);
+            put_field(bytes, f, (uint64_t)next);
+            string_put(s, at, slice_of(bytes, size));
             changed |= grown || next != old;
         } else {
-            answer_null(c->out);
+            answer_null(out);
         }
     }
     return changed;
@@ -338,29 +418,23 @@ static bool update(struct call *c, const struct fields *all, uint8_t *value,
 
 void call_bitfield(struct call *c)
 {
+    struct string_value s;
     struct fields all;
-    uint8_t *value;
-    struct held h;
-    bool changed;
-    size_t size;
+    bool grown;
 
     if (!parse_fields(c, &all) ||
-        !string_read(c, c->words[1],
-                     all.written ? HELD_WHOLE : (uint32_t)all.read, &h))
+        !string_open(c, c->words[1],
+                     all.written ? HELD_WHOLE : (uint32_t)all.read, &s))
         return;
     answer_begin(c->out, ANSWER_ARRAY, all.n);
-    for (uint32_t i = 0; !all.written && i < all.n; i++)
-        answer_integer(c->out, get_field(h.body, &all.v[i]));
-    size = MAX_OF(h.body.size, all.written);
-    value = all.written && !call_over(c) ? call_alloc(c, size) : NULL;
-    if (!value)
+    grown = all.written > s.size;
+    if (!all.written)
+        string_select(&s, all.first, all.read);
+    else if (!string_edit(&s, all.written))
         return;
-    if (h.body.size)
-        memcpy(value, h.body.data, h.body.size);
-    memset(value + h.body.size, 0, size - h.body.size);
-    changed = update(c, &all, value, size, size > h.body.size);
     /* As in Redis, the string also grows for a field that overflows. */
-    if (changed || size > h.body.size)
-        string_write(c, c->words[1], slice_of(value, size), h.deadline,
-                     changed ? KEY_EVENT_SETBIT : KEY_EVENT_NONE);
+    if (run_fields(&s, &all, grown))
+        string_save(&s, KEY_EVENT_SETBIT);
+    else if (grown)
+        string_save(&s, KEY_EVENT_NONE);
 }

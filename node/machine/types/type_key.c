@@ -4,6 +4,7 @@
 #include "node/machine/calls/args.h"
 #include "node/machine/calls/functions.h"
 #include "node/machine/collection/collection.h"
+#include "node/machine/types/string/string_value.h"
 
 void call_key_del(struct call *c)
 {
@@ -109,8 +110,8 @@ void call_key_rename(struct call *c)
     struct held source, target;
     bool moves;
 
-    call_read(c, from, HELD_WHOLE, &source);
-    call_read(c, to, HELD_WHOLE, &target);
+    call_read_record(c, from, HELD_WHOLE, &source);
+    call_read_record(c, to, HELD_WHOLE, &target);
     if (!source.present) {
         call_error(c, ARGS_NO_SUCH_KEY);
         return;
@@ -142,10 +143,12 @@ void call_key_copy(struct call *c)
                                               : NULL))
         return;
     call_read(c, to, 0, &target);
-    call_read(c, from, HELD_WHOLE, &source);
+    call_read_record(c, from, HELD_WHOLE, &source);
     copies = source.present && (replace || !target.present);
     if (copies && source.type == LAYOUT_TYPE_BYTES)
         call_write(c, to, &source);
+    else if (copies && source.type == LAYOUT_TYPE_PAGED)
+        string_copy_pages(c, from, to);
     else if (copies)
         collection_copy(c, from, to);
     if (copies)

@@ -9,6 +9,7 @@
 
 #include "node/machine/calls/args.h"
 #include "node/machine/types/number.h"
+#include "node/machine/types/string/string_value.h"
 #include "node/machine/types/type_key.h"
 #include "node/machine/types/type_string.h"
 
@@ -243,53 +244,41 @@ void call_string_incrbyfloat(struct call *c)
 
 /* ---- parts of a value ---- */
 
-/* `h`, which is whole, gets `bytes` at `at`, and zeroes up to there. Gives its
- * size then. */
-static int64_t patch(struct call *c, const struct held *h, int64_t at,
-                     struct slice bytes, enum key_event key_event)
+/* It gets `bytes` at `at`, and zeroes up to there. */
+static void patch(struct string_value *s, int64_t at, struct slice bytes,
+                  enum key_event key_event)
 {
-    uint8_t *value;
-    size_t size;
-
     if (at > VALUE_BYTES_MAX - (int64_t)bytes.size) {
-        call_error(c, ARGS_TOO_LONG);
-        return 0;
+        call_error(s->call, ARGS_TOO_LONG);
+    } else if (string_edit(s, (size_t)at + bytes.size)) {
+        string_put(s, (size_t)at, bytes);
+        string_save(s, key_event);
     }
-    size = MAX_OF(h->body.size, (size_t)at + bytes.size);
-    value = call_over(c) ? NULL : call_alloc(c, size + 1);
-    if (!value)
-        return 0;
-    if (h->body.size)
-        memcpy(value, h->body.data, h->body.size);
-    memset(value + h->body.size, 0, size - h->body.size);
-    if (bytes.size)
-        memcpy(value + at, bytes.data, bytes.size);
-    string_write(c, c->words[1], slice_of(value, size), h->deadline, key_event);
-    return (int64_t)size;
 }
 
 void call_string_append(struct call *c)
 {
-    struct held h;
+    struct string_value s;
 
-    if (read_string(c, HELD_WHOLE, &h))
-        answer_integer(c->out,
-                       patch(c, &h, h.size, c->words[2], KEY_EVENT_APPEND));
+    if (!string_open(c, c->words[1], HELD_WHOLE, &s))
+        return;
+    patch(&s, (int64_t)s.size, c->words[2], KEY_EVENT_APPEND);
+    answer_integer(c->out, (int64_t)s.size);
 }
 
 void call_string_setrange(struct call *c)
 {
     const struct call_words w = call_words_of(c);
     struct slice bytes = c->words[3];
-    struct held h;
+    struct string_value s;
     int64_t at;
 
     if (call_fails(c, args_offset(&w, &at)) ||
-        !read_string(c, bytes.size ? HELD_WHOLE : 0, &h))
+        !string_open(c, c->words[1], bytes.size ? HELD_WHOLE : 0, &s))
         return;
-    answer_integer(c->out, bytes.size
-                               ? patch(c, &h, at, bytes, KEY_EVENT_SETRANGE)
-                               : h.size);
+    if (bytes.size)
+        patch(&s, at, bytes, KEY_EVENT_SETRANGE);
+    answer_integer(c->out, (int64_t)s.size);
 }
 
 void call_string_strlen(struct call *c)
@@ -300,18 +289,38 @@ void call_string_strlen(struct call *c)
         answer_integer(c->out, h.size);
 }
 
+static void answer_range(struct string_value *s, size_t at, size_t size)
+{
+    struct call *c = s->call;
+    uint8_t *bytes;
+
+    if (!s->is_paged) {
+        string_select(s, at, at + size);
+        if (!call_over(c))
+            answer_bytes(c->out, string_span(s, at, at + size));
+    } else if ((bytes = call_alloc(c, size)) &&
+               call_assemble(c, &s->paged, at, size, bytes)) {
+        answer_bytes(c->out, slice_of(bytes, size));
+    }
+}
+
 void call_string_getrange(struct call *c)
 {
     const struct call_words w = call_words_of(c);
     struct args_range range;
-    struct held h;
+    struct string_value s;
+    int64_t from, to;
 
-    if (call_fails(c, args_range(&w, &range)))
+    if (call_fails(c, args_range(&w, &range)) ||
+        !string_open(c, c->words[1],
+                     range.to < 0 || range.to >= VALUE_BYTES_MAX
+                         ? HELD_WHOLE
+                         : (uint32_t)range.to + 1, &s))
         return;
-    if (read_string(c, range.to < 0 || range.to >= VALUE_BYTES_MAX
-                           ? HELD_WHOLE
-                           : (uint32_t)range.to + 1, &h))
-        answer_bytes(c->out, args_range_of(&range, h.body, h.size));
+    if (args_clip(&range, (int64_t)s.size, &from, &to))
+        answer_range(&s, (size_t)from, (size_t)(to - from + 1));
+    else
+        answer_bytes(c->out, slice_str(""));
 }
 
 /* ---- bits ---- */
@@ -319,31 +328,61 @@ void call_string_getrange(struct call *c)
 void call_string_getbit(struct call *c)
 {
     const struct call_words w = call_words_of(c);
-    struct held h;
+    struct string_value s;
+    uint8_t byte;
     int64_t at;
     bool unused;
 
-    if (!call_fails(c, args_bit(&w, &at, &unused)) &&
-        read_string(c, (uint32_t)(at / 8 + 1), &h))
-        answer_integer(c->out, args_bit_of(h.body, at));
+    if (call_fails(c, args_bit(&w, &at, &unused)) ||
+        !string_open(c, c->words[1], (uint32_t)(at / 8 + 1), &s))
+        return;
+    string_select(&s, (size_t)at / 8, (size_t)at / 8 + 1);
+    string_get(&s, (size_t)at / 8, 1, &byte);
+    answer_integer(c->out, args_bit_of(slice_of(&byte, 1), at % 8));
 }
 
 void call_string_setbit(struct call *c)
 {
     const struct call_words w = call_words_of(c);
+    struct string_value s;
     uint8_t byte, mask;
-    struct held h;
     int64_t at;
     bool bit;
 
     if (call_fails(c, args_bit(&w, &at, &bit)) ||
-        !read_string(c, HELD_WHOLE, &h))
+        !string_open(c, c->words[1], HELD_WHOLE, &s) ||
+        !string_edit(&s, (size_t)at / 8 + 1))
         return;
-    answer_integer(c->out, args_bit_of(h.body, at));
+    string_get(&s, (size_t)at / 8, 1, &byte);
     mask = (uint8_t)(0x80 >> at % 8);
-    byte = at / 8 < h.size ? h.body.data[at / 8] : 0;
+    answer_integer(c->out, (byte & mask) != 0);
     byte = (uint8_t)(bit ? byte | mask : byte & ~mask);
-    patch(c, &h, at / 8, slice_of(&byte, 1), KEY_EVENT_SETBIT);
+    string_put(&s, (size_t)at / 8, slice_of(&byte, 1));
+    string_save(&s, KEY_EVENT_SETBIT);
+}
+
+static int64_t count_bits(struct string_value *s, const struct args_range *r)
+{
+    const int64_t per_byte = r->bits ? 8 : 1;
+    int64_t from, to, n = 0;
+    struct slice span;
+    size_t at, end;
+
+    if (!args_clip(r, (int64_t)s->size * per_byte, &from, &to))
+        return 0;
+    at = (size_t)(from / per_byte);
+    end = (size_t)(to / per_byte) + 1;
+    string_select(s, at, end);
+    for (; at < end; at += span.size) {
+        const int64_t base = (int64_t)at * per_byte;
+        const struct args_range part = {
+            .from = MAX_OF(from - base, 0), .to = to - base, .bits = r->bits};
+
+        span = string_span(s, at, end);
+        if (span.data)
+            n += args_bits_in(&part, span);
+    }
+    return n;
 }
 
 /* Its words matter only if the key is there, as in Redis. */
@@ -351,12 +390,12 @@ void call_string_bitcount(struct call *c)
 {
     const struct call_words w = call_words_of(c);
     struct args_range range;
-    struct held h;
+    struct string_value s;
 
-    if (!read_string(c, HELD_WHOLE, &h))
+    if (!string_open(c, c->words[1], HELD_WHOLE, &s))
         return;
-    if (!h.present)
+    if (!s.present)
         answer_integer(c->out, 0);
     else if (!call_fails(c, args_range(&w, &range)))
-        answer_integer(c->out, args_bits_in(&range, h.body));
+        answer_integer(c->out, count_bits(&s, &range));
 }

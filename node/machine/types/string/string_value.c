@@ -1,0 +1,251 @@
+/* string_value.c - see string_value.h. */
+#include "node/machine/types/string/string_value.h"
+
+#include <assert.h>
+
+enum { PAGE = STRING_PAGE_BYTES, PATCH_BYTES = 4 /* of page_patch */ };
+
+static bool may_page(struct call *c)
+{
+    return c->host->may_page && c->host->may_page(c);
+}
+
+bool string_open(struct call *c, struct slice key, uint32_t want,
+                 struct string_value *s)
+{
+    struct held h;
+
+    call_read_record(c, key, want > PAGE && may_page(c) ? PAGE : want, &h);
+    s->call = c;
+    s->key = key;
+    s->present = h.present;
+    s->deadline = h.deadline;
+    s->is_paged = call_is_paged(c, &h, &s->paged);
+    s->size = s->is_paged ? s->paged.size : h.size;
+    s->window = h.body;
+    s->window_at = 0;
+    s->edited = NULL;
+    if (layout_public_type(h.type) == LAYOUT_TYPE_BYTES)
+        return true;
+    call_wrong_type(c);
+    return false;
+}
+
+/* ---- reading ---- */
+
+static void load_prefix(struct string_value *s, size_t size)
+{
+    struct held h;
+
+    call_read_record(s->call, s->key, (uint32_t)size, &h);
+    s->window = h.body;
+}
+
+void string_select(struct string_value *s, size_t at, size_t end)
+{
+    struct call *c = s->call;
+
+    end = MIN_OF(end, s->size);
+    if (s->is_paged || at >= end || end <= s->window.size)
+        return;
+    if (!c->host->read_range) {
+        load_prefix(s, end);
+        return;
+    }
+    s->window.size = 0;
+    s->window_at = at;
+    call_stop(c, c->host->read_range(c, s->key, at, end - at, &s->window));
+}
+
+/* Empty: it is a hole, or the call has stopped. */
+static struct slice read_page(struct string_value *s, uint32_t page)
+{
+    struct call *c = s->call;
+    struct slice bytes = {0};
+    enum status st;
+
+    if (!paged_string_has(&s->paged, page) || call_lost(c))
+        return bytes;
+    st = c->host->page(c, s->paged.tree, page, &bytes);
+    if (st == STATUS_OK && !paged_string_fits(&s->paged, page, bytes.size))
+        st = STATUS_CORRUPT;
+    call_stop(c, st);
+    return st == STATUS_OK ? bytes : (struct slice){0};
+}
+
+/* The offset of the first stored page from `page` on, but at most `end`. */
+static size_t next_stored(const struct paged_string *p, uint32_t page,
+                          size_t end)
+{
+    while ((size_t)page * PAGE < end && !paged_string_has(p, page))
+        page += get_u64(p->stored + (size_t)page / 64 * 8) ? 1 : 64 - page % 64;
+    return MIN_OF((size_t)page * PAGE, end);
+}
+
+struct slice string_span(struct string_value *s, size_t at, size_t end)
+{
+    const uint32_t page = (uint32_t)(at / PAGE);
+    struct slice bytes;
+    size_t skip;
+
+    assert(at < end);
+    if (at >= s->size)
+        return (struct slice){.size = end - at};
+    bytes = s->is_paged ? read_page(s, page) : s->window;
+    skip = s->is_paged ? at % PAGE : at - s->window_at;
+    if (skip < bytes.size)
+        return slice_of(bytes.data + skip, MIN_OF(bytes.size - skip, end - at));
+    if (s->is_paged)
+        end = next_stored(&s->paged, page + 1, MIN_OF(end, s->size));
+    return (struct slice){.size = end - at};
+}
+
+void string_get(struct string_value *s, size_t at, size_t size, uint8_t *out)
+{
+    for (size_t done = 0; done < size;) {
+        const struct slice span = string_span(s, at + done, at + size);
+
+        if (span.data)
+            memcpy(out + done, span.data, span.size);
+        else
+            memset(out + done, 0, span.size);
+        done += span.size;
+    }
+}
+
+/* ---- writing ---- */
+
+/* Without the trailing zeroes that follow the first `least` bytes. */
+static struct slice trimmed(struct slice bytes, size_t least)
+{
+    while (bytes.size >= least + 8 && !get_u64(bytes.data + bytes.size - 8))
+        bytes.size -= 8;
+    while (bytes.size > least && !bytes.data[bytes.size - 1])
+        bytes.size--;
+    return bytes;
+}
+
+/* A page whose content would not change is not written. */
+static void put_in_page(struct string_value *s, uint32_t page, size_t at,
+                        struct slice bytes)
+{
+    struct call *c = s->call;
+    const struct slice old = read_page(s, page);
+    uint8_t *data = NULL;
+    size_t size;
+
+    bytes = trimmed(bytes, old.size - MIN_OF(at, old.size));
+    size = MAX_OF(old.size, at + bytes.size);
+    if (call_over(c) || !bytes.size ||
+        (size == old.size && !memcmp(old.data + at, bytes.data, bytes.size)))
+        return;
+    if (c->host->page_patch && bytes.size <= PATCH_BYTES &&
+        at + PATCH_BYTES <= old.size)
+        call_stop(c, c->host->page_patch(c, s->paged.tree, page, size, at,
+                                         &data));
+    else
+        call_stop(c, c->host->page_write(c, s->paged.tree, page, size, old.size,
+                                         &data));
+    if (call_over(c))
+        return;
+    if (at > old.size)
+        memset(data + old.size, 0, at - old.size);
+    memcpy(data + at, bytes.data, bytes.size);
+    s->paged.stored[page / 8] |= (uint8_t)(1 << page % 8);
+}
+
+void string_put(struct string_value *s, size_t at, struct slice bytes)
+{
+    assert(at + bytes.size <= s->size);
+    if (!s->is_paged && bytes.size)
+        memcpy(s->edited + at, bytes.data, bytes.size);
+    for (size_t done = 0, n; s->is_paged && done < bytes.size; done += n) {
+        const size_t skip = (at + done) % PAGE;
+
+        n = MIN_OF(bytes.size - done, PAGE - skip);
+        put_in_page(s, (uint32_t)((at + done) / PAGE), skip,
+                    slice_of(bytes.data + done, n));
+    }
+}
+
+/* Give it a new tree, in which every page is a hole. */
+static void plant(struct string_value *s)
+{
+    struct call *c = s->call;
+
+    s->is_paged = true;
+    s->paged = (struct paged_string){.size = (uint32_t)s->size};
+    call_stop(c, c->host->plant(c, s->key, &s->paged.tree));
+}
+
+static bool needs_pages(struct string_value *s)
+{
+    return !s->is_paged && s->size > STRING_FLAT_MAX && may_page(s->call) &&
+           !call_over(s->call);
+}
+
+static void convert(struct string_value *s)
+{
+    plant(s);
+    string_put(s, 0, s->window);
+}
+
+bool string_edit(struct string_value *s, size_t size)
+{
+    struct call *c = s->call;
+
+    assert(size <= VALUE_BYTES_MAX);
+    if (!s->is_paged && s->window.size < s->size)
+        load_prefix(s, s->size);
+    if (call_over(c))
+        return false;
+    s->size = MAX_OF(s->size, size);
+    if (s->is_paged) {
+        s->paged.size = (uint32_t)s->size;
+    } else if (s->size > s->window.size && needs_pages(s)) {
+        convert(s); /* now, so that the padding is never allocated */
+    } else if ((s->edited = call_alloc(c, s->size + 1))) {
+        string_put(s, 0, s->window);
+        memset(s->edited + s->window.size, 0, s->size - s->window.size);
+        s->window = slice_of(s->edited, s->size);
+    }
+    return !call_over(c);
+}
+
+void string_save(struct string_value *s, enum key_event key_event)
+{
+    struct held h = {
+        .present = true, .deadline = s->deadline, .body = s->window};
+    uint8_t body[PAGED_STRING_BODY_MAX];
+
+    if (needs_pages(s))
+        convert(s);
+    if (s->is_paged) {
+        h.type = LAYOUT_TYPE_PAGED;
+        h.flags = LAYOUT_TREE;
+        h.body = paged_string_body(&s->paged, body);
+    }
+    h.size = (uint32_t)h.body.size;
+    call_write(s->call, s->key, &h);
+    if (key_event != KEY_EVENT_NONE)
+        call_key_event(s->call, s->key, key_event);
+}
+
+void string_copy_pages(struct call *c, struct slice from, struct slice to)
+{
+    struct string_value source, copy;
+    struct slice span;
+
+    if (!string_open(c, from, 0, &source) || call_over(c))
+        return;
+    assert(source.is_paged);
+    copy = source;
+    copy.key = to;
+    plant(&copy);
+    for (size_t at = 0; at < source.size; at += span.size) {
+        span = string_span(&source, at, source.size);
+        if (span.data)
+            string_put(&copy, at, span);
+    }
+    string_save(&copy, KEY_EVENT_NONE);
+}
