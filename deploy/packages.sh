@@ -12,7 +12,7 @@ BUILD_PACKAGES=(
 )
 # Those of them that the library and the command line do without.
 SERVER_PACKAGES=(
-    g++ librocksdb-dev libyaml-dev libjemalloc-dev libsystemd-dev
+    g++ librocksdb-dev liblz4-dev libyaml-dev libjemalloc-dev libsystemd-dev
     liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjs-chart.js
 )
 TEST_PACKAGES=(
@@ -24,7 +24,7 @@ TEST_PACKAGES=(
     php-illuminate-events python3-yaml python3-jsonschema
     prometheus-redis-exporter php-symfony-messenger php-symfony-redis-messenger
     clang-tidy shellcheck pyflakes3 chromium fonts-inter
-    autoconf automake libtool liblz4-dev libcyaml-dev dpkg-dev zsh fish
+    autoconf automake libtool libcyaml-dev dpkg-dev zsh fish
 )
 # For tests/packages/containers, which only `tests/run --full` runs.
 CONTAINER_PACKAGES=(

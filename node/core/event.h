@@ -310,7 +310,7 @@ struct event {
             bool halted; /* it has failed, as will all until the store is opened
                             anew */
             bool served; /* no answer, but later: it is CORRUPT after all, as a
-                            piece cannot be read */
+                            piece is damaged or cannot be read */
         } checkpoint;
         struct {
             uint32_t group;
@@ -530,6 +530,7 @@ struct effect {
             uint32_t node;  /* send it a SNAPSHOT_CHUNK item, bulk channel */
             unsigned shard;
             struct snapshot_ask ask;
+            bool verify;    /* a damaged piece is reported, and not sent */
         } serve;
         struct {
             struct cluster_map *map; /* borrowed until carried out ... */
