@@ -5,6 +5,7 @@ if(ROCKSDB_FOUND)
 else()
   find_library(rocksdb NAMES rocksdb REQUIRED)
 endif()
+pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 
 add_library(coat_store STATIC
   key_estimate.c layout.c store.c store_env.c store_files.c store_iter.c
@@ -13,10 +14,11 @@ add_library(coat_store STATIC
   memory/page_cache.c memory/row_cache.c memory/table.c memory/table_iter.c
   memory/table_memory.c memory/table_node.c memory/table_ranges.c
   memory/table_read.c
-  rocks/checked_iter.c rocks/key_gaps.c
+  rocks/checked_iter.c rocks/dead_runs.c rocks/deleted_keys.c rocks/key_gaps.c
+  rocks/key_ranges.c rocks/skipping_iter.c rocks/sst_check.c
   rocks/large_values.c rocks/paced_file.c rocks/patient.c
   rocks/rocks_error.c rocks/sst_bounds.c rocks/sst_writer.c
   rocks/store_compact.c rocks/store_flush.c rocks/store_ingest.c
   rocks/store_pool.c rocks/store_reclaim.c)
 target_link_libraries(coat_store PUBLIC coat_proto
-  PRIVATE ${rocksdb} Threads::Threads)
+  PRIVATE ${rocksdb} PkgConfig::LZ4 Threads::Threads)

@@ -10,15 +10,15 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/store/rocks/checked_iter.h"
 #include "node/store/rocks/large_values.h"
+#include "node/store/rocks/skipping_iter.h"
 #include "node/store/store_private.h"
 
 enum { ACTIVE, IMMUTABLE, ROCKS, SOURCES };
 
 struct store_iter {
     struct store_view *view;
-    struct checked_iter rocks;
+    struct skipping_iter rocks;
     struct buf bounds;              /* lower, then upper */
     struct slice lower, upper;      /* of them; empty: none */
     const struct table_view *views[ROCKS]; /* NULL: nothing there */
@@ -65,7 +65,7 @@ struct store_iter *store_iter_new(struct store_view *v,
     it->upper = slice_of(it->bounds.data + lower, upper);
     below.lower = it->lower;
     below.upper = it->upper;
-    checked_iter_open(&it->rocks, v->store, v->base, &below, 0);
+    skipping_iter_open(&it->rocks, v, &below);
     return it;
 }
 
@@ -74,7 +74,7 @@ void store_iter_free(struct store_iter *it)
     if (!it)
         return;
     store_value_release(&it->read);
-    checked_iter_close(&it->rocks);
+    skipping_iter_close(&it->rocks);
     buf_release(&it->bounds);
     store_view_unref(it->view);
     free(it);
@@ -88,7 +88,7 @@ static void load(struct store_iter *it, int i)
     struct slice key = {0};
 
     if (i == ROCKS) {
-        key = it->rocks.key;
+        key = it->rocks.files.key;
     } else if (it->views[i] && table_iter_valid(&it->tables[i])) {
         key = table_iter_key(&it->tables[i]);
         if (it->upper.size && slice_compare(key, it->upper) >= 0)
@@ -102,7 +102,7 @@ static void load(struct store_iter *it, int i)
 static void step(struct store_iter *it, int i)
 {
     if (i == ROCKS)
-        checked_iter_step(&it->rocks);
+        skipping_iter_step(&it->rocks, false);
     else if (it->back)
         table_iter_prev(&it->tables[i]);
     else
@@ -114,7 +114,7 @@ static void step(struct store_iter *it, int i)
 static void seek(struct store_iter *it, int i, struct slice key)
 {
     if (i == ROCKS) {
-        checked_iter_seek(&it->rocks, key, it->back);
+        skipping_iter_seek(&it->rocks, key, it->back);
     } else if (it->views[i]) {
         if (it->back)
             table_iter_seek_back(&it->tables[i], key);
@@ -177,6 +177,27 @@ static void pass_key(struct store_iter *it, int i)
     step(it, i);
 }
 
+/* The same for a tombstone. Those that follow it hide nothing before the next
+ * key of an older source, so they can be skipped. */
+static void pass_tombstone(struct store_iter *it, int i)
+{
+    struct slice limit = {0};
+
+    if (at(it, ROCKS, it->keys[i])) {
+        skipping_iter_step(&it->rocks, true);
+        load(it, ROCKS);
+    }
+    for (int older = i + 1; older < SOURCES; older++) {
+        if (older != ROCKS && at(it, older, it->keys[i]))
+            step(it, older);
+        if (it->keys[older].size &&
+            (!limit.size || key_precedes(it->keys[older], limit, it->back)))
+            limit = it->keys[older];
+    }
+    table_iter_skip_deleted(&it->tables[i], limit, it->back);
+    load(it, i);
+}
+
 /* Read the key of `i` by itself. */
 static void read_alone(struct store_iter *it, int i)
 {
@@ -196,7 +217,7 @@ static void win(struct store_iter *it, int i, enum table_answer answer)
     size_t size;
 
     if (i == ROCKS) {
-        it->value = checked_iter_value(&it->rocks);
+        it->value = checked_iter_value(&it->rocks.files);
         if (large_values_head_parse(it->keys[i], it->value, &size, &begin))
             answer = TABLE_PATCHED;
     }
@@ -228,7 +249,7 @@ static void settle(struct store_iter *it)
                             : table_iter_value(&it->tables[i], &it->value);
         if (answer != TABLE_DELETED)
             break;
-        pass_key(it, i);
+        pass_tombstone(it, i);
     }
     win(it, i, answer);
 }
@@ -251,7 +272,7 @@ void store_iter_first(struct store_iter *it)
 void store_iter_last(struct store_iter *it)
 {
     it->back = true;
-    checked_iter_last(&it->rocks);
+    skipping_iter_seek(&it->rocks, it->upper, true);
     load(it, ROCKS);
     for (int i = 0; i < ROCKS; i++) {
         if (!it->views[i])
@@ -346,5 +367,5 @@ size_t store_iter_size(const struct store_iter *it)
 
 enum status store_iter_status(const struct store_iter *it)
 {
-    return it->status != STATUS_OK ? it->status : it->rocks.status;
+    return it->status != STATUS_OK ? it->status : it->rocks.files.status;
 }

@@ -10,6 +10,7 @@
 #include "node/store/memory/page_cache.h"
 #include "node/store/memory/row_cache.h"
 #include "node/store/memory/table.h"
+#include "node/store/rocks/deleted_keys.h"
 #include "node/store/rocks/rocks_error.h"
 #include "node/store/rocks/store_pool.h"
 #include "node/store/store.h"
@@ -77,22 +78,28 @@ struct store_base {
     struct store *store; /* outlives it */
     const rocksdb_snapshot_t *snapshot;
     struct key_gaps *gaps;
+    struct dead_runs *dead_runs;
     rocksdb_readoptions_t *read_any;
     rocksdb_readoptions_t *read_cache;
 };
 
 /* What was deleted and not compacted since, by kind: store_reclaim.c. The
- * owner's, but for `working`, which is the thread's while it works. */
-enum { STORE_RANGES = 3 };
-struct store_range {
-    struct buf first, last; /* keys; `last` empty: nothing */
-};
+ * owner's, but `working` and `earlier` are the thread's while it works. */
+enum { STORE_RECLAIM_KINDS = 9 };
 struct store_reclaim {
-    struct store_range deleted[STORE_RANGES], working[STORE_RANGES];
+    struct deleted_keys deleted[STORE_RECLAIM_KINDS];
+    unsigned unsampled[STORE_RECLAIM_KINDS];
+    struct key_ranges scanned; /* weight: tombstones; under the store's lock */
+    struct {
+        struct deleted_keys deleted[STORE_RECLAIM_KINDS];
+        struct key_ranges scanned;
+    } working;
+    uint64_t sequence;      /* RocksDB's, with `working` flushed; 0: not yet */
     uint64_t first_ms, last_ms; /* when that was; first_ms 0: nothing */
     uint64_t flush;         /* it will be in the files after this flush; */
     uint64_t taken;         /* ... `working` after this one */
     uint64_t taken_ms;      /* when that was; 0: it is empty, or the thread's */
+    uint64_t began_ms;      /* when the last thread was started */
     bool earlier;           /* its files may have deletes that nobody noted */
     pthread_t thread;
     bool thread_made;       /* and not joined */
@@ -168,6 +175,7 @@ struct store {
     struct sst_bounds *edges;         /* that were listed last, or NULL */
     uint64_t flush_again_ms;     /* on the monotonic clock */
     uint64_t flushes_failed;
+    uint64_t views_taken;
 
     struct store_job job;
     struct store *next; /* in env->stores */
@@ -176,6 +184,7 @@ struct store {
 struct store_view {
     atomic_uint refs;
     struct store *store;
+    uint64_t number;              /* later views have higher ones */
     struct table_view *active;    /* NULL: empty */
     struct table_view *immutable; /* NULL: there is none */
     struct store_base *base;
@@ -274,6 +283,9 @@ void store_estimate_end(struct store *s);
 
 /* Under the lock: the keys [begin, end] were deleted. */
 void store_reclaim_note(struct store *s, struct slice begin, struct slice end);
+/* A scan stepped over so many deleted records in [low, high]. Any thread. */
+void store_reclaim_scanned(struct store *s, struct slice low, struct slice high,
+                           uint64_t count);
 /* Give it up, and wait until that has ended. Owner only. */
 void store_reclaim_end(struct store *s);
 void store_reclaim_release(struct store_reclaim *r);

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/store/rocks/dead_runs.h"
 #include "node/store/rocks/key_gaps.h"
 #include "node/store/store_private.h"
 
@@ -15,6 +16,7 @@ struct store_base *store_base_new(struct store *s)
     b->store = s;
     b->snapshot = rocksdb_create_snapshot(s->db);
     b->gaps = key_gaps_new();
+    b->dead_runs = dead_runs_new();
     b->read_any = rocksdb_readoptions_create();
     rocksdb_readoptions_set_snapshot(b->read_any, b->snapshot);
     b->read_cache = rocksdb_readoptions_create();
@@ -37,6 +39,7 @@ void store_base_unref(struct store_base *b)
     rocksdb_readoptions_destroy(b->read_cache);
     rocksdb_release_snapshot(b->store->db, b->snapshot);
     key_gaps_free(b->gaps);
+    dead_runs_free(b->dead_runs);
     free(b);
 }
 
@@ -54,6 +57,7 @@ struct store_view *store_view_take(struct store *s)
             v->active = table_view_take(store_table_whole(s));
         if (s->immutable)
             v->immutable = table_view_ref(s->immutable_view);
+        v->number = ++s->views_taken;
         v->base = store_base_ref(s->base);
         atomic_fetch_add(&s->views, 1);
         /* store_apply and store_close forget it. */

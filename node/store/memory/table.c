@@ -200,6 +200,7 @@ static struct table_node *node_new(struct table *t, unsigned level)
     n->generation = t->generation;
     n->level = (uint8_t)level;
     n->count = 0;
+    atomic_init(&n->all_deleted, false);
     n->prefix_size = 0;
     return n;
 }

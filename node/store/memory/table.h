@@ -163,6 +163,12 @@ void table_iter_next(struct table_iter *it);
 void table_iter_prev(struct table_iter *it);
 struct slice table_iter_key(const struct table_iter *it);
 
+/* From a tombstone, move on: by one entry, or past whole nodes that hold only
+ * tombstones, but not past `limit`, which lies ahead or is empty. Such nodes
+ * are marked, so later iterators pass a run of tombstones in a few moves. */
+void table_iter_skip_deleted(struct table_iter *it, struct slice limit,
+                             bool back);
+
 /* FOUND with the value, DELETED, or PATCHED with its beginning. */
 enum table_answer table_iter_value(const struct table_iter *it,
                                    struct slice *value);

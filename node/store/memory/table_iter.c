@@ -119,6 +119,45 @@ void table_iter_prev(struct table_iter *it)
         it->path[it->depth].at--;
 }
 
+static bool all_deleted(const struct table_node *n)
+{
+    atomic_bool *mark = &((struct table_node *)n)->all_deleted;
+
+    if (atomic_load_explicit(mark, memory_order_relaxed))
+        return true;
+    for (unsigned i = 0; i < n->count + (n->level ? 1u : 0u); i++)
+        if (n->level ? !atomic_load_explicit(
+                           &table_inner_of_const(n)->children[i]->all_deleted,
+                           memory_order_relaxed)
+                     : !n->records[i]->tombstone)
+            return false;
+    atomic_store_explicit(mark, true, memory_order_relaxed);
+    return true;
+}
+
+void table_iter_skip_deleted(struct table_iter *it, struct slice limit,
+                             bool back)
+{
+    const int leaf = it->depth;
+    int order;
+
+    assert(table_iter_valid(it));
+    /* A leaf is examined only on entry. */
+    if (it->path[leaf].at != (back ? it->path[leaf].node->count - 1u : 0) ||
+        !all_deleted(it->path[leaf].node)) {
+        (back ? table_iter_prev : table_iter_next)(it);
+        return;
+    }
+    while (it->depth > 0 && all_deleted(it->path[it->depth - 1].node))
+        it->depth--;
+    other_leaf(it, back);
+    if (!limit.size)
+        return;
+    order = table_iter_valid(it) ? slice_compare(table_iter_key(it), limit) : 0;
+    if (back ? order <= 0 : order >= 0)
+        (back ? table_iter_seek_back : table_iter_seek)(it, limit);
+}
+
 static const struct table_record *record(const struct table_iter *it)
 {
     assert(table_iter_valid(it));

@@ -11,6 +11,7 @@
 #ifndef NODE_STORE_MEMORY_TABLE_NODE_H
 #define NODE_STORE_MEMORY_TABLE_NODE_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -20,7 +21,7 @@
 
 enum {
     TABLE_FANOUT = 64,
-    TABLE_PREFIX_MAX = 57, /* a node's head fills one cache line */
+    TABLE_PREFIX_MAX = 56, /* a node's head fills one cache line */
 };
 
 struct table_record {
@@ -40,6 +41,7 @@ struct table_node {
     uint32_t generation; /* of the table when it was made */
     uint8_t level;       /* 0: a leaf */
     uint8_t count;
+    atomic_bool all_deleted; /* set by readers: what a view sees is immutable */
     uint8_t prefix_size;
     uint8_t prefix[TABLE_PREFIX_MAX];
     uint64_t heads[TABLE_FANOUT];

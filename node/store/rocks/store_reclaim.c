@@ -1,15 +1,17 @@
-/* store_reclaim.c - what was deleted gives its space back.
+/* store_reclaim.c - compacts the ranges in which keys were deleted.
  *
- * A delete hides a record; its bytes go when compactions have carried the
- * delete down to it, and those come of further writes. On a full disk there are
- * none: deleting would not help. So a while after the last delete the keys
- * between the first and the last deleted one are compacted, by a thread that
- * lets everybody else go first; one at a time in a node, and each store rests
- * for many times as long as it took, so that keys which go one by one for ever
- * cost little.
+ * A delete only hides a record. Ordinary compactions remove both, but they
+ * depend on further writes, and a full disk takes none. So a background thread
+ * compacts such ranges, for one store of a node at a time. It has two triggers:
  *
- * Large commands leave their parts behind: a second range of keys. The pages of
- * collections are a third.
+ * Deletes, to free space (deleted_keys.h). It starts a while after the last
+ * one. The store then rests many times as long as the work took, so a trickle
+ * of deletes costs little. A mass delete ends the rest.
+ *
+ * Scans, which report the tombstones that they step over (skipping_iter.h). A
+ * range is compacted once it has cost them about as much as the compaction
+ * will. This covers every kind of record, needs no pause in the deletes, and
+ * works after a restart.
  *
  * A compaction keeps what was deleted for whoever still reads an earlier state,
  * also one that RocksDB begins by itself; and does not come back to it when
@@ -36,39 +38,36 @@ enum {
     SKIP = 0, /* BottommostLevelCompaction: only where a delete comes to it */
     FORCE = 2,
     READERS_MS = 600000, /* longer it does not wait for them */
+    INDEX_SAMPLE = 1024, /* one in so many deletes from an index is noted */
+    MANY_MIN = 32768,    /* tombstones that justify a compaction, and */
+    STEP_BYTES = 512,    /* ... one for so many bytes that it may rewrite */
+    WHOLE_FLUSHES = 8,   /* see struct compaction_plan for these three */
+    KEY_BYTES = 16 << 10,
+    LEAST_BYTES = 1 << 20,
 };
 
-static struct store_range *range_of(struct store_reclaim *r, struct slice key)
-{
-    switch (key.size ? key.data[0] : 0) {
-    case LAYOUT_DATA:
-        return &r->deleted[0];
-    case LAYOUT_PART:
-        return &r->deleted[1];
-    case LAYOUT_PAGE:
-        return &r->deleted[2];
-    default:
-        return NULL; /* small, and written all the time */
-    }
-}
-
-static void keep(struct buf *bound, struct slice key)
-{
-    buf_clear(bound);
-    buf_append(bound, key.data, key.size);
-}
+/* The bulk of a store, then its indexes. Most sessions never reach a file. */
+enum { BULK_KINDS = 3 };
+static const uint8_t kinds[STORE_RECLAIM_KINDS] = {
+    LAYOUT_DATA,     LAYOUT_PART,     LAYOUT_PAGE,
+    LAYOUT_DEADLINE, LAYOUT_EVICTION, LAYOUT_FENCE,
+    LAYOUT_MARK,     LAYOUT_OWNER,    LAYOUT_DEAD,
+};
 
 /* False: these keys are not worth it. */
 static bool widen(struct store_reclaim *r, struct slice begin, struct slice end)
 {
-    struct store_range *x = range_of(r, begin);
+    const uint8_t *kind = memchr(kinds, begin.data[0], sizeof kinds);
+    unsigned count = 1;
 
-    if (!x)
+    if (!kind)
         return false;
-    if (!x->last.size || slice_compare(begin, buf_slice(&x->first)) < 0)
-        keep(&x->first, begin);
-    if (!x->last.size || slice_compare(end, buf_slice(&x->last)) > 0)
-        keep(&x->last, end);
+    if (kind >= kinds + BULK_KINDS && slice_equal(begin, end)) {
+        if (++r->unsampled[kind - kinds] % INDEX_SAMPLE)
+            return false;
+        count = INDEX_SAMPLE;
+    }
+    deleted_keys_add(&r->deleted[kind - kinds], begin, end, count);
     r->last_ms = store_now_ms();
     if (!r->first_ms)
         r->first_ms = r->last_ms;
@@ -77,8 +76,16 @@ static bool widen(struct store_reclaim *r, struct slice begin, struct slice end)
 
 void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
 {
-    if (widen(&s->reclaim, begin, end))
+    if (begin.size && widen(&s->reclaim, begin, end))
         s->reclaim.flush = s->tables_frozen + 1;
+}
+
+void store_reclaim_scanned(struct store *s, struct slice low, struct slice high,
+                           uint64_t count)
+{
+    pthread_mutex_lock(&s->lock);
+    (void)key_ranges_add(&s->reclaim.scanned, low, high, count);
+    pthread_mutex_unlock(&s->lock);
 }
 
 /* Of a file's keys [first, last], those that begin with `prefix`; of bodies
@@ -106,7 +113,6 @@ static void recall_kind(struct store_reclaim *r, struct slice first,
  * Where files are scarce RocksDB has not counted in all: no entries. */
 static void recall(struct store *s)
 {
-    static const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_PART, LAYOUT_PAGE};
     static const uint8_t bodies[] = {LARGE_VALUES_KIND, LAYOUT_DATA};
     const rocksdb_livefiles_t *files = rocksdb_livefiles(s->db);
     int n = rocksdb_livefiles_count(files);
@@ -121,20 +127,75 @@ static void recall(struct store *s)
             files, i, &first.size);
         last.data = (const uint8_t *)rocksdb_livefiles_largestkey(files, i,
                                                                   &last.size);
-        for (unsigned k = 0; k < ARRAY_LEN(kinds); k++)
+        for (unsigned k = 0; k < BULK_KINDS; k++)
             recall_kind(&s->reclaim, first, last, slice_of(&kinds[k], 1));
         recall_kind(&s->reclaim, first, last, slice_of(bodies, sizeof bodies));
     }
     rocksdb_livefiles_destroy(files);
 }
 
-static void compact_keys(struct store *s, rocksdb_compactoptions_t *o,
-                         const struct buf *first, const struct buf *last)
+/* One pass over the small records, or over the bodies of large ones. */
+struct pass {
+    struct store *store;
+    rocksdb_compactoptions_t *options;
+    bool bodies;
+    struct buf first, last;
+};
+
+static const char *file_key(const struct pass *p, struct buf *out,
+                            struct slice key)
 {
+    buf_clear(out);
+    if (p->bodies)
+        large_values_key(out, key);
+    else
+        buf_append(out, key.data, key.size);
+    return (const char *)out->data;
+}
+
+static uint64_t size_of_keys(void *arg, struct slice first, struct slice last)
+{
+    struct pass *p = arg;
+    const char *from = file_key(p, &p->first, first);
+    const char *to = file_key(p, &p->last, last);
+    uint64_t bytes = 0;
+    char *err = NULL;
+
+    if (slice_compare(first, last) < 0)
+        rocksdb_approximate_sizes(p->store->db, 1, &from, &p->first.size, &to,
+                                  &p->last.size, &bytes, &err);
+    (void)rocks_error(store_place(p->store), "reclaim_sizes", err, NULL, 0);
+    return bytes;
+}
+
+static void compact_keys(void *arg, struct slice first, struct slice last)
+{
+    struct pass *p = arg;
+    struct store *s = p->store;
+    const char *from = file_key(p, &p->first, first);
+    const char *to = file_key(p, &p->last, last);
+
     if (!atomic_load(&s->reclaim.stop))
-        rocksdb_compact_range_cf_opt(s->db, s->cf, o, (const char *)first->data,
-                                     first->size, (const char *)last->data,
-                                     last->size);
+        rocksdb_compact_range_cf_opt(s->db, s->cf, p->options, from,
+                                     p->first.size, to, p->last.size);
+}
+
+static void compact_deleted(struct pass *p, struct deleted_keys *d)
+{
+    struct store_env *e = p->store->env;
+    const struct compaction_plan plan = {
+        .whole_bytes = atomic_load(&e->space_scarce)
+                           ? UINT64_MAX
+                           : WHOLE_FLUSHES * e->options.group_flush_bytes,
+        .key_bytes = p->bodies ? 2 * (uint64_t)VALUE_BYTES_MAX : KEY_BYTES,
+        .least_bytes = LEAST_BYTES,
+        .size = size_of_keys,
+        .compact = compact_keys,
+        .arg = p,
+    };
+
+    if (!deleted_keys_compact(d, &plan))
+        p->store->reclaim.earlier = true;
 }
 
 /* Deletes that have nothing below them were of use to a reader alone. */
@@ -157,30 +218,40 @@ static void compact_rest(struct store *s, rocksdb_compactoptions_t *o)
     rocksdb_livefiles_destroy(files);
 }
 
-/* Small records, and the bodies of large ones, which lie apart. */
+static void release_working(struct store_reclaim *r)
+{
+    for (unsigned i = 0; i < STORE_RECLAIM_KINDS; i++)
+        deleted_keys_release(&r->working.deleted[i]);
+    key_ranges_release(&r->working.scanned);
+}
+
 static void compact(struct store *s)
 {
     struct store_reclaim *r = &s->reclaim;
-    rocksdb_compactoptions_t *o = rocksdb_compactoptions_create();
-    struct buf first = {0}, last = {0};
+    struct pass p = {.store = s, .options = rocksdb_compactoptions_create()};
 
-    rocksdb_compactoptions_set_exclusive_manual_compaction(o, 0);
-    rocksdb_compactoptions_set_bottommost_level_compaction(o, SKIP);
-    for (unsigned i = 0; i < STORE_RANGES; i++) {
-        struct store_range *x = &r->working[i];
-        if (x->last.size) {
-            compact_keys(s, o, &x->first, &x->last);
-            large_values_key(&first, buf_slice(&x->first));
-            large_values_key(&last, buf_slice(&x->last));
-            compact_keys(s, o, &first, &last);
-        }
-        buf_clear(&x->first);
-        buf_clear(&x->last);
-    }
-    compact_rest(s, o);
-    rocksdb_compactoptions_destroy(o);
-    buf_release(&first);
-    buf_release(&last);
+    rocksdb_compactoptions_set_exclusive_manual_compaction(p.options, 0);
+    rocksdb_compactoptions_set_bottommost_level_compaction(p.options, SKIP);
+    for (unsigned i = 0; i < r->working.scanned.n; i++)
+        compact_keys(&p, buf_slice(&r->working.scanned.v[i].low),
+                     buf_slice(&r->working.scanned.v[i].high));
+    for (unsigned i = 0; i < STORE_RECLAIM_KINDS; i++)
+        compact_deleted(&p, &r->working.deleted[i]);
+    p.bodies = true;
+    for (unsigned i = 0; i < BULK_KINDS; i++)
+        compact_deleted(&p, &r->working.deleted[i]);
+    compact_rest(s, p.options);
+    rocksdb_compactoptions_destroy(p.options);
+    buf_release(&p.first);
+    buf_release(&p.last);
+}
+
+static bool has_deletes(const struct deleted_keys *by_kind, uint64_t count)
+{
+    for (unsigned i = 0; i < STORE_RECLAIM_KINDS; i++)
+        if (by_kind[i].span.weight >= count)
+            return true;
+    return false;
 }
 
 static void *thread_main(void *arg)
@@ -198,8 +269,14 @@ static void *thread_main(void *arg)
     }
     began = store_now_ms();
     compact(s);
-    atomic_store(&r->took_ms, store_now_ms() - began);
-    atomic_store(&r->ended_ms, store_now_ms());
+    if (has_deletes(r->working.deleted, 1)) {
+        atomic_store(&r->took_ms, store_now_ms() - began);
+        atomic_store(&r->ended_ms, store_now_ms());
+    }
+    release_working(r);
+    pthread_mutex_lock(&s->lock);
+    key_ranges_release(&r->scanned); /* reports about the replaced files */
+    pthread_mutex_unlock(&s->lock);
     atomic_store(busy, false);
     atomic_store(&r->works, false);
     return NULL;
@@ -207,16 +284,49 @@ static void *thread_main(void *arg)
 
 /* Take what was deleted until now. What is deleted from now on is for the next
  * time: it must not ask for another flush, and another one, for ever. */
-static void take(struct store_reclaim *r)
+static void take_deleted(struct store_reclaim *r)
 {
-    for (unsigned i = 0; i < STORE_RANGES; i++) {
-        struct store_range old = r->working[i];
-        r->working[i] = r->deleted[i];
-        r->deleted[i] = old; /* empty */
-    }
+    memcpy(r->working.deleted, r->deleted, sizeof r->deleted);
+    memset(r->deleted, 0, sizeof r->deleted);
     r->first_ms = 0;
-    r->taken_ms = store_now_ms();
-    r->taken = r->flush;
+}
+
+/* The number of tombstones that justifies a compaction of this store. */
+static uint64_t many(struct store *s)
+{
+    uint64_t bytes = store_property(s, "rocksdb.live-sst-files-size");
+
+    bytes = MIN_OF(bytes, (uint64_t)STORE_COMPACT_BYTES_MAX / 2);
+    return MAX_OF(bytes / STEP_BYTES, (uint64_t)MANY_MIN);
+}
+
+static uint64_t scanned_tombstones(struct store *s)
+{
+    uint64_t sum = 0;
+
+    pthread_mutex_lock(&s->lock);
+    for (unsigned i = 0; i < s->reclaim.scanned.n; i++)
+        sum += s->reclaim.scanned.v[i].weight;
+    pthread_mutex_unlock(&s->lock);
+    return sum;
+}
+
+/* If tombstones have cost the scans enough, add the ranges with at least half
+ * the average cost to `out`, and start counting again. */
+static void take_scanned(struct store *s, struct key_ranges *out)
+{
+    struct key_ranges *all = &s->reclaim.scanned;
+    uint64_t sum = scanned_tombstones(s);
+
+    if (sum < MANY_MIN || sum < many(s))
+        return;
+    pthread_mutex_lock(&s->lock);
+    for (unsigned i = 0; i < all->n; i++)
+        if (2 * all->v[i].weight * all->n >= sum)
+            (void)key_ranges_add(out, buf_slice(&all->v[i].low),
+                                 buf_slice(&all->v[i].high), all->v[i].weight);
+    key_ranges_release(all);
+    pthread_mutex_unlock(&s->lock);
 }
 
 /* Hand it over to a thread. */
@@ -250,29 +360,73 @@ void store_env_space(struct store_env *e, bool scarce)
     atomic_store(&e->space_scarce, scarce);
 }
 
-bool store_reclaim_look(struct store *s)
+static bool deletes_are_due(struct store *s, uint64_t now)
+{
+    const struct store_reclaim *r = &s->reclaim;
+    const uint64_t after = s->env->options.reclaim_after_ms;
+
+    if (!r->first_ms)
+        return false;
+    if (now < r->last_ms + after)
+        return now >= r->first_ms + LONG_TIMES * after && !rests(s, now);
+    return !rests(s, now) || (has_deletes(r->deleted, MANY_MIN) &&
+                              has_deletes(r->deleted, many(s)));
+}
+
+/* Choose the next work. False: there is none. */
+static bool take(struct store *s, uint64_t now)
 {
     struct store_reclaim *r = &s->reclaim;
-    uint64_t now = store_now_ms(), after = s->env->options.reclaim_after_ms;
 
-    if (atomic_load(&r->works) || rests(s, now))
-        return false;
-    if (r->earlier && atomic_load(&s->env->space_scarce)) {
+    release_working(r); /* if its thread could not be created */
+    if (r->earlier && atomic_load(&s->env->space_scarce) && !rests(s, now)) {
         r->earlier = false;
         recall(s);
     }
-    if (!r->taken_ms) {
-        if (!r->first_ms || (now < r->last_ms + after &&
-                             now < r->first_ms + LONG_TIMES * after))
-            return false;
-        take(r);
+    if (now >= r->began_ms + s->env->options.reclaim_after_ms)
+        take_scanned(s, &r->working.scanned);
+    if (deletes_are_due(s, now))
+        take_deleted(r);
+    else if (!r->working.scanned.n)
+        return false;
+    r->taken_ms = now;
+    r->taken = r->flush;
+    r->sequence = 0;
+    return true;
+}
+
+/* Compactions pause for the sake of writes, but not while scans pay for it. */
+static void hurry_for_scans(struct store *s)
+{
+    struct key_ranges slow = {0};
+
+    take_scanned(s, &slow);
+    if (slow.n)
+        store_compact_hurry(s->env);
+    key_ranges_release(&slow);
+}
+
+bool store_reclaim_look(struct store *s)
+{
+    struct store_reclaim *r = &s->reclaim;
+    uint64_t now = store_now_ms();
+
+    if (atomic_load(&r->works)) {
+        hurry_for_scans(s);
+        return false;
     }
+    if (!r->taken_ms && !take(s, now))
+        return false;
     if (atomic_load(&s->tables_flushed) < r->taken)
         return true;
-    /* One is that of the present state. */
+    if (!r->sequence)
+        r->sequence = rocksdb_get_latest_sequence_number(s->db);
+    /* One is that of the present state. Later readers do not matter. */
     if (store_property(s, "rocksdb.num-snapshots") > 1 &&
+        store_property(s, "rocksdb.oldest-snapshot-sequence") < r->sequence &&
         now < r->taken_ms + READERS_MS)
         return false;
+    r->began_ms = now;
     begin(s);
     return false;
 }
@@ -293,10 +447,8 @@ void store_reclaim_end(struct store *s)
 
 void store_reclaim_release(struct store_reclaim *r)
 {
-    for (unsigned i = 0; i < STORE_RANGES; i++) {
-        buf_release(&r->deleted[i].first);
-        buf_release(&r->deleted[i].last);
-        buf_release(&r->working[i].first);
-        buf_release(&r->working[i].last);
-    }
+    for (unsigned i = 0; i < STORE_RECLAIM_KINDS; i++)
+        deleted_keys_release(&r->deleted[i]);
+    key_ranges_release(&r->scanned);
+    release_working(r);
 }

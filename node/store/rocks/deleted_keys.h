@@ -1,0 +1,40 @@
+/* deleted_keys.h - where keys were deleted, and which ranges to compact for it.
+ *
+ * The range from the first to the last deleted key can be a whole store. So a
+ * sample of the keys is kept, and only the ranges in which they lie close
+ * together are compacted. Pure and bounded. A zeroed struct is empty. */
+#ifndef NODE_STORE_ROCKS_DELETED_KEYS_H
+#define NODE_STORE_ROCKS_DELETED_KEYS_H
+
+#include "node/store/rocks/key_ranges.h"
+
+struct deleted_keys {
+    struct key_range span;    /* of all; its weight is their number */
+    struct key_ranges ranges; /* that were deleted as such */
+    bool ranges_dropped;
+    struct buf *samples;
+    unsigned n_samples, shift; /* one key in 2^shift is sampled */
+    uint64_t added;
+};
+
+/* [first, last] was deleted; they are equal for a single key, which stands for
+ * `count` of them. */
+void deleted_keys_add(struct deleted_keys *d, struct slice first,
+                      struct slice last, unsigned count);
+void deleted_keys_release(struct deleted_keys *d);
+
+struct compaction_plan {
+    uint64_t whole_bytes; /* a span up to this size is compacted whole */
+    uint64_t key_bytes;   /* in a larger one, at most this per deleted key, */
+    uint64_t least_bytes; /* ... and no range that is smaller than this */
+    uint64_t (*size)(void *arg, struct slice first, struct slice last);
+    void (*compact)(void *arg, struct slice first, struct slice last);
+    void *arg;
+};
+
+/* Call `compact` for each range that is worth it. Nothing may be added
+ * afterwards. False: some deleted keys may have been left out. */
+bool deleted_keys_compact(struct deleted_keys *d,
+                          const struct compaction_plan *p);
+
+#endif
