@@ -344,6 +344,7 @@ struct event {
                                     is for votes */
             uint64_t free_bytes; /* that may still be filled; 0: unknown */
             bool no_replicas;    /* too few files may be open for one more */
+            uint16_t pressure;   /* on the stores: store/rocks/pressure.h */
         } disk;
     };
 };

@@ -90,6 +90,8 @@ struct node_options {
     uint32_t segment_fill_bytes;  /* walfiles.h; 0: all of a segment */
     uint64_t memory_bytes;        /* memory_share.h; 0: as usual */
     uint64_t cache_bytes;         /* block cache; 0: its share of it */
+    uint32_t compaction_threads;  /* 0: one for each loop */
+    uint64_t compaction_rate;     /* bytes per second; 0: no limit */
     unsigned conns_max;           /* of clients; 0: CLIENTS_MAX */
     unsigned election_ms;         /* 0: 500 */
     uint64_t disk_reserve_bytes;  /* free space below which sets are refused */

@@ -24,6 +24,19 @@ enum { STORE_LEVELS = 7 };
 /* A compaction reads about this much at most. */
 #define STORE_COMPACT_BYTES_MAX (512 << 20)
 
+/* store_load.c. Times are on the monotonic clock. */
+struct env_load {
+    atomic_uint_fast64_t file_bytes;               /* of all stores */
+    atomic_uint_fast64_t flushed_ms, compacted_ms; /* the last progress */
+    unsigned backlog; /* smoothed pressure; store_env_tick() owns it */
+};
+
+struct store_load {
+    atomic_uint_fast64_t file_bytes, measured_ms;
+    atomic_uint pressure; /* of its compaction backlog */
+    atomic_bool in_debt;
+};
+
 struct store_env {
     struct store_env_options options; /* defaults filled in */
     rocksdb_env_t *env;
@@ -56,7 +69,10 @@ struct store_env {
     atomic_uint file_reads, applies; /* since `load_since_ms` */
     atomic_uint_fast64_t load_since_ms;
     atomic_bool load_disturbed; /* by compactions that do not rest */
-    atomic_uint_fast64_t compact_written; /* by the last one, about */
+    atomic_uint compactions;              /* that are writing */
+    atomic_uint_fast64_t compact_written; /* by those, about */
+    atomic_uint_fast64_t compact_ended;   /* by the last one that has ended */
+    struct env_load load;
 
     pthread_mutex_t mutex; /* guards the list, its count, and the pool */
     struct store *stores;
@@ -177,6 +193,7 @@ struct store {
     uint64_t flushes_failed;
     uint64_t views_taken;
 
+    struct store_load load;
     struct store_job job;
     struct store *next; /* in env->stores */
 };
@@ -225,6 +242,15 @@ void store_account(struct store *s);
 /* STALLED when too much waits for flushes; a failed flush's own status comes
  * first. Any thread; cheap. */
 MUST_CHECK enum status store_budget_status(struct store *s);
+
+/* How near that is: rocks/pressure.h. Any thread; cheap. */
+unsigned store_budget_pressure(struct store *s);
+
+/* These take RocksDB's mutex. store_measure() publishes `s->load`; the owner
+ * calls store_measure_if_due() from a timer. */
+unsigned store_tables_l0(struct store *s);
+void store_measure(struct store *s);
+void store_measure_if_due(struct store *s);
 
 /* The error that a failed compaction left behind, if any: OK, STALLED,
  * DISK_FULL, CORRUPT or IO_ERROR. Any thread; takes RocksDB's mutex. */

@@ -34,7 +34,7 @@ struct row_cache;
 struct row_segment;
 
 struct row_budget {
-    uint64_t bytes_max;
+    atomic_uint_fast64_t bytes_max;
     atomic_uint_fast64_t bytes; /* of segments and indexes */
     atomic_uint caches;
     atomic_bool wanted; /* some cache has less than its share, and no room */
