@@ -115,6 +115,25 @@ static void add_elements(const struct model_step *s, struct wording *w)
     }
 }
 
+static struct call_words bitmap_words(const struct model_step *s,
+                                      struct slice key, struct wording *w)
+{
+    enum { STRIDE_BITS = 585 }; /* field 56 lies in two pages */
+    static const char *const names[] = {"bitfield", "bitfield", "bitcount",
+                                        "bitfield_ro"};
+    const bool writes = s->verb <= MODEL_REMOVE;
+
+    wording_begin(w, names[s->verb], key);
+    for (unsigned i = 0; i < (writes ? s->n : s->verb == MODEL_FIND); i++) {
+        add_word(w, slice_str(writes ? "set" : "get"));
+        add_word(w, slice_str("u16"));
+        wording_add(w, "%u", name_at(s, i) * STRIDE_BITS);
+        if (writes)
+            wording_add(w, "%u", s->verb == MODEL_ADD ? value_at(s, i) : 0u);
+    }
+    return wording_end(w);
+}
+
 struct call_words model_words(const struct model_step *s, struct slice key,
                               struct wording *w)
 {
@@ -125,8 +144,11 @@ struct call_words model_words(const struct model_step *s, struct slice key,
         [LAYOUT_TYPE_LIST] = {"rpush", "rpop", "llen", "lindex"},
     };
     bool list = s->type == LAYOUT_TYPE_LIST;
-    const char *name = names[s->type][s->verb];
+    const char *name;
 
+    if (s->type == MODEL_BITMAP)
+        return bitmap_words(s, key, w);
+    name = names[s->type][s->verb];
     if (list && s->verb <= MODEL_REMOVE && s->salt % 2)
         name = s->verb == MODEL_ADD ? "lpush" : "lpop";
     wording_begin(w, name, key);
@@ -215,12 +237,39 @@ static void settle(struct model *m, uint8_t type)
         m->deadline = 0;
 }
 
+static void bitmap_do(struct model *m, const struct model_step *s,
+                      struct buf *out)
+{
+    int ones = 0;
+
+    if (s->verb == MODEL_COUNT) {
+        for (unsigned i = 0; i < MODEL_NAMES; i++)
+            ones += __builtin_popcount(m->v[i]);
+        answer_integer(out, ones);
+    } else if (s->verb == MODEL_FIND) {
+        answer_begin(out, ANSWER_ARRAY, 1);
+        answer_integer(out, m->v[s->first]);
+    } else {
+        answer_begin(out, ANSWER_ARRAY, s->n);
+        for (unsigned i = 0; i < s->n; i++) {
+            answer_integer(out, m->v[name_at(s, i)]);
+            m->v[name_at(s, i)] = s->verb == MODEL_ADD ? value_at(s, i) : 0;
+        }
+        m->type = MODEL_BITMAP;
+        m->present = true;
+    }
+}
+
 void model_do(struct model *m, const struct model_step *s, struct buf *answer)
 {
     if (m->present && m->type != s->type) {
         answer_text(answer, ANSWER_ERROR,
                     slice_str("WRONGTYPE Operation against a key holding the "
                               "wrong kind of value"));
+        return;
+    }
+    if (s->type == MODEL_BITMAP) {
+        bitmap_do(m, s, answer);
         return;
     }
     if (s->verb == MODEL_COUNT)

@@ -1,4 +1,4 @@
-/* model.h - what a hash, a set, a sorted set or a list should hold and answer.
+/* model.h - what a hash, set, sorted set, list or bitmap holds and answers.
  *
  * Arrays, and nothing of the product's code. Elements are numbers: their names
  * and values are texts of many lengths that are made of those. Pure. */
@@ -10,10 +10,14 @@
 
 enum { MODEL_NAMES = 300, MODEL_LIST_MAX = 2000, MODEL_STEP_MAX = 60 };
 
+/* A string of 16-bit fields, spread over several pages. Its verbs are BITFIELD,
+ * BITCOUNT and BITFIELD_RO. */
+enum { MODEL_BITMAP = LAYOUT_TYPE_PAGED };
+
 /* Zero-initialised is absent. */
 struct model {
     bool present;
-    uint8_t type;      /* enum layout_type */
+    uint8_t type;      /* enum layout_type, or MODEL_BITMAP */
     uint64_t deadline;
     unsigned count;
     /* A list's values in their order; else by name: value or score, 0: none. */

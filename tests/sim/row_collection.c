@@ -1,5 +1,5 @@
-/* row_collection.c - hashes, sets, sorted sets and lists answer as their models
- * do (model.h), packed and as trees. See rows.h.
+/* row_collection.c - hashes, sets, sorted sets, lists and bitmaps answer as
+ * their models do (model.h), packed and as trees. See rows.h.
  *
  * Each asker has keys of its own, so it knows every answer; the second one's
  * are in a keyspace that is counted. Keys are also deleted, overwritten by
@@ -105,6 +105,10 @@ static struct model_step any_step(struct asker *x, const struct model *m,
         s.verb = MODEL_REMOVE;
         s.n = MODEL_NAMES;
     }
+    if (!m->present && s.salt % 5 == 0)
+        s.type = MODEL_BITMAP;
+    if (s.type == MODEL_BITMAP)
+        s.n = MIN_OF(s.n, (unsigned)MODEL_STEP_MAX);
     /* Only a write is told the clock by which its key was judged. */
     if (!writes && !m->deadline && !asker_below(x, 3))
         s.verb = asker_below(x, 4) ? MODEL_FIND : MODEL_COUNT;
@@ -332,7 +336,7 @@ static void answers_as(struct collections *s, struct stored_calls *on,
 /* But for the one with spare numbers (pager.h), which no reader needs. These
  * collections are too small for a second one. */
 static unsigned pages_of(const struct mem_table *t, uint32_t keyspace,
-                         uint64_t tree)
+                         uint64_t tree, uint8_t type)
 {
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
     unsigned from = mem_table_lower(t, layout_page_key(key, keyspace, tree, 0));
@@ -340,7 +344,7 @@ static unsigned pages_of(const struct mem_table *t, uint32_t keyspace,
         mem_table_lower(t, layout_page_key(key, keyspace, tree, UINT32_MAX));
     bool spare = false;
 
-    for (unsigned i = from; i < end; i++) {
+    for (unsigned i = from; i < end && type != LAYOUT_TYPE_PAGED; i++) {
         struct slice page = mem_row_value(&t->v[i]);
         spare |= page.size >= 2 && get_u16(page.data) == PAGER_CHAIN_LEVEL;
     }
@@ -359,7 +363,8 @@ static void is_stored(struct rows *r, struct collections *s, uint32_t keyspace,
 
     stored_calls_begin(&on, r, keyspace, key);
     m.present &= machine_live(m.deadline, mem_table_record(on.t).clock_ms);
-    if (there != m.present || (there && v.type != m.type))
+    if (there != m.present ||
+        (there && layout_public_type(v.type) != layout_public_type(m.type)))
         cluster_fail(r->c, "collections: %.*s is %s, of type %u", (int)key.size,
                      (const char *)key.data, there ? "there" : "gone", v.type);
     if (there && m.type) {
@@ -368,11 +373,11 @@ static void is_stored(struct rows *r, struct collections *s, uint32_t keyspace,
         for (; step.first < MAX_OF(m.count, (unsigned)MODEL_NAMES);
              step.first++)
             answers_as(s, &on, key, &m, &step);
-        if (layout_collection_parse(v.flags, v.bytes, &head) != STATUS_OK ||
-            pages_of(on.t, keyspace, head.tree) != on.pages)
+        if ((v.type && layout_collection_parse(v.flags, v.bytes, &head)) ||
+            pages_of(on.t, keyspace, head.tree, v.type) != on.pages)
             cluster_fail(r->c, "collections: %.*s has %u pages, and needs %u",
                          (int)key.size, (const char *)key.data,
-                         pages_of(on.t, keyspace, head.tree), on.pages);
+                         pages_of(on.t, keyspace, head.tree, v.type), on.pages);
     }
     stored_calls_end(&on);
 }

@@ -31,12 +31,12 @@ coat_unit_tests(
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
-  command digest operations read_hint scan_run view
+  command digest operations paged_string read_hint scan_run view
   move/copy_page move/move move/move_next
   state/sessions_index state/written
   LIBS coat_machine)
 coat_unit_tests(
-  apply_host overlay page_prefetch removal
+  apply_host overlay page_prefetch removal types/string/string_value
   calls/piece calls/read_call collection/long_member
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   ops/machine_call ops/machine_evict ops/machine_round
