@@ -256,8 +256,7 @@ void call_key_event(struct call *c, struct slice key, enum key_event key_event)
 /* ---- paged strings ---- */
 
 /* SORT may read the same strings for each element, so a call keeps them, in a
- * trie by the bits of their tree ids. No call edits a string that it reads so.
- */
+ * trie by the bits of their tree ids. Calls that edit pages do not use it. */
 struct assembled {
     struct assembled *children[2];
     uint64_t tree;
