@@ -135,7 +135,8 @@ static void set_rest(struct store_env *e, rocksdb_options_t *o)
     if (e->limiter)
         rocksdb_options_set_ratelimiter(o, e->limiter);
     rocksdb_options_set_max_background_flushes(o, 1);
-    rocksdb_options_set_max_background_compactions(o, 1);
+    rocksdb_options_set_max_background_compactions(
+        o, (int)e->options.compaction_threads);
     rocksdb_options_set_max_subcompactions(o, 1);
     /* All tables stay open, one descriptor for each 64 MiB of data: a get then
      * skips the table cache, and a cache-only get does not fail because a file
@@ -178,9 +179,11 @@ rocksdb_options_t *store_options_with(const rocksdb_options_t *base,
 static rocksdb_options_t *make_options(struct store_env *e)
 {
     rocksdb_options_t *plain = rocksdb_options_create();
-    /* Closing without a flush is our decision. */
+    /* Closing without a flush is our decision. Every table is rewritten within
+     * 30 days, which converts those of earlier releases. */
     rocksdb_options_t *o =
-        store_options_with(plain, "avoid_flush_during_shutdown=true");
+        store_options_with(plain, "avoid_flush_during_shutdown=true;"
+                                  "periodic_compaction_seconds=2592000");
 
     rocksdb_options_destroy(plain);
     set_tables(e, o);
@@ -344,6 +347,7 @@ void store_env_remove(struct store_env *e, struct store *s)
     atomic_fetch_sub(&e->active_bytes, atomic_load(&s->active_bytes));
     atomic_fetch_sub(&e->flushing_bytes, atomic_load(&s->flushing_bytes));
     atomic_fetch_sub(&e->stuck_bytes, atomic_load(&s->stuck_bytes));
+    atomic_fetch_sub(&e->load.file_bytes, atomic_load(&s->load.file_bytes));
     e->store_count--;
     pthread_mutex_unlock(&e->mutex);
 }
