@@ -10,8 +10,9 @@ endif()
 
 set(COAT_RAFT_SOURCES
   group.c group_check.c group_effects.c group_forgot.c group_lead.c
-  group_quiesce.c group_receive.c group_send.c group_snapshot.c group_start.c
-  group_step.c group_suspect.c guard.c heap.c members.c message.c tail.c)
+  group_quiesce.c group_receive.c group_retain.c group_send.c group_snapshot.c
+  group_start.c group_step.c group_suspect.c guard.c heap.c members.c message.c
+  tail.c)
 add_library(coat_raft STATIC ${COAT_RAFT_SOURCES})
 set_property(TARGET coat_raft PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_raft PUBLIC coat_base PRIVATE PkgConfig::RAFT)

@@ -159,6 +159,7 @@ void group_timeout(struct group *g, instant now, struct group_effects *fx)
     if (!group_enter(g, now))
         return;
     g->fired = g->now;
+    group_review_needs(g); /* this may be the last heartbeat for a while */
     group_campaign_if_due(g);
     if (g->now.ms >= timer_due(g)) {
         /* libraft would lead the old term (L2); starting anew raises it. */

@@ -44,6 +44,15 @@ enum group_role {
     GROUP_FAILED,
 };
 
+/* Limits on the flushed entries that stay for members that are absent or slow.
+ * All zero: only group_options.trailing stay. */
+struct group_retention {
+    duration time; /* for which a member may make no progress */
+    uint64_t bytes_max;
+    uint64_t snapshot_bytes_max; /* replaces hold_bytes_max if it is larger */
+    bool announce; /* all members can decode append.retain */
+};
+
 struct group_options {
     uint32_t group;
     uint64_t replica;   /* never 0 */
@@ -54,13 +63,14 @@ struct group_options {
     unsigned inflight_entries_max; /* 0 means 1024: uncommitted, and per peer */
     size_t inflight_bytes_max;     /* 0 means 16 MiB */
     /* Flushed entries that stay for slow followers, if they have no more than
-     * 8 MiB, and a share of the budget's held_max. */
+     * 8 MiB, and a share of the budget's trailing_bytes_max. */
     unsigned trailing;
     /* 0 means 1 GiB: entries that stay for a replica that gets a snapshot, or
      * has got one and is catching up, each counted as its payload and 256 B;
      * more, and it has to begin again. What all groups hold together has a
      * limit in the budget. */
     uint64_t hold_bytes_max;
+    struct group_retention retention; /* until group_retain() */
     struct tail_budget *budget; /* borrowed until group_free; may be NULL */
 };
 
@@ -296,6 +306,20 @@ void group_flushed(struct group *g, instant now, uint64_t index,
  * that is short of space may forget it before group_first says so; who then
  * needs it after all gets a snapshot. */
 uint64_t group_spare(const struct group *g);
+
+/* Set new limits, and drop the entries that are no longer retained. Call it
+ * regularly; group_first says what is left. */
+void group_retain(struct group *g, instant now, const struct group_retention *r,
+                  struct group_effects *fx);
+/* The wal has dropped the entries up to `index`: stop retaining the log for
+ * members that need one of them. */
+void group_abandon(struct group *g, uint64_t index);
+/* Payload bytes of the flushed entries in the log, if a member needs more of
+ * them than `trailing`; else 0. */
+uint64_t group_retained_bytes(const struct group *g);
+/* The percentage of the full rate that a snapshot from or to this replica
+ * should at least get, to finish before the leader's log reaches a limit. */
+unsigned group_snapshot_urgency(const struct group *g);
 
 /* ---- snapshots to others (answers to GROUP_SNAPSHOT_WANTED) ---- */
 

@@ -8,6 +8,7 @@
  *   group_receive.c   incoming messages
  *   group_lead.c      submit, barrier, change, transfer
  *   group_snapshot.c  truncation, snapshots to and from others
+ *   group_retain.c    which flushed entries stay for other members
  *   group_forgot.c    replicas that have lost what they had acknowledged
  *   group_quiesce.c   heartbeats that are left out
  *   group_suspect.c   early elections
@@ -28,6 +29,14 @@ enum peer_snapshot {
     PEER_SNAPSHOT_WANTED,
     PEER_SNAPSHOT_SENDING,
     PEER_SNAPSHOT_FAILED,
+};
+
+/* A member needs the log from `index` on: the last entry that it has, whose
+ * term anchors the next append. */
+struct log_need {
+    uint64_t index; /* 0: nothing */
+    instant since;  /* its last progress */
+    bool estimated; /* `index` is only a lower bound */
 };
 
 /* Another member, as its leader sees it; zeroed when we begin to lead. */
@@ -57,6 +66,7 @@ struct peer {
     instant contradicted_at;
     uint64_t forgot;   /* it had acknowledged so much and has lost it; or 0 */
     bool knows_forgot; /* it can be told */
+    struct log_need need;
 };
 
 /* A message that waits until `seq` is durable. */
@@ -103,6 +113,9 @@ struct group {
     uint64_t applied;
     uint64_t flushed;
     bool sated; /* as follower: it has too much to apply */
+    uint8_t urgency;      /* see group_snapshot_urgency */
+    struct log_need need; /* of the slowest member, according to the leader */
+    uint64_t abandoned;   /* see group_abandon */
 
     /* As follower: who was seen leading `term`, or 0. */
     uint64_t leader_seen, leader_term;
@@ -243,7 +256,17 @@ void group_snapshot_end(struct group *g, struct peer *p, bool ok,
 void group_begin_install(struct group *g, const struct step *s,
                          struct group_effects *fx);
 void group_try_truncate(struct group *g, struct group_effects *fx);
-/* It holds so many bytes of its log for others now. */
-void group_hold(struct group *g, uint64_t bytes);
+
+/* ---- group_retain.c ---- */
+/* How many entries up to `index` stay even if no member needs them. */
+uint64_t group_trailing(const struct group *g, uint64_t index);
+/* Charge the budget for so many retained entries. */
+void group_hold(struct group *g, uint64_t entries);
+/* Is from .. to more than may be kept for the receiver of a snapshot? */
+bool group_snapshot_outrun(const struct group *g, uint64_t from, uint64_t to);
+/* Update what members need. Returns the first entry to keep, or UINT64_MAX. */
+uint64_t group_review_needs(struct group *g);
+/* Note what the APPEND `m` says about that. */
+void group_told_need(struct group *g, const struct message *m);
 
 #endif

@@ -150,6 +150,7 @@ static void receive_append(struct group *g, const struct message *m,
     bool more = true;
 
     group_told_forgot(g, m, fx);
+    group_told_need(g, m);
     if (m->term >= g->term &&
         guard_anchor(m, g->tail.first, g->snapshot_index, &at)) {
         seg.prev_index = g->snapshot_index;

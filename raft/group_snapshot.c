@@ -61,62 +61,6 @@ bool group_snapshot_sending(const struct group *g)
     return false;
 }
 
-/* How many flushed entries stay for slow followers: the option's count, but
- * entries can be large, and the whole node's log waits for the oldest one. */
-static uint64_t trailing_of(const struct group *g, uint64_t index)
-{
-    const struct tail_budget *b = g->o.budget;
-    uint64_t bytes_max = 8 << 20;
-    uint64_t trailing = MIN_OF((uint64_t)g->o.trailing,
-                               index >= g->tail.first
-                                   ? index - g->tail.first + 1
-                                   : 0);
-
-    if (b && b->held_max)
-        bytes_max = MIN_OF(bytes_max, b->held_max / b->groups);
-    while (trailing && tail_bytes(&g->tail, index - trailing + 1, index) >
-                           bytes_max)
-        trailing /= 2;
-    return trailing;
-}
-
-/* What it costs to keep from .. to: also small entries take memory, here and
- * in libraft, each in tables that may be half empty. */
-static uint64_t cost(const struct group *g, uint64_t from, uint64_t to)
-{
-    enum { ENTRY_COST = 256 };
-
-    return from <= to ? tail_bytes(&g->tail, from, to) +
-                            (to - from + 1) * ENTRY_COST
-                      : 0;
-}
-
-void group_hold(struct group *g, uint64_t bytes)
-{
-    struct tail_budget *b = g->o.budget;
-
-    if (!b)
-        return;
-    b->held += bytes - g->held;
-    b->holders += (bytes > 0) - (g->held > 0);
-    g->held = bytes;
-}
-
-/* Too much for this group, or more than its share of too much for all: one that
- * keeps little does not suffer for the others. */
-static bool too_much(const struct group *g, uint64_t from, uint64_t to)
-{
-    const struct tail_budget *b = g->o.budget;
-    uint64_t mine = cost(g, from, to), all;
-
-    if (mine > g->o.hold_bytes_max)
-        return true;
-    if (!b || !b->held_max || !mine)
-        return false;
-    all = b->held - g->held + mine;
-    return all > b->held_max && mine >= all / (b->holders + !g->held);
-}
-
 /* Does `p` still need what came while it got its snapshot, or while it took
  * that? Ends only when a cut like any other would leave what it needs. */
 static bool catches_up(struct group *g, struct peer *p)
@@ -133,10 +77,10 @@ static bool catches_up(struct group *g, struct peer *p)
     }
     if (match + 1 < g->tail.first ||
         instant_since(g->now, p->catching_at).ms >= QUIET_MS ||
-        too_much(g, match + 1, last))
+        group_snapshot_outrun(g, match + 1, last))
         p->catching_up = 0;
     else if (match >= p->catching_up)
-        p->catching_up = last - match <= trailing_of(g, last) ? 0 : last;
+        p->catching_up = last - match <= group_trailing(g, last) ? 0 : last;
     return p->catching_up != 0;
 }
 
@@ -150,7 +94,7 @@ static bool overtaken(const struct group *g, const struct peer *p)
         p->snapshot != PEER_SNAPSHOT_WANTED)
         return false;
     from = MAX_OF(from + 1, g->tail.first);
-    return too_much(g, from, g->flushed);
+    return group_snapshot_outrun(g, from, g->flushed);
 }
 
 /* Up to where nobody who has got a snapshot, or gets one, needs the log. */
@@ -188,22 +132,30 @@ static bool rewind_snapshot(struct group *g, struct group_effects *fx)
            step_snapshot(g, g->snapshot_index - 1, UINT_MAX, fx);
 }
 
-static void truncate_log(struct group *g, struct group_effects *fx)
+/* Entries from `needed` on stay, unless they cannot be read. */
+static void truncate_log(struct group *g, uint64_t needed,
+                         struct group_effects *fx)
 {
-    uint64_t index = held_at(g, fx), trailing, since = g->snapshot_index;
-    bool damaged;
+    uint64_t index = held_at(g, fx), since = g->snapshot_index;
+    uint64_t trailing = group_trailing(g, index);
+    bool again; /* cut even if nothing was flushed since the last cut */
 
-    damaged = cuts_damaged(g);
-    if (damaged) {
+    if (needed <= index)
+        trailing = MAX_OF(trailing, index - needed + 1);
+    again = g->o.retention.time.ms && index == since &&
+            index - trailing >= g->tail.first;
+    if (cuts_damaged(g)) {
         index = g->flushed;
-        since = MIN_OF(since, index - 1);
+        trailing = index - g->unreadable;
+        again = true;
     }
+    if (again)
+        since = MIN_OF(since, index - 1);
     if (!guard_may_truncate(g->install.active, group_snapshot_sending(g), index,
                             since, g->commit))
         return;
-    if (index == g->snapshot_index && !(damaged && rewind_snapshot(g, fx)))
+    if (index == g->snapshot_index && !(again && rewind_snapshot(g, fx)))
         return;
-    trailing = damaged ? index - g->unreadable : trailing_of(g, index);
     if (!step_snapshot(g, index, (unsigned)trailing, fx))
         return;
     /* As libraft does: nothing goes unless something is behind `trailing`. */
@@ -213,11 +165,15 @@ static void truncate_log(struct group *g, struct group_effects *fx)
 
 void group_try_truncate(struct group *g, struct group_effects *fx)
 {
+    uint64_t needed;
+
     if (g->role == GROUP_STARTING || g->role == GROUP_FAILED)
         return;
-    truncate_log(g, fx);
-    group_hold(g, cost(g, MAX_OF(group_spare(g) + 1, g->tail.first),
-                       g->flushed));
+    needed = group_review_needs(g);
+    truncate_log(g, needed, fx);
+    needed = MIN_OF(needed, group_spare(g) + 1);
+    needed = MAX_OF(needed, g->tail.first);
+    group_hold(g, needed <= g->flushed ? g->flushed - needed + 1 : 0);
 }
 
 uint64_t group_spare(const struct group *g)

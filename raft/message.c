@@ -14,7 +14,8 @@ enum {
     VOTE_RESULT_BYTES = 2 + 2 * 2,
     INSTALL_BYTES = 3 * 8 + 4,
     TIMEOUT_NOW_BYTES = 2 * 8,
-    FORGOT = 1, /* the only flag */
+    FORGOT = 1, /* flags */
+    RETAIN = 2,
 };
 
 struct message *message_new(enum message_type type, unsigned n_entries)
@@ -63,6 +64,7 @@ size_t message_size(const struct message *m)
         for (unsigned i = 0; i < m->n_entries; i++)
             size += ENTRY_HEADER_BYTES + blob_slice(m->entries[i].payload).size;
         size += m->append.forgot ? 8 : 0;
+        size += m->append.retain ? 8 + 1 : 0;
         break;
     case MESSAGE_APPEND_RESULT:
         size += RESULT_BYTES;
@@ -101,6 +103,10 @@ static void encode_append(const struct message *m, struct buf *out)
     }
     if (m->append.forgot)
         buf_u64(out, m->append.forgot);
+    if (m->append.retain) {
+        buf_u64(out, m->append.retain);
+        buf_u8(out, m->append.urgency);
+    }
 }
 
 static void encode_install(const struct message *m, struct buf *out)
@@ -151,6 +157,13 @@ static void encode_body(const struct message *m, struct buf *out)
     }
 }
 
+static uint16_t flags_of(const struct message *m)
+{
+    if (m->type != MESSAGE_APPEND)
+        return 0;
+    return (m->append.forgot ? FORGOT : 0) | (m->append.retain ? RETAIN : 0);
+}
+
 void message_encode(const struct message *m, struct buf *out)
 {
     size_t start = out->size;
@@ -160,7 +173,7 @@ void message_encode(const struct message *m, struct buf *out)
     buf_u32(out, m->group);
     buf_u8(out, (uint8_t)m->type);
     buf_u8(out, m->version);
-    buf_u16(out, m->type == MESSAGE_APPEND && m->append.forgot ? FORGOT : 0);
+    buf_u16(out, flags_of(m));
     buf_u64(out, m->from);
     buf_u64(out, m->to);
     buf_u64(out, m->term);
@@ -297,10 +310,11 @@ enum status message_decode(struct slice bytes, struct message **out)
     term = reader_u64(&r);
     if (head.type == MESSAGE_APPEND) {
         m = decode_append(&r);
-        if (flags == FORGOT) {
+        if (flags & FORGOT)
             m->append.forgot = reader_u64(&r);
-            good = m->append.forgot != 0;
-            flags = 0;
+        if (flags & RETAIN) {
+            m->append.retain = reader_u64(&r);
+            m->append.urgency = reader_u8(&r);
         }
     } else {
         m = message_new(head.type, 0);
@@ -311,7 +325,7 @@ enum status message_decode(struct slice bytes, struct message **out)
     m->from = head.from;
     m->to = head.to;
     m->term = term;
-    if (!good || flags || r.failed || reader_left(&r) ||
+    if (!good || flags != flags_of(m) || r.failed || reader_left(&r) ||
         message_check(m) != STATUS_OK) {
         message_free(m);
         return STATUS_BAD_MESSAGE;
@@ -383,7 +397,8 @@ static bool check_body(const struct message *m)
     case MESSAGE_APPEND:
         return position(m->append.prev_index, m->append.prev_term, m->term) &&
                believable(m->append.commit) &&
-               believable(m->append.forgot) && check_entries(m);
+               believable(m->append.forgot) && believable(m->append.retain) &&
+               m->append.urgency <= MESSAGE_URGENCY_MAX && check_entries(m);
     case MESSAGE_APPEND_RESULT:
         return believable(m->append_result.rejected) &&
                believable(m->append_result.last_index) &&

@@ -6,10 +6,11 @@
  * MESSAGE_INSTALL only announces one, the files are streamed beside it.
  *
  * On the wire (little-endian): group u32, type u8, version u8, flags u16 (of an
- * APPEND with `forgot`: 1, else 0),
+ * APPEND with `forgot`: 1, with `retain`: 2, with both: 3; else 0),
  * from u64, to u64, term u64, then the fields of the type in the order of the
  * struct below, then for MESSAGE_APPEND a count u32 and per entry term u64,
- * type u8, size u32, bytes; with the flag `forgot` u64 comes last. */
+ * type u8, size u32, bytes; then, as flagged, `forgot` u64, and `retain` u64
+ * with `urgency` u8. */
 #ifndef RAFT_MESSAGE_H
 #define RAFT_MESSAGE_H
 
@@ -38,6 +39,7 @@ enum {
     /* More bytes of entries than this may take a slower way than others. */
     MESSAGE_BYTES_FEW = 32 * 1024,
     MESSAGE_HEADER_BYTES = 32,
+    MESSAGE_URGENCY_MAX = 100,
     /* Among append_result.features; libraft does not see it. */
     MESSAGE_KNOWS_FORGOT = 0x8000,
 /* No term or index beyond this is believed (and none can overflow). */
@@ -57,6 +59,9 @@ struct message {
             /* Not 0: you had acknowledged everything up to here and have lost
              * it. Only for who understands it (MESSAGE_KNOWS_FORGOT). */
             uint64_t forgot;
+            /* Not 0: a member needs the log from here on. Feature level 7. */
+            uint64_t retain;
+            uint8_t urgency; /* with `retain`: group_snapshot_urgency() */
             /* Not on the wire. More than a few bytes are on their way, and it
              * would be rejected if it overtook them: */
             bool follows;

@@ -23,11 +23,10 @@ struct tail_budget {
     size_t bytes_max;
     size_t bytes;    /* payloads in memory now */
     unsigned groups;
-    /* Flushed entries that stay for replicas which get a snapshot, or have got
-     * one and are catching up, as group_options.hold_bytes_max counts them.
-     * Over the limit whoever holds more than his share lets go: never twice
-     * the limit is held. The usual trailing of all groups has the same one. */
-    uint64_t held_max; /* 0: none */
+    uint64_t trailing_bytes_max; /* see group_options.trailing; 0: no limit */
+    /* The number of flushed entries that stay for members that are behind. Over
+     * the limit, a group that holds more than an equal share releases them. */
+    uint64_t held_max; /* 0: no limit */
     uint64_t held;
     unsigned holders;
 };

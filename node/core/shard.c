@@ -17,6 +17,7 @@
 #include "node/core/peer/inbox.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
+#include "node/core/replica/retention.h"
 #include "node/core/replica_removal.h"
 #include "node/core/request/blocked.h"
 #include "node/core/request/large_write.h"
@@ -34,9 +35,7 @@
 #include "proto/base/log.h"
 
 enum {
-    /* Of all shards together: entries kept for replicas that get a snapshot. At
-     * 256 B at least for each they are far fewer than WAL_REWRITE_MAX. */
-    HELD_BYTES_MAX = 1 << 30,
+    TRAILING_BYTES_MAX = 1 << 30, /* of all shards together */
     APPLY_TURN_BYTES = 1 << 20, /* about 2 ms of applying */
     SWEEP_EVERY_MS = 50,
     CHORES_AT_ONCE = 128,
@@ -137,7 +136,8 @@ struct shard *shard_new(const struct shard_options *o,
     s->map = map_copy(map);
     s->free_bytes = UINT64_MAX;
     s->tail_budget.bytes_max = s->o.tail_bytes_max;
-    s->tail_budget.held_max = HELD_BYTES_MAX / MAX_OF(s->o.shards, 1u);
+    s->tail_budget.trailing_bytes_max = TRAILING_BYTES_MAX / s->o.shards;
+    s->tail_budget.held_max = s->o.retained_entries_max;
     s->earliest = INSTANT_NEVER;
     s->next_deadline = INSTANT_NEVER;
     s->next_hedge = INSTANT_NEVER;
@@ -301,6 +301,7 @@ static void chores(struct shard *s, struct effects *fx)
     for (unsigned i = s->chores_at; i < end; i++) {
         snapshots_send_tick(s, s->replicas[i], fx);
         snapshots_receive_tick(s, s->replicas[i], fx);
+        retention_tick(s, s->replicas[i], fx);
         replica_restart_if_due(s, s->replicas[i], fx);
         recover_turn(s, s->replicas[i], fx);
         readpath_run(s, s->replicas[i], fx);

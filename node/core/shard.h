@@ -47,6 +47,9 @@ struct shard_options {
     uint64_t node_flush_bytes;  /* 0: 128 MiB */
     unsigned log_trailing;    /* flushed entries kept for slow followers;
                                  0: 4096 */
+    uint64_t retained_entries_max; /* for members that are behind; 0: none */
+    const struct group_retention *retention; /* borrowed; NULL, always but in
+                                                tests: see retention.h */
     size_t recent_bytes_max;  /* of a group's changes kept for watches;
                                  0: 16 MiB, less with many groups */
     duration verify_every;    /* replicas compare all that they have, by */
@@ -170,6 +173,7 @@ const char *shard_clock_note(const struct shard *s);
 enum { SHARD_WAITS_MS = 256 };
 struct shard_waits {
     unsigned by_ms[SHARD_WAITS_MS];
+    unsigned urgency; /* the highest group_snapshot_urgency() now */
 };
 void shard_take_waits(struct shard *s, struct shard_waits *out);
 /* Requests taken since the start. */

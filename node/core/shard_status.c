@@ -13,6 +13,11 @@ void shard_take_waits(struct shard *s, struct shard_waits *out)
 {
     *out = s->waits;
     s->waits = (struct shard_waits){0};
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct group *g = s->replicas[i]->raft;
+        if (g)
+            out->urgency = MAX_OF(out->urgency, group_snapshot_urgency(g));
+    }
 }
 
 uint64_t shard_requests(const struct shard *s)

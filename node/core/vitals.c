@@ -203,6 +203,7 @@ static void add_replica(const struct replica *r, bool is_new,
         note(role == VITAL_LOST ? &sum->lost : &sum->quarantined, r->group);
         return;
     }
+    sum->retained_bytes += group_retained_bytes(r->raft);
     if (replica_has_bad_block(r))
         note(&sum->bad_block, r->group);
     if (r->flush_fails)

@@ -96,6 +96,7 @@ struct shard_vitals {
     struct shard_counts counts;
     unsigned roles[VITAL_ROLES];
     uint64_t lag_max; /* of vitals_lag() */
+    uint64_t retained_bytes; /* of log, for members that are behind */
     /* A replica that is being made is in none of these two: */
     struct troubled leaderless;
     struct troubled lagging; /* the one here, or a voter of a group led here */

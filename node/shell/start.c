@@ -14,6 +14,7 @@
 #include <sys/random.h>
 
 #include "node/core/placement.h"
+#include "node/core/replica/retention.h"
 #include "node/shell/datadir/orphan_stores.h"
 #include "node/shell/datadir/replica_id.h"
 #include "node/shell/datadir/replicas.h"
@@ -21,6 +22,7 @@
 #include "node/shell/node.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/security/users.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/disk.h"
@@ -303,6 +305,8 @@ static void make_shard(struct loop *l)
     const struct cluster_map *map = n->dir.map;
     const struct map_node *self =
         map_node_of_directory(map, n->dir.directory);
+    static const struct group_retention scaled = {.time = {60000},
+                                                  .bytes_max = 2 << 20};
     struct shard_options o = {
         .node = self->id,
         .shard = l->index,
@@ -313,6 +317,9 @@ static void make_shard(struct loop *l)
         .terms = n->n_loops > 1 ? &n->terms : NULL,
         .self = *self,
         .transaction_bytes_max = n->transaction_bytes_max,
+        .retained_entries_max =
+            retention_entries_max(memory_limit_plan()->limit) / n->n_loops,
+        .retention = FAILPOINT_SCALE > 1 ? &scaled : NULL,
         .verify_every = MS(FAILPOINT_SCALE > 1 ? 3000 : 0),
     };
 

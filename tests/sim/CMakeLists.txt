@@ -130,6 +130,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(across --seed 15 --across)
   sim_sample(eviction --seed 17 --evict)
   sim_sample(addresses --seed 19 --addresses)
+  sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once
 
   # For tests/run --full, which builds sim_table.
@@ -139,6 +140,8 @@ if(NOT COAT_SANITIZE)
     ${CMAKE_CURRENT_SOURCE_DIR}/planted.txt --jobs ${processors} --quiet)
   add_test(NAME sim_service COMMAND sim_run --service all --seed 13 --seeds 390
     --jobs ${processors})
+  add_test(NAME sim_retention COMMAND sim_run --retain --seed 23 --seeds 100
+    --jobs ${processors})
   # What has failed once.
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept
     $<TARGET_FILE:sim_run> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)
@@ -147,5 +150,5 @@ if(NOT COAT_SANITIZE)
     $<TARGET_FILE:sim_run>)
   # No time limit: each trial has its own, and a search may take many trials.
   set_tests_properties(sim_planted_bugs sim_kept sim_hashes sim_service
-    PROPERTIES TIMEOUT 0 LABELS full)
+    sim_retention PROPERTIES TIMEOUT 0 LABELS full)
 endif()

@@ -210,6 +210,8 @@ struct cluster_options {
     bool verbose;
     uint64_t flush_bytes;    /* a group is flushed at this much log */
     unsigned trailing;       /* entries kept behind a flush */
+    struct group_retention retention; /* zero: only those */
+    unsigned retained_entries;        /* of a shard; 0: no limit */
     unsigned padding_bytes;  /* of an extra file in each checkpoint */
     uint64_t clocks;         /* monotonic clocks begin within this, in ms */
     bool contiguous;         /* a group owns one range of slots: small maps */

@@ -383,6 +383,8 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .node_flush_bytes = c->o.flush_bytes * 2,
         .election = MS(c->o.election_ms),
         .log_trailing = c->o.trailing,
+        .retention = &c->o.retention,
+        .retained_entries_max = c->o.retained_entries,
         .recent_bytes_max = c->o.recent_bytes,
         .view_bytes_max = c->o.view_bytes,
         .part_bytes = c->o.part_bytes,

@@ -41,6 +41,7 @@ static const char usage[] =
     "                   a row of service.c, or `all` for each in turn\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
+    "  --retain         logs are kept for absent members, within tight limits\n"
     "  --reads-stall    while writes of stores stall, so do reads\n"
     "  --writes-fail    ... and some fail, until a store is opened anew\n"
     "  --tally FILE     append a line per 100 seeds and per failure\n"
@@ -61,7 +62,8 @@ enum {
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
-    OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_READS_STALL,
+    OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
+    OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
     OPT_HELP,
 };
@@ -99,6 +101,7 @@ static const struct option options[] = {
     {"service", required_argument, NULL, OPT_SERVICE},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
+    {"retain", no_argument, NULL, OPT_RETAIN},
     {"reads-stall", no_argument, NULL, OPT_READS_STALL},
     {"writes-fail", no_argument, NULL, OPT_WRITES_FAIL},
     {"help", no_argument, NULL, OPT_HELP},
@@ -209,6 +212,7 @@ static void take(struct run *r, int option)
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
+    case OPT_RETAIN: s->retain = true; break;
     case OPT_READS_STALL: s->reads_stall = true; break;
     case OPT_WRITES_FAIL: s->writes_fail = true; break;
     case OPT_TALLY: r->tally = optarg; break;

@@ -68,6 +68,13 @@ void smaller_apply(const struct smaller *s, struct course *x)
     x->losses = s->losses;
     x->o.verify_ms = s->verify_ms;
     x->o.users_ms = s->users_ms;
+    if (s->retain) { /* a storm reaches each limit, so snapshots still occur */
+        x->o.retention = (struct group_retention){
+            .time = MS(1000u << x->o.seed % 5),
+            .bytes_max = 20000u << x->o.seed % 7,
+            .announce = x->o.seed % 4 != 0};
+        x->o.retained_entries = x->o.seed % 3 ? 0 : 500;
+    }
     x->o.reads_stall = s->reads_stall;
     x->o.writes_fail = s->writes_fail;
 }
@@ -101,6 +108,8 @@ void smaller_command(const struct smaller *s, uint64_t seed, char *out,
         at = put_number(out, size, at, "verify", s->verify_ms);
     if (s->users_ms)
         at = put_number(out, size, at, "users", s->users_ms);
+    if (s->retain)
+        at = put(out, size, at, " --retain");
     if (s->reads_stall)
         at = put(out, size, at, " --reads-stall");
     if (s->writes_fail)

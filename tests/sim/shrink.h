@@ -9,6 +9,7 @@
 struct smaller {
     uint64_t verify_ms;  /* no smaller: cluster_options */
     uint64_t users_ms;   /* ... nor is this, */
+    bool retain;         /* ... nor this */
     bool reads_stall;    /* ... nor this */
     bool writes_fail;    /* ... nor this */
     uint8_t *skip;       /* by number of the fault */

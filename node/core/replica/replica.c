@@ -1,4 +1,5 @@
 /* replica.c - a replica's life, and its Raft group's effects carried over. */
+#include "node/core/replica/retention.h"
 #include "node/core/shard_state.h"
 
 #include <assert.h>
@@ -224,6 +225,7 @@ void replica_start(struct shard *s, struct replica *r,
     r->flushing = false;
     replica_forget_failures(r);
     r->restart_at = INSTANT_NEVER;
+    options.retention = retention_of(s, r);
     r->raft = group_new(&options);
     /* Promises are not stored, and the map may be older than the last one. */
     if (!PLANTED(LEASE_VOTES_AT_START))
@@ -536,6 +538,7 @@ static uint64_t release(const struct replica *r, enum log_keep keep,
         index = MAX_OF(index, MIN_OF(group_spare(r->raft), r->flushed));
     if (keep == KEEP_NOTHING)
         index = MAX_OF(index, r->flushed);
+    group_abandon(r->raft, index);
     out->release.index = index;
     return index;
 }
@@ -591,6 +594,11 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
     if (e->flush_wanted.pinned && keep != KEEP_TRAILING && runs &&
         r->mode == REPLICA_SERVING &&
         release(r, keep, fx) >= e->flush_wanted.index)
+        return;
+    /* A flush frees no retained entry, and there are too many to rewrite. */
+    if (e->flush_wanted.pinned && runs && group_retained_bytes(r->raft) &&
+        e->flush_wanted.index >= group_first(r->raft) &&
+        e->flush_wanted.index <= r->flushed && retention_of(s, r).time.ms)
         return;
     /* What is flushed or cannot be, or belongs to a replica that does nothing
      * more here, is not going to move by itself. */

@@ -307,6 +307,7 @@ BY_GROUP(its_keys, keys)
 /* ---- disk and memory ---- */
 
 NUMBER(log_bytes, v->log_bytes)
+NUMBER(log_retained, v->shards.retained_bytes)
 NUMBER(store_bytes, v->store_bytes)
 NUMBER(keys_estimate, v->keys)
 NUMBER(disk_reserve, v->disk_reserve)
@@ -490,6 +491,8 @@ static const struct metric metrics[] = {
      "Round-trip time to the peer, as measured by TCP."},
 
     {"coatcheck_log_bytes", "gauge", log_bytes, "Size of the log."},
+    {"coatcheck_log_retained_bytes", "gauge", log_retained,
+     "Log entries kept for replicas that are absent or behind."},
     {"coatcheck_store_bytes", "gauge", store_bytes,
      "Size of all replicas' data on this node."},
     {"coatcheck_keys_estimate", "gauge", keys_estimate,

@@ -69,6 +69,7 @@ struct installs {
     struct adaptive_rate adaptive_rate;          /* of who writes to this loop's
                                                     groups */
     atomic_uint share;         /* of it, in thousandths; loop 0 reads all */
+    atomic_uint urgency;       /* see shard_waits; the same */
 };
 
 struct installs *installs_new(struct loop *l)
@@ -135,19 +136,26 @@ static void hear_writes(struct loop *l)
                        rate_limit_moves(&l->node->sending, now) ||
                   rate_limit_moves(&l->node->receiving, now));
     i->share = (unsigned)(i->adaptive_rate.share * WHOLE);
+    i->urgency = w.urgency;
 }
 
 /* Whoever writes to this node, and its disk, have to bear it: what the slower
- * of both allows. Not their product: that would be next to nothing. */
+ * of both allows. Not their product: that would be next to nothing. But a
+ * snapshot that is too slow for the writes to its group would never end. */
 static void set_rates(struct node *n)
 {
     uint64_t rate = disk_spares(n->disk, n->o.snapshot_rate);
-    unsigned share = WHOLE;
+    unsigned share = WHOLE, urgency = 0;
 
-    for (unsigned k = 0; k < n->n_loops; k++)
-        if (n->loops[k].installs)
-            share = MIN_OF(share, atomic_load(&n->loops[k].installs->share));
+    for (unsigned k = 0; k < n->n_loops; k++) {
+        const struct installs *i = n->loops[k].installs;
+        if (!i)
+            continue;
+        share = MIN_OF(share, atomic_load(&i->share));
+        urgency = MAX_OF(urgency, atomic_load(&i->urgency));
+    }
     rate = MIN_OF(rate, n->o.snapshot_rate * share / WHOLE);
+    rate = MAX_OF(rate, n->o.snapshot_rate * urgency / MESSAGE_URGENCY_MAX);
     atomic_store(&n->sending.rate, rate);
     atomic_store(&n->receiving.rate, rate);
 }

@@ -11,6 +11,9 @@
  * Those of a replica that is out of service, and whose store may not have them,
  * are tried again for a while: an error of the disk may pass.
  *
+ * Entries that are retained for a member that is behind stay where they are,
+ * until the log takes too much of the free disk (retention.h).
+ *
  * One finished segment at a time is read back and its checksums are checked;
  * damage is told in the status and made to go by flushing everything, while the
  * entries still are in memory or in the stores. */
@@ -24,6 +27,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/core/replica/retention.h"
 #include "node/shell/node.h"
 #include "node/shell/wal/logread.h"
 #include "node/shell/wal/walfiles.h"
@@ -190,12 +194,15 @@ static void shorten(struct node *n)
     enum log_keep keep = wal_accepts_entries(w)   ? KEEP_TRAILING
                          : wal_accepts_deletes(w) ? KEEP_SNAPSHOTS
                                                   : KEEP_NOTHING;
-    unsigned most = keep == KEEP_TRAILING ? 1 : PINS_AT_ONCE;
+    unsigned most;
     uint32_t at = 0, group;
     uint64_t index;
 
-    if (keep == KEEP_TRAILING && wal_bytes(w) < many)
+    if (keep == KEEP_TRAILING && wal_used_bytes(w) < many)
         return;
+    if (keep == KEEP_TRAILING && n->disk_free)
+        keep = retention_keep(wal_used_bytes(w) - many, n->disk_free);
+    most = keep == KEEP_TRAILING ? 1 : PINS_AT_ONCE;
     for (unsigned i = 0; i < most && wal_pinning_next(w, &at, &group, &index);
          i++)
         let_go(n, group, index, keep, false);
@@ -339,6 +346,7 @@ void relief_tick(struct node *n)
         r->damaged = 0; /* its entries are elsewhere now */
         r->damage[0] = 0;
     }
+    wal_keep_free(n->journal.wal, !n->disk_near && !r->damaged, node_now_us());
     flush_largest(n);
     if (n->loops[0].ticks % SCRUB_EVERY_TICKS == 0)
         scrub(n);

@@ -211,7 +211,7 @@ static void entries_kept_for_one_are_counted(void **state)
  * much, and who catches up there would begin again for ever. */
 static void all_groups_share_what_is_held(void **state)
 {
-    struct tail_budget all = {.bytes_max = 1 << 20, .held_max = 3000};
+    struct tail_budget all = {.bytes_max = 1 << 20, .held_max = 4};
     struct one small = {.options.budget = &all};
     struct one large = {.options.budget = &all};
 
@@ -219,7 +219,7 @@ static void all_groups_share_what_is_held(void **state)
     send_one(&small);
     send_one(&large);
     assert_int_equal(all.holders, 2);
-    assert_true(all.held > 4 * 256 && all.held < 3000);
+    assert_int_equal(all.held, 4);
     assert_int_equal(one_submit(&large, 2000), STATUS_OK);
     one_persist(&large);
     one_accept(&large, 2, 21);

@@ -15,7 +15,7 @@ coat_unit_tests(
   peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin peer/route/router
   jobs/fitness/fitness jobs/fitness/slowness
   replica/apply replica/damaged_sender replica/inspect replica/replica
-  replica/snapshots replica/switch
+  replica/retention replica/snapshots replica/switch
   request/blocked request/large_write request/propose request/readpath
   request/replies request/requests request/script_queue request/slot_hints
   request/forward_term request/overdue request/stalled_reads
@@ -47,6 +47,7 @@ coat_unit_tests(
   WITH ${root}/node/core/replica/replica.c ${root}/node/core/replica/apply.c
   ${root}/node/core/replica/inspect.c ${root}/node/core/replica/snapshots_send.c
   ${root}/node/core/replica/snapshots_receive.c
+  ${root}/node/core/replica/retention.c
   ${root}/node/core/replica/proposals.c ${root}/node/core/replica/reads.c
   ${root}/node/core/replica/clock.c ${root}/node/core/replica/prefetch.c
   ${root}/node/core/effects.c ${root}/node/core/peer/peer_item.c

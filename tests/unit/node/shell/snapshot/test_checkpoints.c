@@ -36,6 +36,9 @@ static int setup(void **state)
     if (daemon_cli(f->d[0], out, sizeof out, "-e", endpoints, "cluster",
                    "init", "-g", "1", "-r", "3", NULL))
         fail_msg("%s", out);
+    /* Soon after a node has stopped, no log is kept for it. */
+    if (daemon_cli(f->d[0], out, sizeof out, "replace-after", "1s", NULL))
+        fail_msg("%s", out);
     f->value = xcalloc(1, VALUE + 1);
     *state = f;
     return 0;

@@ -1,0 +1,67 @@
+/* retention.c - see retention.h. */
+#include "node/core/replica/retention.h"
+
+#include "node/core/shard_state.h"
+
+enum {
+    ANNOUNCE_LEVEL = 7,
+    BYTES_MIN = 64 << 20,         /* even for the smallest store */
+    SNAPSHOT_BYTES_MIN = 1 << 30, /* even on the smallest disk */
+    SNAPSHOT_STORES = 4,          /* starting over is the last resort */
+    MEMORY_SHARE = 8,
+    /* In the group's tail and in the log's index; both may be half empty. */
+    ENTRY_MEMORY_BYTES = 128,
+};
+
+struct group_retention retention_limits(const struct cluster_map *map,
+                                        uint64_t store_bytes,
+                                        uint64_t free_bytes)
+{
+    uint64_t worthwhile = MAX_OF(store_bytes, (uint64_t)BYTES_MIN);
+
+    return (struct group_retention){
+        .time = MS(map->replace_after_ms),
+        .bytes_max = MIN_OF(worthwhile, free_bytes / 3),
+        .snapshot_bytes_max = MIN_OF(SNAPSHOT_STORES * store_bytes, free_bytes),
+        .announce = map->level >= ANNOUNCE_LEVEL,
+    };
+}
+
+uint64_t retention_entries_max(uint64_t memory_bytes)
+{
+    return memory_bytes / MEMORY_SHARE / ENTRY_MEMORY_BYTES;
+}
+
+/* A third of what is still free is a quarter of what was free before. */
+enum log_keep retention_keep(uint64_t excess_bytes, uint64_t free_bytes)
+{
+    if (excess_bytes > MAX_OF(free_bytes, (uint64_t)SNAPSHOT_BYTES_MIN))
+        return KEEP_NOTHING;
+    return excess_bytes > free_bytes / 3 ? KEEP_SNAPSHOTS : KEEP_TRAILING;
+}
+
+struct group_retention retention_of(const struct shard *s,
+                                    const struct replica *r)
+{
+    if (s->o.retention)
+        return *s->o.retention;
+    if (!s->o.retained_entries_max)
+        return (struct group_retention){0};
+    return retention_limits(s->map, r->store_bytes, s->free_bytes);
+}
+
+void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct group_retention limits = retention_of(s, r);
+    uint64_t first;
+
+    if (!r->raft || r->mode != REPLICA_SERVING || !limits.time.ms)
+        return;
+    first = group_first(r->raft);
+    group_retain(r->raft, s->now, &limits, &s->raft_fx);
+    if (s->raft_fx.n)
+        replica_carry(s, r, fx);
+    if (r->raft && group_first(r->raft) > first)
+        effects_add(fx, EFFECT_RELEASE, r->group)->release.index =
+            group_first(r->raft) - 1;
+}

@@ -1,0 +1,33 @@
+/* retention.h - how much log a node keeps for members that are behind.
+ *
+ * Replaying what a member missed is cheaper than copying a store to it, as long
+ * as the log is the smaller of the two. raft/group_retain.c decides who needs
+ * what; this file sets its limits. Pure. */
+#ifndef NODE_CORE_REPLICA_RETENTION_H
+#define NODE_CORE_REPLICA_RETENTION_H
+
+#include "node/core/event.h"
+#include "raft/group.h"
+
+struct replica;
+struct shard;
+
+/* The limits of one group. `free_bytes` is UINT64_MAX if unknown. */
+struct group_retention retention_limits(const struct cluster_map *map,
+                                        uint64_t store_bytes,
+                                        uint64_t free_bytes);
+
+/* How many entries a node with `memory_bytes` may retain in all its groups. */
+uint64_t retention_entries_max(uint64_t memory_bytes);
+
+/* What may stay in the oldest segment of a log that is `excess_bytes` longer
+ * than usual. The groups' own limits do not bound that length: one retained
+ * entry keeps all later segments, with the entries of every group. */
+enum log_keep retention_keep(uint64_t excess_bytes, uint64_t free_bytes);
+
+struct group_retention retention_of(const struct shard *s,
+                                    const struct replica *r);
+/* Call regularly: renews the limits and releases what is no longer retained. */
+void retention_tick(struct shard *s, struct replica *r, struct effects *fx);
+
+#endif

@@ -1,0 +1,203 @@
+/* group_retain.c - which flushed entries stay in the log for other members.
+ *
+ * A leader keeps the log from the match index of its slowest member, and tells
+ * its followers that index, since any of them may lead next. A member no longer
+ * counts when it has made no progress for too long, or when what it lacks
+ * exceeds a limit. It then needs a snapshot.
+ *
+ * A replica that has just started, or a leader that has not heard from a member
+ * yet, does not know what is needed. It keeps as much as the limits allow.
+ *
+ * None of this affects safety: every entry in question is in the store. */
+#include "raft/group_impl.h"
+
+enum {
+    TRAILING_BYTES = 8 << 20,
+    RECORD_BYTES = 256, /* an estimate of what an entry adds to its payload */
+    /* Of one group. Growing a larger index would stall the event loop. */
+    ENTRIES_MAX = 4000000,
+    /* A snapshot is most urgent when it has used a quarter of a limit. */
+    URGENCY_SLOPE = 4,
+};
+
+/* ---- limits ---- */
+
+static uint64_t count(uint64_t from, uint64_t to)
+{
+    return from <= to ? to - from + 1 : 0;
+}
+
+static uint64_t cost(const struct group *g, uint64_t from, uint64_t to)
+{
+    return tail_bytes(&g->tail, from, to) + count(from, to) * RECORD_BYTES;
+}
+
+uint64_t group_trailing(const struct group *g, uint64_t index)
+{
+    const struct tail_budget *b = g->o.budget;
+    uint64_t bytes_max = TRAILING_BYTES;
+    uint64_t trailing =
+        MIN_OF((uint64_t)g->o.trailing, count(g->tail.first, index));
+
+    if (b && b->trailing_bytes_max)
+        bytes_max = MIN_OF(bytes_max, b->trailing_bytes_max / b->groups);
+    while (trailing &&
+           tail_bytes(&g->tail, index - trailing + 1, index) > bytes_max)
+        trailing /= 2;
+    return trailing;
+}
+
+void group_hold(struct group *g, uint64_t entries)
+{
+    struct tail_budget *b = g->o.budget;
+
+    if (b) {
+        b->held += entries - g->held;
+        b->holders += (entries > 0) - (g->held > 0);
+    }
+    g->held = entries;
+}
+
+/* What the other groups leave of the budget, but at least an equal share. */
+static uint64_t entries_max(const struct group *g)
+{
+    const struct tail_budget *b = g->o.budget;
+    uint64_t left, share;
+
+    if (!b || !b->held_max)
+        return ENTRIES_MAX;
+    left = b->held_max - MIN_OF(b->held - g->held, b->held_max);
+    share = b->held_max / (b->holders + !g->held);
+    share = MAX_OF(left, share);
+    return MIN_OF(share, (uint64_t)ENTRIES_MAX);
+}
+
+static uint64_t snapshot_bytes_max(const struct group *g)
+{
+    return MAX_OF(g->o.hold_bytes_max, g->o.retention.snapshot_bytes_max);
+}
+
+bool group_snapshot_outrun(const struct group *g, uint64_t from, uint64_t to)
+{
+    return cost(g, from, to) > snapshot_bytes_max(g) ||
+           count(from, to) > entries_max(g);
+}
+
+static bool fits(const struct group *g, uint64_t from)
+{
+    return cost(g, from, g->flushed) <= g->o.retention.bytes_max &&
+           count(from, g->flushed) <= entries_max(g);
+}
+
+/* ---- what members need ---- */
+
+/* A member that lacks nothing is not waited for, so its time does not run. */
+static void advance(const struct group *g, struct log_need *n, uint64_t index)
+{
+    if (index != n->index || index >= g->tail.last)
+        n->since = g->now;
+    n->index = index;
+}
+
+/* The first entry to keep for `n`; UINT64_MAX: none. */
+static uint64_t first_for(const struct group *g, const struct log_need *n)
+{
+    uint64_t oldest = MAX_OF(g->tail.first, g->abandoned + 1);
+    uint64_t from = n->index;
+
+    if (!from || instant_since(g->now, n->since).ms >= g->o.retention.time.ms)
+        return UINT64_MAX;
+    if (!n->estimated)
+        return from >= oldest && fits(g, from) ? from : UINT64_MAX;
+    from = MAX_OF(from, oldest);
+    while (!fits(g, from))
+        from += count(from, g->flushed) / 8 + 1;
+    return from;
+}
+
+static void review_peer(const struct group *g, struct peer *p)
+{
+    uint64_t index = p->snapshot == PEER_SNAPSHOT_SENDING
+                         ? p->sending_index
+                         : group_match(g, p->replica);
+
+    p->need.estimated = !index;
+    if (!index)
+        index = p->need.index ? p->need.index : MAX_OF(g->need.index, 1ul);
+    advance(g, &p->need, index);
+}
+
+static uint8_t urgency_of(const struct group *g, const struct peer *p)
+{
+    uint64_t from = MAX_OF(p->sending_index + 1, g->tail.first);
+    uint64_t scale = (uint64_t)URGENCY_SLOPE * MESSAGE_URGENCY_MAX, most;
+
+    if (p->snapshot != PEER_SNAPSHOT_SENDING)
+        return 0;
+    most = MAX_OF(scale * cost(g, from, g->tail.last) / snapshot_bytes_max(g),
+                  scale * count(from, g->tail.last) / (entries_max(g) + 1));
+    return (uint8_t)MIN_OF(most, (uint64_t)MESSAGE_URGENCY_MAX);
+}
+
+uint64_t group_review_needs(struct group *g)
+{
+    uint64_t from = UINT64_MAX;
+
+    if (g->role != GROUP_LEADER) {
+        advance(g, &g->need, g->need.index);
+        return first_for(g, &g->need);
+    }
+    g->urgency = 0;
+    for (unsigned i = 0; i < g->n_peers; i++) {
+        struct peer *p = &g->peers[i];
+        review_peer(g, p);
+        from = MIN_OF(from, first_for(g, &p->need));
+        g->urgency = MAX_OF(g->urgency, urgency_of(g, p));
+    }
+    g->need.estimated = false;
+    advance(g, &g->need, MIN_OF(from, g->tail.last));
+    return from;
+}
+
+void group_told_need(struct group *g, const struct message *m)
+{
+    if (m->term < g->term)
+        return;
+    g->need.estimated = false;
+    advance(g, &g->need, m->append.retain);
+    g->urgency = m->append.urgency;
+}
+
+/* ---- the owner's side ---- */
+
+void group_retain(struct group *g, instant now, const struct group_retention *r,
+                  struct group_effects *fx)
+{
+    g->o.retention = *r;
+    if (!group_enter(g, now))
+        return;
+    if (!g->held &&
+        count(g->tail.first, g->flushed) == group_trailing(g, g->flushed)) {
+        group_review_needs(g);
+        return;
+    }
+    group_try_truncate(g, fx);
+    group_settle(g, fx);
+}
+
+void group_abandon(struct group *g, uint64_t index)
+{
+    g->abandoned = MAX_OF(g->abandoned, index);
+}
+
+uint64_t group_retained_bytes(const struct group *g)
+{
+    return g->held > group_trailing(g, g->flushed)
+               ? tail_bytes(&g->tail, g->tail.first, g->flushed)
+               : 0;
+}
+
+unsigned group_snapshot_urgency(const struct group *g)
+{
+    return g->role == GROUP_LEADER || g->install.active ? g->urgency : 0;
+}

@@ -1,0 +1,154 @@
+/* test_retention.c - the limits of the retained log, and clusters with it. */
+#include "tests/unit/node/core/replica/left_behind.h"
+
+#include "node/core/replica/retention.h"
+
+#define GIB (UINT64_C(1) << 30)
+
+static void limits_follow_the_store_the_disk_and_the_map(void **state)
+{
+    static struct cluster_map map = {.replace_after_ms = 1234, .level = 6};
+    struct group_retention r = retention_limits(&map, 10 * GIB, UINT64_MAX);
+
+    (void)state;
+    assert_int_equal(r.time.ms, 1234);
+    assert_int_equal(r.bytes_max, 10 * GIB);
+    assert_int_equal(r.snapshot_bytes_max, 40 * GIB);
+    assert_false(r.announce);
+    map.level = 7;
+    r = retention_limits(&map, 10 * GIB, 6 * GIB);
+    assert_int_equal(r.bytes_max, 2 * GIB);
+    assert_int_equal(r.snapshot_bytes_max, 6 * GIB);
+    assert_true(r.announce);
+    assert_int_equal(retention_limits(&map, 0, GIB).bytes_max, 64 << 20);
+    assert_int_equal(retention_limits(&map, GIB, 0).bytes_max, 0);
+}
+
+static void snapshots_get_more_of_the_disk_than_absent_members(void **state)
+{
+    (void)state;
+    assert_int_equal(retention_keep(25 * GIB, 75 * GIB), KEEP_TRAILING);
+    assert_int_equal(retention_keep(26 * GIB, 74 * GIB), KEEP_SNAPSHOTS);
+    assert_int_equal(retention_keep(51 * GIB, 49 * GIB), KEEP_NOTHING);
+    assert_int_equal(retention_keep(GIB, GIB / 2), KEEP_SNAPSHOTS);
+}
+
+static void write_many(struct sim_node *n)
+{
+    for (unsigned i = 0; i < 100; i++)
+        assert_int_equal(trial_answer(&t, n, OP_SET, i % 3)->status, STATUS_OK);
+    trial_run(&t, 500);
+}
+
+static uint64_t retained(struct sim_node *n)
+{
+    return group_retained_bytes(trial_replica(n, 1)->raft);
+}
+
+/* Returns the leader. `*absent` is down and has missed several flushes. */
+static struct sim_node *start(struct sim_node **absent)
+{
+    struct cluster_options o = flushing(100);
+    struct sim_node *leader;
+
+    o.retention = (struct group_retention){
+        .time = MS(60000), .bytes_max = 1 << 20, .announce = true};
+    trial_start(&t, &o);
+    trial_run(&t, 5000);
+    leader = trial_elect(&t, 1);
+    write_many(leader);
+    assert_int_equal(retained(leader), 0);
+    *absent = trial_other(&t, leader);
+    start_crash(&t.c, *absent);
+    write_many(leader);
+    assert_true(retained(leader) > 0);
+    return leader;
+}
+
+static void finish(struct sim_node *absent, bool by_snapshot)
+{
+    start_node(&t.c, absent);
+    trial_run(&t, 8000);
+    assert_int_equal(t.c.count.installs > 0, by_snapshot);
+    for (unsigned i = 0; i < 3; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        assert_int_equal(retained(n), 0);
+        assert_true(wal_first(n->journal.wal, 1) + t.c.o.trailing >=
+                    trial_replica(n, 1)->flushed);
+    }
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+static void the_log_outlasts_restarts_of_both_other_nodes(void **state)
+{
+    struct sim_node *absent;
+
+    (void)state;
+    start(&absent);
+    for (unsigned i = 0; i < 3; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        if (n == absent)
+            continue;
+        start_crash(&t.c, n);
+        start_node(&t.c, n);
+        trial_run(&t, 4000);
+        write_many(trial_elect(&t, 1));
+        assert_true(retained(n) > 0);
+    }
+    finish(absent, false);
+}
+
+static void a_long_absence_ends_in_a_snapshot(void **state)
+{
+    struct sim_node *absent;
+
+    (void)state;
+    start(&absent);
+    trial_run(&t, 61000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(&t.c.nodes[i] == absent || !retained(&t.c.nodes[i]));
+    finish(absent, true);
+}
+
+/* Returns how many effects answer the request to free the oldest entry. */
+static unsigned want_room(struct sim_node *n, enum log_keep keep)
+{
+    struct event e = {.type = EVENT_FLUSH_WANTED};
+    struct effects fx = {0};
+    unsigned count;
+
+    e.flush_wanted.group = 1;
+    e.flush_wanted.pinned = true;
+    e.flush_wanted.index = wal_first(n->journal.wal, 1);
+    e.flush_wanted.keep = keep;
+    replica_on_flush_wanted(loop_of(n, 1)->shard, &e, &fx);
+    count = fx.n;
+    effects_release(&fx);
+    return count;
+}
+
+static void retained_entries_are_left_alone_until_space_is_short(void **state)
+{
+    struct sim_node *absent, *leader = start(&absent);
+
+    (void)state;
+    assert_int_equal(want_room(leader, KEEP_TRAILING), 0);
+    assert_int_equal(want_room(leader, KEEP_SNAPSHOTS), 1);
+    trial_run(&t, 1000);
+    assert_int_equal(retained(leader), 0);
+    finish(absent, true);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(limits_follow_the_store_the_disk_and_the_map),
+        cmocka_unit_test(snapshots_get_more_of_the_disk_than_absent_members),
+        cmocka_unit_test(the_log_outlasts_restarts_of_both_other_nodes),
+        cmocka_unit_test(a_long_absence_ends_in_a_snapshot),
+        cmocka_unit_test(retained_entries_are_left_alone_until_space_is_short),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,239 @@
+/* test_group_retain.c - the log that stays for members that are behind. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "one.h"
+
+static const struct group_retention usual = {
+    .time = {60000}, .bytes_max = 100000, .announce = true};
+
+/* Returns the first entry in the log, `ms` later. */
+static uint64_t first_after(struct one *x, uint64_t ms)
+{
+    x->now.ms += ms;
+    group_retain(x->g, x->now, &x->options.retention, &x->fx);
+    assert_null(group_contradiction(x->g));
+    return group_first(x->g);
+}
+
+static void flush(struct one *x)
+{
+    group_applied(x->g, group_last(x->g));
+    group_flushed(x->g, x->now, group_last(x->g), &x->fx);
+    one_clear(x);
+}
+
+/* Entries that member 3 misses. */
+static void write_more(struct one *x, unsigned n, size_t size)
+{
+    for (unsigned i = 0; i < n; i++)
+        assert_int_equal(one_submit(x, size), STATUS_OK);
+    one_persist(x);
+    one_accept(x, 2, group_last(x->g));
+    flush(x);
+}
+
+/* Member 3 has 20 entries of 30. */
+static void lead(struct one *x)
+{
+    x->options.retention = usual;
+    one_start(x, 3, 1, 19, 1);
+    one_elect(x);
+    one_accept(x, 3, 20);
+    write_more(x, 10, 5);
+    assert_int_equal(group_first(x->g), 20);
+}
+
+static void tell(struct one *x, uint64_t retain)
+{
+    struct message *m = one_append(2, 1, 19, 1, 19, 0);
+
+    m->append.retain = retain;
+    assert_int_equal(one_receive(x, m), STATUS_OK);
+}
+
+static void the_log_is_released_as_a_member_catches_up(void **state)
+{
+    struct one x = {.options.trailing = 2};
+
+    (void)state;
+    lead(&x);
+    assert_true(group_retained_bytes(x.g) >= 50);
+    one_reject(&x, 3, 30, 20);
+    assert_int_equal(one_count(&x, GROUP_SNAPSHOT_WANTED), 0);
+    one_accept(&x, 3, 25);
+    assert_int_equal(first_after(&x, 1), 25);
+    one_accept(&x, 3, 30);
+    assert_int_equal(first_after(&x, 1), 29);
+    assert_int_equal(group_retained_bytes(x.g), 0);
+    one_release(&x);
+}
+
+static void time_runs_from_the_last_progress(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    lead(&x);
+    assert_int_equal(first_after(&x, 59999), 20);
+    one_accept(&x, 3, 21);
+    assert_int_equal(first_after(&x, 0), 21);
+    assert_int_equal(first_after(&x, 59999), 21);
+    assert_int_equal(first_after(&x, 1), 30);
+    one_release(&x);
+}
+
+static void idle_time_does_not_count(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    lead(&x);
+    one_accept(&x, 3, 30);
+    first_after(&x, 1);
+    first_after(&x, 600000);
+    write_more(&x, 5, 5);
+    assert_int_equal(first_after(&x, 1), 30);
+    one_release(&x);
+}
+
+static void bytes_memory_and_the_disk_each_end_retention(void **state)
+{
+    struct tail_budget b = {.bytes_max = 1 << 20, .held_max = 15};
+    struct one large = {0}, many = {.options.budget = &b}, full = {0};
+
+    (void)state;
+    lead(&large);
+    write_more(&large, 1, usual.bytes_max);
+    assert_int_equal(group_first(large.g), 32);
+    lead(&many);
+    assert_int_equal(b.held, 11);
+    write_more(&many, 5, 5);
+    assert_int_equal(group_first(many.g), 35);
+    lead(&full);
+    group_abandon(full.g, 22);
+    assert_int_equal(first_after(&full, 1), 30);
+    one_release(&large);
+    one_release(&many);
+    one_release(&full);
+    assert_int_equal(b.held, 0);
+}
+
+/* A node of an earlier release would drop the whole message. */
+static void followers_are_told_only_if_all_can_decode_it(void **state)
+{
+    (void)state;
+    for (int announce = 0; announce < 2; announce++) {
+        struct one x = {0};
+        struct message *decoded;
+        struct buf wire = {0};
+        lead(&x);
+        x.options.retention.announce = announce;
+        assert_int_equal(first_after(&x, 1), 20);
+        assert_int_equal(one_submit(&x, 5), STATUS_OK);
+        message_encode(one_sent(&x, MESSAGE_APPEND, 0), &wire);
+        assert_int_equal(wire.data[6], announce ? 2 : 0);
+        assert_int_equal(message_decode(buf_slice(&wire), &decoded), STATUS_OK);
+        assert_int_equal(decoded->append.retain, announce ? 20 : 0);
+        decoded->append.urgency = MESSAGE_URGENCY_MAX + 1;
+        assert_int_equal(message_check(decoded), STATUS_BAD_MESSAGE);
+        message_free(decoded);
+        buf_release(&wire);
+        one_release(&x);
+    }
+}
+
+/* The leader of a quiesced group may never say that the need has ended. */
+static void a_follower_keeps_what_it_is_told_for_a_time(void **state)
+{
+    struct one x = {.options.retention = usual};
+
+    (void)state;
+    one_start(&x, 3, 1, 19, 1);
+    tell(&x, 7);
+    flush(&x);
+    assert_int_equal(first_after(&x, 59999), 7);
+    assert_int_equal(first_after(&x, 1), 20);
+    one_release(&x);
+}
+
+static void a_new_leader_keeps_what_fits_for_a_silent_member(void **state)
+{
+    struct one x = {.options.retention = usual};
+
+    (void)state;
+    one_start(&x, 3, 1, 19, 1);
+    one_elect(&x);
+    flush(&x);
+    assert_int_equal(group_first(x.g), 1);
+    write_more(&x, 20, usual.bytes_max / 10);
+    assert_in_range(group_first(x.g), 32, 34);
+    assert_int_equal(first_after(&x, 60000), 40);
+    one_release(&x);
+}
+
+static void a_snapshot_speeds_up_long_before_it_is_outrun(void **state)
+{
+    struct members three = one_members(3, 0);
+    struct one x = {.options.hold_bytes_max = 600,
+                    .options.retention.snapshot_bytes_max = 40000};
+
+    (void)state;
+    one_start(&x, 3, 1, 19, 1);
+    one_elect(&x);
+    flush(&x);
+    one_reject(&x, 3, 19, 3);
+    assert_int_equal(
+        group_snapshot_ready(x.g, x.now, 3, 20, 2, &three, 1, &x.fx),
+        STATUS_OK);
+    assert_int_equal(group_snapshot_urgency(x.g), 0);
+    write_more(&x, 5, 1000 - 256);
+    assert_int_equal(group_snapshot_urgency(x.g), 50);
+    write_more(&x, 35, 1000 - 256);
+    assert_int_equal(group_snapshot_urgency(x.g), 100);
+    assert_true(group_snapshot_sending(x.g));
+    write_more(&x, 1, 5);
+    assert_int_equal(group_first(x.g), group_last(x.g) + 1);
+    one_release(&x);
+}
+
+static void the_receiver_learns_the_urgency(void **state)
+{
+    struct message *m = one_message(MESSAGE_INSTALL, 2, 1, 0);
+    struct one x = {0};
+
+    (void)state;
+    one_start(&x, 3, 1, 19, 1);
+    m->install.index = 50;
+    m->install.index_term = m->install.members_index = 1;
+    m->install.members = one_members(3, 0);
+    assert_int_equal(one_receive(&x, m), STATUS_OK);
+    m = one_append(2, 1, 50, 1, 60, 0);
+    m->append.retain = 50;
+    m->append.urgency = 70;
+    assert_int_equal(one_receive(&x, m), STATUS_OK);
+    assert_int_equal(group_snapshot_urgency(x.g), 70);
+    group_installed(x.g, x.now, true, &x.fx);
+    assert_int_equal(group_snapshot_urgency(x.g), 0);
+    one_release(&x);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_log_is_released_as_a_member_catches_up),
+        cmocka_unit_test(time_runs_from_the_last_progress),
+        cmocka_unit_test(idle_time_does_not_count),
+        cmocka_unit_test(bytes_memory_and_the_disk_each_end_retention),
+        cmocka_unit_test(followers_are_told_only_if_all_can_decode_it),
+        cmocka_unit_test(a_follower_keeps_what_it_is_told_for_a_time),
+        cmocka_unit_test(a_new_leader_keeps_what_fits_for_a_silent_member),
+        cmocka_unit_test(a_snapshot_speeds_up_long_before_it_is_outrun),
+        cmocka_unit_test(the_receiver_learns_the_urgency),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
