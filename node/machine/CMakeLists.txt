@@ -13,6 +13,7 @@ add_library(coat_machine STATIC
   collection/tree_change.c collection/long_member.c collection/removal.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
   move/move_next.c
+  flat_record.c ops/machine_assemble.c
   ops/machine_access.c ops/machine_call.c ops/machine_condition.c
   ops/machine_copy.c ops/machine_expire.c ops/machine_import.c
   ops/machine_evict.c state/eviction.c

@@ -27,7 +27,8 @@ struct change {
     uint64_t version;
     uint8_t key_event, then;    /* enum key_event: what was done, and then; or
                                    none */
-    uint8_t type;          /* enum layout_type: what the key holds now */
+    uint8_t type;          /* enum layout_type: what the key holds now. Or
+                              LAYOUT_TYPE_PAGED: a string without `value` */
 };
 
 #endif

@@ -1,5 +1,6 @@
 /* machine.c - the state, entries and commands; records put and removed. */
 #include "node/machine/machine_state.h"
+#include "node/machine/ops/machine_assemble.h"
 #include "proto/base/planted.h"
 
 #include <assert.h>
@@ -48,6 +49,7 @@ void machine_step_release(struct machine_step *s)
     free(s->saved);
     gathered_free(s->joined);
     machine_calls_free(s->calling);
+    machine_assemble_clear(&s->assembly);
 }
 
 static void keep_little(struct buf *b)
@@ -83,8 +85,10 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
     s->map_changed = s->asked = s->ends = s->moved = s->gained = false;
     s->reowned = s->anew = false;
     s->waits = s->unwritten = s->needs_each = false;
-    if (s->calling)
+    if (s->calling) {
         machine_calls_clear(s->calling);
+        machine_assemble_clear(&s->assembly);
+    }
 }
 
 /* ---- the state's own records ---- */
@@ -422,6 +426,8 @@ void machine_put_same(struct doing *d, struct slice key, struct view_row *row,
                              .version = version, .expire_at_ms = deadline};
     uint8_t *at;
 
+    if (from->assembled)
+        v = (struct layout_value){.version = version, .expire_at_ms = deadline};
     machine_count(d, key, row, (long)current_weight(from), version, deadline);
     at = put(d, key, row, old_deadline, &v, from->size, value);
     if (from->size) /* it may have moved just now */
@@ -514,7 +520,12 @@ struct made_change *machine_change(struct doing *d, enum change_kind kind,
         return c; /* nobody asks; what is known of it by chance is not told */
     if (!before->present) {
         c->flags = WATCH_HAD_NOTHING;
-    } else if (before->v.type || before->value.size < before->size ||
+    } else if (before->v.type == LAYOUT_TYPE_PAGED && !before->assembled) {
+        c->flags = WATCH_HAD_LARGE; /* until machine_assemble_previous() */
+        c->previous = before->value;
+        s->assembly.has_previous |= c->previous.where != PIECE_NONE;
+    } else if (layout_public_type(before->v.type) ||
+               before->value.size < before->size ||
                before->size > WATCH_PREVIOUS_BYTES_MAX) {
         c->flags = WATCH_HAD_LARGE;
     } else {
@@ -531,7 +542,7 @@ void machine_key_event(struct doing *d, struct slice key, uint8_t type,
         machine_change(d, CHANGE_DEED, key, (struct piece){0}, NULL);
 
     c->key_event = (uint8_t)key_event;
-    c->type = type;
+    c->type = layout_public_type(type);
 }
 
 const struct change *machine_changes(struct machine_step *s, unsigned *n)
@@ -596,7 +607,10 @@ static void apply_command(struct machine *m, struct machine_step *s,
 
     *r = (struct result){.clock = s->clock_ms};
     s->asked |= machine_operation(c->operation.op)->scope == OF_KEY;
-    machine_run(&d, &c->operation, r);
+    if (!s->assembly.is_listing)
+        machine_run(&d, &c->operation, r);
+    if (s->assembly.has_previous && !s->waits)
+        machine_assemble_previous(&d, r);
 }
 
 /* Whose the slot is comes first: another group's sessions and clock say nothing
@@ -633,6 +647,7 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
     s->entry_set = counted(s);
     s->entry_out = s->out.size;
     s->executed = 0;
+    s->assembly.needed = s->assembly.listed = 0;
     if (s->calling)
         machine_calls_entry(s->calling);
 }

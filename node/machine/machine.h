@@ -115,7 +115,25 @@ struct made_change {
     struct piece value, previous;
     uint64_t version;
     uint8_t key_event, then, type;
+    bool wanted;             /* the value of a paged string */
     uint32_t expired_fields; /* for statistics */
+};
+
+/* Should this PUT of a paged string of `size` bytes list the value? Replicas
+ * may answer differently. `remembers`: a REMEMBER is in effect. */
+typedef bool machine_wants_value(void *arg, const struct made_change *c,
+                                 size_t size, bool remembers);
+
+/* A step's whole values of paged strings: see ops/machine_assemble.h. */
+struct assembly {
+    struct buf values;     /* pointers to blobs */
+    struct buf old_values; /* of the running call's keys */
+    size_t bytes;          /* of all values */
+    size_t needed, listed; /* by the entry's operations; for its changes */
+    size_t needed_before;  /* the running transaction */
+    bool has_previous;     /* a change's `previous` is still a paged body */
+    bool is_listing;       /* the command is done, and waits only for that */
+    struct result result;  /* of that command */
 };
 
 /* A row as it was before the transaction that is being executed. */
@@ -129,6 +147,9 @@ struct machine_step {
     size_t bytes_max;          /* of records that an entry may look at */
     struct peek peek;          /* for its calls */
     struct calling *calling;   /* machine_call.c's; NULL until there is one */
+    struct assembly assembly;
+    machine_wants_value *wants_value; /* NULL: never */
+    void *wants_arg;
     bool unwritten;            /* calls have changed what is not in `set` yet */
     bool needs_each;           /* ... it has to be when each entry ends */
     struct write_set set;

@@ -21,11 +21,13 @@ struct current {
     struct view_row *row;
     bool present;
     bool cut;                /* the value is shorter than was wanted */
+    bool assembled;          /* a paged string: size and bytes are those of the
+                                string, not of its record */
     uint32_t size;           /* of the user's value */
     struct layout_value v;   /* `bytes`: as much of it as is known. Moves when
                                 something is written */
     struct piece value;      /* the same, does not move */
-    struct layout_collection holds; /* of a string: zero */
+    struct layout_collection holds; /* of a flat string: zero */
     uint64_t fields_due;     /* layout_fields_due() */
 };
 
@@ -183,6 +185,9 @@ uint64_t machine_deadline(const struct operation *o, uint64_t clock_ms,
 bool machine_due(const struct operation *o, uint64_t clock_ms);
 void machine_expire(struct doing *d, const struct operation *o,
                     struct result *r);
+/* Give the key another deadline by writing the header alone. */
+void machine_move_deadline(struct doing *d, struct slice key,
+                           const struct current *c, uint64_t deadline);
 /* The key's record has expired: it goes. */
 void machine_expired(struct doing *d, struct slice key,
                      const struct current *c);
@@ -218,15 +223,20 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
 /* These four may end with step.waits, and are called again then. */
 void machine_call(struct doing *d, const struct operation *o, struct result *r);
 void machine_exec(struct doing *d, const struct operation *o, struct result *r);
-/* An OP_COPY of a tree, whose conditions hold. */
-void machine_copy_tree(struct doing *d, const struct operation *o,
-                       struct result *r);
+/* An operation whose conditions hold runs as this call on its key. The call's
+ * integer answer becomes the result's `argument`. */
+struct call_words;
+void machine_as_call(struct doing *d, const struct call_words *w,
+                     struct result *r);
 /* The operations of a COMMIT that is due. Nothing refuses them. */
 void machine_commit_calls(struct doing *d, const struct commit *c);
 
 /* What calls have made of users' keys, with `all` of pages too, enters the
  * step's set and its view. */
 void machine_calls_write(struct machine_step *s, bool all);
+/* The overlay, for reads outside of calls. It lacks what a running transaction
+ * has written. */
+struct overlay *machine_calls_overlay(struct machine_step *s);
 /* A step begins, an entry does; has the step done enough? */
 void machine_calls_clear(struct calling *x);
 void machine_calls_entry(struct calling *x);

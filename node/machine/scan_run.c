@@ -1,6 +1,7 @@
 /* scan_run.c - see scan_run.h. */
 #include "node/machine/scan_run.h"
 
+#include "node/machine/flat_record.h"
 #include "proto/base/glob.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -130,6 +131,22 @@ bool scan_run_needs_value(const struct scan_run *r, size_t size)
     return r->writer.values && room_for(r, size - LAYOUT_VALUE_HEADER_BYTES);
 }
 
+static bool add_paged(struct scan_run *r, struct scan_record *record,
+                      struct slice stored)
+{
+    struct blob *flat;
+
+    r->status =
+        flat_record_new(stored, SIZE_MAX, r->read_page, r->read_arg, &flat);
+    if (r->status != STATUS_OK)
+        return false;
+    record->value =
+        slice_of(flat->data + LAYOUT_VALUE_HEADER_BYTES, record->value_size);
+    scan_writer_add(&r->writer, record);
+    blob_unref(flat);
+    return true;
+}
+
 bool scan_run_take(struct scan_run *r, struct slice store_key,
                    struct slice value)
 {
@@ -166,6 +183,8 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
     if (v.type == LAYOUT_TYPE_BYTES) {
         record.value = v.bytes;
         record.value_size = (uint32_t)(size - LAYOUT_VALUE_HEADER_BYTES);
+    } else if (v.type == LAYOUT_TYPE_PAGED) {
+        record.value_size = (uint32_t)layout_weight(value, size);
     } else if (!r->scan.typeless) {
         record.type = v.type;
     }
@@ -175,6 +194,8 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
                          (r->writer.values ? record.value_size : 0)))
         return stop(r, key, false);
     r->counted++;
+    if (v.type == LAYOUT_TYPE_PAGED && r->writer.values)
+        return add_paged(r, &record, value);
     scan_writer_add(&r->writer, &record);
     return true;
 }

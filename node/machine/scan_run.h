@@ -16,6 +16,7 @@
 #define NODE_MACHINE_SCAN_RUN_H
 
 #include "node/machine/machine.h"
+#include "node/machine/paged_string.h"
 #include "proto/op/scan.h"
 
 enum {
@@ -31,6 +32,8 @@ struct scan_run {
     uint64_t gone_ms;          /* may be set behind the begin: EFFECT_SCAN's */
     uint64_t due_ms;           /* likewise: the page fails with EXPIRED if one
                                   of its keys has a deadline up to here */
+    paged_string_source *read_page; /* likewise: reads from the same view */
+    void *read_arg;
     struct buf lower, upper;   /* of the walk, as store keys */
     struct group_record record;
     uint8_t slots[SLOT_TABLE_BYTES]; /* the group owns, bit per slot */

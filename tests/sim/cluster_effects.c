@@ -7,6 +7,7 @@
 
 #include "proto/base/planted.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/cluster_stream.h"
 #include "tests/sim/users.h"
 
 /* ---- the log, on loop 0 ---- */
@@ -365,8 +366,7 @@ static void fetch(struct cluster *c, struct sim_loop *l,
 struct reading {
     uint64_t token;
     enum status status;
-    struct blob *bytes; /* of the row; NULL: not found */
-    uint32_t key_size;
+    struct blob *bytes; /* the record; NULL: not found */
 };
 
 static void step_read(struct cluster *c, struct sim_loop *l,
@@ -377,8 +377,7 @@ static void step_read(struct cluster *c, struct sim_loop *l,
     done.read.token = r->token;
     done.read.status = r->status;
     if (r->bytes)
-        done.read.record = slice_of(r->bytes->data + r->key_size,
-                                    r->bytes->size - r->key_size);
+        done.read.record = blob_slice(r->bytes);
     loop_step(c, l, &done);
 }
 
@@ -408,9 +407,8 @@ static void read_key(struct cluster *c, struct sim_loop *l,
     } else if (read_stalls(c, replica)) {
         r.status = STATUS_STALLED;
     } else if (row) {
-        r.status = STATUS_OK;
-        r.bytes = blob_ref(row->bytes);
-        r.key_size = row->key_size;
+        r.status =
+            stream_record(&replica->open->live, row, !e->read.want, &r.bytes);
     }
     if (delay) {
         struct reading *copy = xmalloc(sizeof *copy);

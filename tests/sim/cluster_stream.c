@@ -1,6 +1,8 @@
 /* cluster_stream.c - pages of scans, parts of watches. See cluster.h. */
+#include "node/machine/flat_record.h"
 #include "node/machine/scan_run.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/cluster_stream.h"
 
 struct scanning {
     uint64_t token;
@@ -21,6 +23,37 @@ static void scan_done(struct cluster *c, struct sim_loop *l, void *arg,
         loop_step(c, l, &e);
     buf_release(&s->page);
     free(s);
+}
+
+struct table_pages {
+    const struct mem_table *table;
+    uint32_t keyspace;
+};
+
+static enum status read_page(void *arg, uint64_t tree, uint32_t page,
+                             struct slice *out)
+{
+    const struct table_pages *p = arg;
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    const struct mem_row *row =
+        mem_table_get(p->table, layout_page_key(key, p->keyspace, tree, page));
+
+    if (!row)
+        return STATUS_NOT_FOUND;
+    *out = mem_row_value(row);
+    return STATUS_OK;
+}
+
+enum status stream_record(const struct mem_table *t, const struct mem_row *row,
+                          bool whole, struct blob **out)
+{
+    struct table_pages pages = {t, get_be32(mem_row_key(row).data + 1)};
+
+    if (whole && record_is_paged(mem_row_value(row)))
+        return flat_record_new(mem_row_value(row), SIZE_MAX, read_page, &pages,
+                               out);
+    *out = blob_copy(mem_row_value(row));
+    return STATUS_OK;
 }
 
 /* Walk the table; now and then "it took too long". */
@@ -49,6 +82,7 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
     struct sim_replica *r = cluster_replica(l->node, e->group);
     struct scanning *s = xcalloc(1, sizeof *s);
     struct group_record record;
+    struct table_pages pages;
     struct scan_run run;
 
     if (!r)
@@ -59,6 +93,9 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
     if (s->status == STATUS_OK) {
         record = mem_table_record(&r->open->live);
         run.gone_ms = e->scan.gone_ms;
+        pages = (struct table_pages){&r->open->live, run.keyspace};
+        run.read_page = read_page;
+        run.read_arg = &pages;
         run.due_ms = e->scan.due_ms;
         if (scan_run_state(&run, &record,
                            mem_table_single(&r->open->live, LAYOUT_SLOTS)) ==

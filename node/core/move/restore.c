@@ -110,6 +110,11 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
         answer(s, q, STATUS_WRONG_VERSION,
                "the backup contains a sorted set with members above 4 KiB: "
                "upgrade all nodes, then run `coatcheck upgrade`", fx);
+    else if (s->map->level < SINCE_7 &&
+             copy_has_paged_string(buf_slice(&value)))
+        answer(s, q, STATUS_WRONG_VERSION,
+               "the backup contains a string that is stored in pages: "
+               "upgrade all nodes, then run `coatcheck upgrade`", fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);

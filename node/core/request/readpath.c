@@ -484,7 +484,7 @@ static void give_value(const struct read *x, const struct event *e,
         reply->status = STATUS_WRONG_TYPE;
         return;
     }
-    reply->has_value = !x->meta || v->type;
+    reply->has_value = !x->meta || layout_public_type(v->type);
     reply->version = v->version;
     reply->expire_at = v->expire_at_ms;
     if (x->meta)
@@ -524,8 +524,10 @@ void readpath_on_read(struct shard *s, const struct event *e,
         readpath_read(s, r, x, fx);
         return;
     }
-    /* What slots that have gone meanwhile have left behind is discarded. */
-    if (reply.status == STATUS_NOT_FOUND && r && r->given != x->given) {
+    /* What slots that have gone meanwhile have left behind is discarded. If
+     * they are coming back, a string may lack its pages. */
+    if ((reply.status == STATUS_NOT_FOUND || reply.status == STATUS_CORRUPT) &&
+        r && r->given != x->given) {
         refuse(s, x, STATUS_MOVED, fx);
         return;
     }

@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/store/layout.h"
+
 enum {
     ROW_HEADER = 8,    /* u32 size of the event | u32 keyspace */
     ONLY_KEY = 1 << 7, /* among an event's flags: its value is missing */
@@ -112,7 +114,7 @@ struct recent_place recent_add(struct recent *h, const struct change *c,
     size_t bytes;
 
     assert(c->version >= h->through);
-    if (too_large(&e, bytes_max)) {
+    if (too_large(&e, bytes_max) || c->type == LAYOUT_TYPE_PAGED) {
         e.value = e.previous = slice_of(NULL, 0);
         e.flags = ONLY_KEY;
     }

@@ -65,7 +65,7 @@ bool recent_find(const struct recent *h, uint64_t after,
 
 enum recent_read {
     RECENT_EVENT,
-    RECENT_LARGE, /* its value was too large to be kept: it cannot be told */
+    RECENT_LARGE, /* its value was too large, or not listed (change.h) */
     RECENT_END,
     RECENT_GONE,
 };

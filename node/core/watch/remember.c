@@ -4,7 +4,12 @@
  * That holds for REMEMBER_MS of the group clock and is renewed while such a
  * watch stands, RENEW_MS before it would be too late for one that begins. So a
  * group that nobody asks any more looks at old values for REMEMBER_MS at most,
- * and a watch that is resumed within REMEMBER_MS - RENEW_MS misses nothing. */
+ * and a watch that is resumed within REMEMBER_MS - RENEW_MS misses nothing.
+ *
+ * Listing the new value of a paged string costs its whole size. The leader does
+ * it for keys that are watched, and then asks for a REMEMBER, under which all
+ * replicas do. For a watch that starts in the past, they also list smaller
+ * strings without being asked, within a fixed allowance. */
 #include "node/core/watch/remember.h"
 
 #include "node/core/request/propose.h"
@@ -16,6 +21,8 @@ enum {
     RENEW_MS = 60000,
     LOOK_MS = 10000,   /* is it to be renewed? */
     RETRY_MS = 200,    /* it was refused */
+    SPARE_VALUE_MAX = RECENT_BYTES_MIN / 4,
+    SPARE_BYTES_PER_SECOND = 4 << 20,
 };
 
 /* How long it still holds, for entries stamped from now on: the group clock
@@ -40,13 +47,53 @@ void remember_want(struct shard *s)
     shard_wake_by(&s->watches->next_remember, s->now);
 }
 
+static bool take_allowance(const struct replica *r, size_t size)
+{
+    struct watched *d = r->watched;
+    const uint64_t second = r->apply.steps[r->apply.step].clock_ms / 1000;
+
+    if (second != d->spare_second)
+        d->spare_bytes = 0;
+    d->spare_second = second;
+    if (size > SPARE_VALUE_MAX || d->spare_bytes >= SPARE_BYTES_PER_SECOND)
+        return false;
+    d->spare_bytes += size;
+    return true;
+}
+
+static void note_watched(void *arg, struct watch_range *range UNUSED)
+{
+    *(bool *)arg = true;
+}
+
+bool remember_wants_value(void *arg, const struct made_change *c, size_t size,
+                          bool remembers)
+{
+    const struct replica *r = arg;
+    struct watched *d = r->watched;
+    const bool fits_history = size < RECENT_BYTES_MAX / 4;
+    bool watched = false;
+
+    if (take_allowance(r, size))
+        return true;
+    watch_index_find(&d->index, c->keyspace, c->key, note_watched, &watched);
+    d->wants_values |= watched && fits_history;
+    if (watched || (remembers && fits_history))
+        return true;
+    d->skipped_value = true;
+    return false;
+}
+
 static void renew(struct shard *s, struct replica *r, struct effects *fx)
 {
     const struct operation o = {.op = OP_REMEMBER, .argument = REMEMBER_MS};
     struct watched *d = r->watched;
     uint64_t again = LOOK_MS;
 
-    if (!d->wants_previous)
+    if (d->wants_values &&
+        (r->role != GROUP_LEADER || left(s, r) > REMEMBER_MS - RENEW_MS))
+        d->wants_values = false;
+    if (!d->wants_previous && !d->wants_values)
         return;
     if (d->waiting && remember_stands(s, r))
         watches_listed(s, r); /* no clock told so before */

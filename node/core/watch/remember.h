@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/machine/machine.h"
+
 struct effects;
 struct replica;
 struct shard;
@@ -20,5 +22,8 @@ bool remember_stands(struct shard *s, const struct replica *r);
 void remember_decided(struct shard *s, uint32_t group);
 /* When the turn comes: propose what it is time for. */
 void remember_turn(struct shard *s, struct effects *fx);
+
+/* For the steps of the replica `arg`. */
+machine_wants_value remember_wants_value;
 
 #endif

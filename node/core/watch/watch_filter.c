@@ -2,6 +2,7 @@
 #include "node/core/watch/watch_filter.h"
 
 #include "node/core/watch/move_marks.h"
+#include "node/store/layout.h"
 
 struct watch_event watch_filter_of(const struct watch *w,
                                    const struct watch_event *e)
@@ -24,7 +25,8 @@ struct watch_event watch_filter_of(const struct watch *w,
 bool watch_filter_is_unlisted(const struct watch *w,
                               const struct watch_event *e)
 {
-    return w->previous && !e->flags && e->kind != CHANGE_DEED;
+    return e->type == LAYOUT_TYPE_PAGED ||
+           (w->previous && !e->flags && e->kind != CHANGE_DEED);
 }
 
 bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,

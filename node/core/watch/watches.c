@@ -257,7 +257,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->after = m.after;
     if (m.flags & WATCH_FROM_NOW) {
         w->after = d->recent.through;
-        w->waits = w->previous && !remember_stands(s, r);
+        w->waits = d->skipped_value || (w->previous && !remember_stands(s, r));
     }
     else if (PLANTED(WATCH_SKIPS))
         w->after = d->recent.through;
@@ -361,7 +361,8 @@ void watches_listed(struct shard *s, struct replica *r)
     struct watched *d = r->watched;
 
     for (struct watch *w = d->first; w && d->waiting; w = w->next) {
-        if (!w->waits)
+        if (!w->waits || d->skipped_value ||
+            (w->previous && !remember_stands(s, r)))
             continue;
         w->waits = false;
         d->waiting--;
@@ -392,12 +393,19 @@ void watches_changed(struct shard *s, struct replica *r,
     if (r->apply.steps[r->apply.step].reowned)
         d->owned = watch_owned(r->slots);
     d->listed_until = r->machine.remember_until;
-    if (d->waiting && remember_stands(s, r))
+    d->skipped_value = false;
+    if (d->wants_values)
+        remember_want(s);
+    if (d->waiting)
         watches_listed(s, r);
 }
 
 void watches_reset(struct replica *r)
 {
+    for (unsigned i = 0; i < ARRAY_LEN(r->apply.steps); i++) {
+        r->apply.steps[i].wants_value = remember_wants_value;
+        r->apply.steps[i].wants_arg = r;
+    }
     recent_reset(&r->watched->recent, machine_version(&r->machine, r->applied));
     r->watched->recent.whole = !move_marks_slots_owned(r->slots);
     r->watched->listed_until = r->machine.remember_until;
@@ -462,6 +470,10 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
         if (!watch_filter_concerns(w, keyspace, &e))
             continue;
         w->untold = watch_filter_untold(w, kind, &e);
+        if (e.type == LAYOUT_TYPE_PAGED) { /* for its client's next attempt */
+            w->replica->watched->wants_values = true;
+            remember_want(s);
+        }
         if (w->untold) {
             w->at = before;
             return w->out_events != 0; /* what comes before it is told */

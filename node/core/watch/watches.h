@@ -21,7 +21,7 @@
  * One that asks what was before, from now on, begins when its group lists that
  * (remember.c); until then it waits. When it comes to a change of its range
  * that was not listed so, it is COMPACTED; so is one that is BEHIND when it
- * comes to a value that was too large for the history.
+ * comes to a value that the history lacks.
  *
  * Where slots went away or came the history has a mark (move_marks.h). Watches
  * that follow are told and go on; others are COMPACTED there.
@@ -105,6 +105,11 @@ struct watched {
      * machine is ahead of that while a step is being written. */
     uint64_t listed_until;
     bool remembering;         /* a REMEMBER of ours is not decided yet */
+    /* Values of paged strings: see remember.c. */
+    bool wants_values;        /* a watch needs a REMEMBER for them */
+    bool skipped_value;       /* the step being applied lacks one */
+    uint64_t spare_second;    /* of the group clock */
+    size_t spare_bytes;       /* listed in it without being asked for */
     uint32_t owned;           /* watch_owned() of the replica's slots */
 };
 

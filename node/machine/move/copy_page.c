@@ -4,6 +4,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "node/machine/flat_record.h"
 #include "node/machine/state/keyspaces.h"
 #include "node/machine/state/sessions.h"
 #include "node/machine/state/tree_owner.h"
@@ -203,6 +204,18 @@ bool copy_has_types(struct slice page)
             (copy_item_is_data(&i) ? i.value.data[0] == LAYOUT_VALUE_TYPED
                                    : copy_item_is_tree(&i) ||
                                          i.key.data[0] == LAYOUT_NEXT_TREE))
+            return true;
+    return false;
+}
+
+bool copy_has_paged_string(struct slice page)
+{
+    struct copy_reader r = copy_reader_of(page);
+    struct copy_item i;
+
+    while (copy_next(&r, &i))
+        if (i.kind == COPY_RECORD && copy_item_is_data(&i) &&
+            record_is_paged(i.value))
             return true;
     return false;
 }

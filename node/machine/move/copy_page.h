@@ -86,6 +86,7 @@ MUST_CHECK enum status copy_check(struct slice page, struct copy_head *out);
 bool copy_has_types(struct slice page);
 /* ... a collection with this enum layout_flag? */
 bool copy_has_flag(struct slice page, unsigned flag);
+bool copy_has_paged_string(struct slice page);
 
 /* What `after` is for a place. */
 uint64_t copy_place(struct slice at);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "node/machine/apply_host.h"
+#include "node/machine/ops/machine_assemble.h"
 #include "node/machine/page_prefetch.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
@@ -34,6 +35,8 @@ struct calling {
     uint64_t entry_work, entry_bytes, step_work;
     uint64_t unpaused_work;  /* of removals */
     unsigned trials;         /* left */
+    bool listing;            /* a call is done, but its changes lack values */
+    unsigned first_change;   /* of that call */
     bool open;               /* a command has begun, here: */
     struct apply_host_mark began;
     struct exec exec;        /* `calls` are those still to come */
@@ -75,7 +78,7 @@ void machine_calls_clear(struct calling *x)
     overlay_clear(x->host.overlay);
     page_prefetch_clear(&x->prefetch);
     x->step_work = 0;
-    x->open = false;
+    x->open = x->listing = false;
 }
 
 void machine_calls_entry(struct calling *x)
@@ -88,7 +91,7 @@ bool machine_calls_full(const struct machine_step *s)
     return s->calling->step_work > STEP_WORK ||
            overlay_bytes(s->calling->host.overlay) +
                    view_fetched_bytes(&s->view) + write_set_bytes(&s->set) +
-                   s->out.size >
+                   s->out.size + s->assembly.bytes >
                s->bytes_max;
 }
 
@@ -101,6 +104,20 @@ void machine_calls_write(struct machine_step *s, bool all)
     overlay_write_out(s->calling->host.overlay, &s->set, &s->view, all);
     s->uncounted += write_set_bytes(&s->set) - before;
     s->unwritten = !all;
+}
+
+struct overlay *machine_calls_overlay(struct machine_step *s)
+{
+    struct calling *x = calling_in(s);
+    const size_t size = s->set.records.size;
+
+    assert(!x->open);
+    x->trials = 0;
+    if (s->saving) /* the overlay could not take those records back */
+        s->set.records.size = s->transact_set;
+    overlay_begin(x->host.overlay, &s->set);
+    s->set.records.size = size;
+    return x->host.overlay;
 }
 
 void machine_step_end(struct machine_step *s)
@@ -209,6 +226,29 @@ static enum status remove_some(struct calling *x, const struct call_words *w,
     return st;
 }
 
+/* apply_host_run(), with the values of paged strings for its changes. */
+static enum status run_words(struct calling *x, const struct call_words *w,
+                             uint32_t chance, uint64_t clock_ms,
+                             struct buf *out)
+{
+    struct apply_host *h = &x->host;
+    struct doing *d = h->doing;
+    enum status st = STATUS_OK;
+
+    if (h->trial)
+        return apply_host_run(h, w, chance, clock_ms, out);
+    if (!x->listing) {
+        if (d->s->previous && !machine_assemble_before(d, h->overlay, w))
+            return STATUS_INCOMPLETE;
+        x->first_change = d->s->n_made;
+        st = apply_host_run(h, w, chance, clock_ms, out);
+        if (st == STATUS_INCOMPLETE)
+            return st;
+    }
+    x->listing = !machine_assemble_after(d, h->overlay, x->first_change);
+    return x->listing ? STATUS_INCOMPLETE : st;
+}
+
 /* After INCOMPLETE, it is called again with the same `o` and `out`. */
 static enum status run(struct calling *x, const struct operation *o,
                        uint64_t clock_ms, struct buf *out)
@@ -218,7 +258,7 @@ static enum status run(struct calling *x, const struct operation *o,
     enum status st = call_decode(o, &x->words, &w);
 
     if (st == STATUS_OK && !removal_is_pending(&h->removal))
-        st = apply_host_run(h, &w, call_chance_of(o), clock_ms, out);
+        st = run_words(x, &w, call_chance_of(o), clock_ms, out);
     while (st == STATUS_OK && removal_is_pending(&h->removal)) {
         if (x->unpaused_work >= PAUSE_WORK) {
             x->unpaused_work = 0;
@@ -534,22 +574,24 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
     d->commit = NULL;
 }
 
-void machine_copy_tree(struct doing *d, const struct operation *o,
-                       struct result *r)
+void machine_as_call(struct doing *d, const struct call_words *w,
+                     struct result *r)
 {
-    const struct slice words[] = {slice_str("copy"), o->key, o->value,
-                                  slice_str("replace")};
-    const struct call_words w = {call_kind(CALL_COPY), words, ARRAY_LEN(words)};
     struct calling *x = calling_of(d);
+    struct answer_item item;
+    struct reader answer;
     enum status st;
 
-    if (!begin(x, o->key, r))
+    if (!begin(x, w->words[1], r))
         return;
-    st = apply_host_run(&x->host, &w, 0, d->s->clock_ms, &x->answer);
+    st = run_words(x, w, 0, d->s->clock_ms, &x->answer);
     if (st == STATUS_INCOMPLETE) {
         begin_to_wait(d, reader_of(slice_str("")));
         return;
     }
     end(x, st, slice_str(""), r);
     r->value = (struct piece){0};
+    answer = reader_of(buf_slice(&x->answer));
+    if (r->status == STATUS_OK && answer_read(&answer, &item) == STATUS_OK)
+        r->argument = (uint64_t)item.integer;
 }

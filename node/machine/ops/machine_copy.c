@@ -4,11 +4,23 @@
  * others would make of it: the old key goes, the new one comes. */
 #include "node/machine/machine_state.h"
 
+#include "node/machine/ops/machine_assemble.h"
+
+static bool has_tree(const struct current *c)
+{
+    return c->holds.tree && !c->assembled;
+}
+
 /* Look at both. False: it ends here, with `r`. */
 static bool look(struct doing *d, const struct operation *o,
                  struct current *from, struct current *to, struct result *r)
 {
     machine_current(d, o->key, from);
+    if (from->v.type == LAYOUT_TYPE_PAGED) { /* the second key gets it flat */
+        r->status = machine_assemble(d, o->key, VIEW_WHOLE, from);
+        if (r->status != STATUS_OK)
+            return false;
+    }
     r->status = !from->present ? STATUS_NOT_FOUND
                 : from->cut    ? STATUS_BUSY
                                : STATUS_OK;
@@ -34,7 +46,7 @@ static enum status allowed(struct doing *d, const struct operation *o,
 {
     if (!machine_room(d->s, from->size))
         return STATUS_BUSY;
-    if (o->op == OP_RENAME && from->holds.tree &&
+    if (o->op == OP_RENAME && has_tree(from) &&
         machine_may_rename(d->m, d->keyspace, o->key, o->value) != STATUS_OK)
         return STATUS_CROSS_GROUP;
     return o->op == OP_COPY
@@ -57,15 +69,27 @@ static void put_record(struct doing *d, const struct operation *o,
         c = machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, from);
         c->key_event = KEY_EVENT_RENAME_FROM;
     }
-    if (from->holds.tree)
+    if (has_tree(from))
         machine_tree_owner(d, from->holds.tree, o->value);
+    else if (o->op == OP_RENAME)
+        machine_bury(d, &from->holds);
     machine_discard_value(d, o->value, to);
     machine_fields_move(d, o->value, 0, from->fields_due);
     machine_put_same(d, o->value, to->row, to->v.expire_at_ms, d->version,
                      deadline, from, &value);
     c = machine_change(d, CHANGE_PUT, o->value, value, to);
     c->key_event = o->op == OP_RENAME ? KEY_EVENT_RENAME_TO : KEY_EVENT_COPY_TO;
-    c->type = from->v.type;
+    c->type = layout_public_type(from->v.type);
+}
+
+static void copy_tree(struct doing *d, const struct operation *o,
+                      struct result *r)
+{
+    const struct slice words[] = {slice_str("copy"), o->key, o->value,
+                                  slice_str("replace")};
+    const struct call_words w = {call_kind(CALL_COPY), words, ARRAY_LEN(words)};
+
+    machine_as_call(d, &w, r);
 }
 
 void machine_copy(struct doing *d, const struct operation *o, struct result *r)
@@ -77,11 +101,11 @@ void machine_copy(struct doing *d, const struct operation *o, struct result *r)
         return;
     if (!look(d, o, &from, &to, r))
         return;
-    if (o->op == OP_COPY && from.holds.tree) {
+    if (o->op == OP_COPY && has_tree(&from)) {
         if (d->s->saving)
             r->status = STATUS_TOO_LARGE; /* a transaction cannot wait */
         else
-            machine_copy_tree(d, o, r);
+            copy_tree(d, o, r);
     } else {
         r->status = allowed(d, o, &from, &to);
         if (r->status == STATUS_OK)

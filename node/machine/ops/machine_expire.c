@@ -118,9 +118,8 @@ static bool allowed(uint32_t flags, uint64_t now, uint64_t then)
     return !(flags & OPERATION_EXPIRE_LT) || later(now, then);
 }
 
-/* Write the header alone. */
-static void move_header(struct doing *d, struct slice key,
-                        const struct current *c, uint64_t deadline)
+void machine_move_deadline(struct doing *d, struct slice key,
+                           const struct current *c, uint64_t deadline)
 {
     struct layout_value v = c->v;
     uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
@@ -146,7 +145,7 @@ static void move_deadline(struct doing *d, const struct operation *o,
 
     r->expire_at = deadline;
     if (c->cut || c->size + LAYOUT_VALUE_HEADER_BYTES > FETCH_SMALL_BYTES) {
-        move_header(d, o->key, c, deadline);
+        machine_move_deadline(d, o->key, c, deadline);
         return;
     }
     if (!machine_room(d->s, c->size)) {

@@ -7,6 +7,7 @@
  * so the leader learns how much it wants in all (keyspaces.h), and what the
  * limit has no room for is refused for good. */
 #include "node/machine/machine_state.h"
+#include "node/machine/ops/machine_assemble.h"
 #include "proto/base/planted.h"
 
 
@@ -28,6 +29,7 @@ static struct mark mark(struct doing *d)
     s->n_saved = 0;
     s->saving = true;
     s->transact_set = s->set.records.size;
+    s->assembly.needed_before = s->assembly.needed;
     s->over_share = s->over_room = false;
     return (struct mark){s->set.records.size, s->out.size, s->set.count,
                          s->n_made, g ? g->keys : 0, g ? g->bytes : 0,
@@ -43,6 +45,10 @@ static void take_back(struct doing *d, const struct mark *m)
     if (g && !PLANTED(COUNTED_ALL_THE_SAME)) {
         g->keys = m->keys;
         g->bytes = m->bytes;
+    }
+    if (g && s->waits) {
+        g->wanted_keys = m->wanted_keys;
+        g->wanted_bytes = m->wanted_bytes;
     }
     /* Backwards: a row may have been saved twice. */
     for (unsigned i = 0, n = s->n_saved; i < n; i++) {
@@ -122,7 +128,11 @@ static enum status compare(struct doing *d, struct slice route,
         return STATUS_OK;
     }
     if (now.v.type)
-        return STATUS_WRONG_TYPE;
+        st = now.v.type == LAYOUT_TYPE_PAGED
+                 ? machine_assemble(d, c->key, c->value.size, &now)
+                 : STATUS_WRONG_TYPE;
+    if (st != STATUS_OK)
+        return st;
     if (c->what == COMPARE_NUMBER) {
         st = compare_number(&now, c->value, &order);
         *holds = st == STATUS_OK && relation_holds(c->relation, order);
@@ -148,7 +158,7 @@ void machine_get(struct doing *d, const struct operation *o, struct result *r)
         r->argument = current_weight(&c);
     else
         r->value = c.value;
-    if (c.v.type)
+    if (layout_public_type(c.v.type))
         r->value = (struct piece){.where = PIECE_AT, .size = 1,
                                   .data = layout_type_byte(c.v.type).data};
 }
@@ -295,6 +305,11 @@ void machine_transact(struct doing *d, const struct operation *o,
     if (st == STATUS_OK)
         st = execute(d, o->key, &t, &place);
     s->saving = false;
+    if (s->waits) { /* for a string's pages; then it starts again */
+        take_back(d, &m);
+        machine_assemble_take_back(&s->assembly);
+        return;
+    }
     r->status = st;
     if (st != STATUS_OK || s->over_share) {
         if (!PLANTED(TRANSACTION_BY_HALF))

@@ -3,7 +3,11 @@
 #include "node/machine/machine_state.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 
+#include "node/machine/ops/machine_assemble.h"
+#include "node/machine/paged_string.h"
 #include "proto/base/planted.h"
 
 /* The present value, for an operation that asked for what was before. */
@@ -38,15 +42,26 @@ static void name_key_events(struct made_change *c, const struct operation *o)
         c->then = KEY_EVENT_EXPIRE;
 }
 
-bool machine_begin(struct doing *d, const struct operation *o,
-                   struct current *c, struct result *r)
+/* How much of a paged string `o` has to see. It is too long for a number. */
+static size_t bytes_needed(const struct operation *o, const struct current *c)
+{
+    const bool may_equal =
+        o->flags & OPERATION_IF_VALUE && o->if_value.size == c->holds.bytes;
+
+    return machine_whole(o) || may_equal ? VIEW_WHOLE : 0;
+}
+
+static bool check(struct doing *d, const struct operation *o, struct current *c,
+                  struct result *r)
 {
     enum status st;
 
-    machine_current(d, o->key, c);
     if (c->v.type && needs_string(o)) {
-        r->status = STATUS_WRONG_TYPE;
-        return false;
+        r->status = c->v.type == LAYOUT_TYPE_PAGED
+                        ? machine_assemble(d, o->key, bytes_needed(o, c), c)
+                        : STATUS_WRONG_TYPE;
+        if (r->status != STATUS_OK)
+            return false;
     }
     st = machine_conditions(o, c);
     if (c->cut && machine_whole(o))
@@ -60,6 +75,13 @@ bool machine_begin(struct doing *d, const struct operation *o,
     }
     give_previous(o, c, r);
     return st == STATUS_OK;
+}
+
+bool machine_begin(struct doing *d, const struct operation *o,
+                   struct current *c, struct result *r)
+{
+    machine_current(d, o->key, c);
+    return check(d, o, c, r);
 }
 
 uint8_t *machine_store(struct doing *d, const struct operation *o,
@@ -173,6 +195,79 @@ void machine_delete(struct doing *d, const struct operation *o,
     machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, &c);
 }
 
+/* ---- parts of a value ---- */
+
+/* Can `o` run as a call, which changes only the pages that it touches? */
+static bool changes_pages(const struct doing *d, const struct operation *o,
+                          const struct current *c)
+{
+    const size_t old = current_weight(c);
+    const size_t end = o->op == OP_SET_BIT  ? o->argument / 16 + 1
+                       : o->op == OP_APPEND ? old + o->value.size
+                                            : o->argument + o->value.size;
+
+    return MAX_OF(old, end) > STRING_FLAT_MAX && end <= VALUE_BYTES_MAX &&
+           d->s->entry.level >= SINCE_7 && !d->s->saving &&
+           !layout_public_type(c->v.type) &&
+           !(o->flags & (OPERATION_PREVIOUS | OPERATION_IF_VALUE)) &&
+           !machine_due(o, d->s->clock_ms);
+}
+
+static void run_as_call(struct doing *d, const struct operation *o,
+                        struct result *r)
+{
+    struct slice words[] = {slice_str(""), o->key, o->value, o->value};
+    struct call_words w = {call_kind(CALL_APPEND), words, 3};
+    const bool is_bit = o->op == OP_SET_BIT;
+    char offset[24];
+
+    if (o->op != OP_APPEND) {
+        snprintf(offset, sizeof offset, "%" PRIu64,
+                 is_bit ? o->argument / 2 : o->argument);
+        words[2] = slice_str(offset);
+        w.kind = call_kind(is_bit ? CALL_SETBIT : CALL_SETRANGE);
+        w.n = 4;
+    }
+    if (is_bit)
+        words[3] = slice_str(o->argument % 2 ? "1" : "0");
+    machine_as_call(d, &w, r);
+}
+
+static void change_pages(struct doing *d, const struct operation *o,
+                         struct current *c, struct result *r)
+{
+    struct machine_step *s = d->s;
+
+    r->status = machine_conditions(o, c);
+    if (r->status == STATUS_OK)
+        run_as_call(d, o, r);
+    if (s->waits || (r->status != STATUS_OK && r->status != STATUS_NOT_MET))
+        return;
+    r->expire_at = c->v.expire_at_ms;
+    if (!r->version) { /* nothing was written */
+        r->version = c->v.version;
+        return;
+    }
+    name_key_events(&s->made[s->n_made - 1], o);
+    r->expire_at = machine_deadline(o, s->clock_ms, r->expire_at);
+    if (r->expire_at == c->v.expire_at_ms)
+        return;
+    machine_calls_write(s, false);
+    machine_current(d, o->key, c);
+    machine_move_deadline(d, o->key, c, r->expire_at);
+}
+
+/* As machine_begin(). True: the caller writes the whole value. */
+static bool begin_patch(struct doing *d, const struct operation *o,
+                        struct current *c, struct result *r)
+{
+    machine_current(d, o->key, c);
+    if (!changes_pages(d, o, c))
+        return check(d, o, c, r);
+    change_pages(d, o, c, r);
+    return false;
+}
+
 /* The new value: `size` bytes of the old one and zeroes, `patch` at `offset`.
  * The old bytes may have moved when the place for the new ones was made. */
 static void patch_value(const struct doing *d, uint8_t *at, size_t size,
@@ -196,7 +291,7 @@ void machine_append(struct doing *d, const struct operation *o,
     size_t size;
     uint8_t *at;
 
-    if (!machine_begin(d, o, &c, r))
+    if (!begin_patch(d, o, &c, r))
         return;
     size = c.size + o->value.size;
     if (size > VALUE_BYTES_MAX) {
@@ -217,7 +312,7 @@ void machine_set_range(struct doing *d, const struct operation *o,
     size_t size;
     uint8_t *at;
 
-    if (!machine_begin(d, o, &c, r))
+    if (!begin_patch(d, o, &c, r))
         return;
     if (!o->value.size) { /* nothing to write: nothing is made or changed */
         r->argument = c.size;
@@ -239,7 +334,7 @@ void machine_set_bit(struct doing *d, const struct operation *o,
     uint8_t mask = (uint8_t)(0x80 >> o->argument / 2 % 8), now = 0, *at;
     struct current c;
 
-    if (!machine_begin(d, o, &c, r))
+    if (!begin_patch(d, o, &c, r))
         return;
     if (c.present && byte < c.size)
         now = machine_bytes(d->s, c.value).data[byte];

@@ -11,12 +11,15 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/assign.h"
+#include "node/machine/flat_record.h"
 #include "node/machine/machine.h"
 
 #define OWN_INDEX (UINT64_C(1) << 52) /* beyond that of any log */
 #define OWN_VERSION (OWN_INDEX << 10)
 
 enum { REPLY_VERSION_AT = 8 }; /* in an encoded operation_reply */
+/* Of paged strings, whose holes count towards no other limit. */
+enum { FLAT_BYTES_MAX = 64 << 20 };
 
 struct applying_alone {
     struct pass *x;
@@ -25,12 +28,53 @@ struct applying_alone {
     bool meets_written; /* a key of an earlier transaction of this round */
 };
 
+static enum status read_page(void *arg, uint64_t tree, uint32_t page,
+                             struct slice *out)
+{
+    const struct pass *x = arg;
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    struct scratch_host_found found;
+    enum status st = scratch_host_find(
+        x->context.draft, layout_page_key(key, x->r->keyspace, tree, page),
+        VIEW_WHOLE, &found);
+
+    *out = found.record;
+    return st;
+}
+
+/* The machine has no pages, so it gets `want` bytes of a paged string's flat
+ * record. Gives their memory. */
+static struct blob *flatten(struct pass *x, struct slice key, uint32_t want,
+                            struct fetched *f)
+{
+    struct scratch_host_found found;
+    struct blob *flat = NULL;
+    enum status st;
+
+    *f = (struct fetched){0};
+    if (x->context.stop || !pass_record(x, key, VIEW_WHOLE, &found))
+        return NULL;
+    st = flat_record_new(found.record, want, read_page, x, &flat);
+    if (st == STATUS_OK)
+        *f = (struct fetched){true,
+                              LAYOUT_VALUE_HEADER_BYTES +
+                                  layout_weight(found.record, found.size),
+                              blob_slice(flat)};
+    else if (st == STATUS_TOO_LARGE)
+        script_context_too_large(&x->context);
+    else if (st != STATUS_INCOMPLETE) /* then the pass is repeated */
+        script_context_stop(&x->context, st, NULL);
+    return flat;
+}
+
 static enum status fetch(struct applying_alone *a)
 {
     const struct slice *keys = view_keys(&a->step.view);
     const uint32_t *wants = view_wants(&a->step.view);
     unsigned n = a->step.view.asked;
     struct fetched *records = xcalloc(n + 1, sizeof *records);
+    struct blob **flat = xcalloc(n + 1, sizeof(struct blob *));
+    size_t flat_bytes = 0;
     enum status st;
     bool whole;
 
@@ -43,8 +87,18 @@ static enum status fetch(struct applying_alone *a)
             records[i] = (struct fetched){true, found.size, found.record};
             a->meets_written |= found.written;
         }
+        if (keys[i].data[0] != LAYOUT_DATA ||
+            !record_is_paged(records[i].record))
+            continue;
+        if (flat_bytes >= FLAT_BYTES_MAX)
+            script_context_too_large(&a->x->context);
+        flat[i] = flatten(a->x, keys[i], wants[i] & ~FETCH_SMALL, &records[i]);
+        flat_bytes += records[i].record.size;
     }
     st = machine_fetched(&a->step, records, &whole);
+    for (unsigned i = 0; i < n; i++)
+        blob_unref(flat[i]);
+    free(flat);
     free(records);
     return st;
 }

@@ -14,6 +14,7 @@
 #include "node/shell/loop.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/store/stores.h"
+#include "node/shell/store/string_pages.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/store.h"
 #include "node/store/store_iter.h"
@@ -59,14 +60,17 @@ static bool take(struct scan_run *run, struct store_view *view,
 {
     struct slice key = store_iter_key(it), value = store_iter_value(it);
     size_t size = store_iter_size(it);
+    size_t flat_size = size;
     struct store_value whole = {0};
     bool locked, more;
 
-    if ((value.size == size && size <= SCAN_PAGE_BYTES_MAX) ||
-        !scan_run_needs_value(run, size))
+    if (record_is_paged(value))
+        flat_size = LAYOUT_VALUE_HEADER_BYTES + layout_weight(value, size);
+    if ((value.size == size && flat_size <= SCAN_PAGE_BYTES_MAX) ||
+        !scan_run_needs_value(run, flat_size))
         return scan_run_take_some(run, key, value, size);
     locked = memory_limit_lock();
-    if (!memory_limit_admits(size)) {
+    if (!memory_limit_admits(flat_size)) {
         run->status = STATUS_BUSY;
     } else if (value.size < size) {
         run->status =
@@ -85,14 +89,17 @@ static enum status walk(struct scan_run *run, struct store_view *view)
     struct store_iter_options o = {.lower = buf_slice(&run->lower),
                                    .upper = buf_slice(&run->upper),
                                    .tier = STORE_ANY,
-                                   .want =
-                                       headers ? LAYOUT_VALUE_HEADER_BYTES : 0};
+                                   .want = headers ? LAYOUT_HEADS_BYTES : 0};
+    struct string_pages pages = {.store = store_view_store(view), .view = view,
+                                 .keyspace = run->keyspace};
     struct store_iter *it = store_iter_new(view, &o);
     bool reverse = run->scan.flags & SCAN_REVERSE;
     instant end = instant_add(node_now(), MS(PAGE_MS_MAX));
     enum status st;
     unsigned n = 0;
 
+    run->read_page = string_pages_read;
+    run->read_arg = &pages;
     if (reverse)
         store_iter_last(it);
     else
@@ -112,6 +119,8 @@ static enum status walk(struct scan_run *run, struct store_view *view)
     }
     st = store_iter_status(it);
     store_iter_free(it);
+    store_value_release(&pages.page);
+    run->read_arg = NULL;
     return st;
 }
 

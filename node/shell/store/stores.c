@@ -17,6 +17,7 @@
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/readahead.h"
 #include "node/shell/store/reopen.h"
+#include "node/shell/store/string_pages.h"
 #include "node/shell/store/worker_reads.h"
 #include "node/shell/wal/logread.h"
 #include "node/store/store.h"
@@ -287,6 +288,11 @@ void stores_read(struct loop *l, const struct effect *e)
     done.read.status = store ? inline_reads_get(&l->stores->near, store,
                                                 e->read.key, want_of(e), &value)
                              : STATUS_IO_ERROR;
+    if (!e->read.want && record_is_paged(value.bytes))
+        done.read.status = string_pages_flatten(
+            &(struct string_pages){.store = store, .near = &l->stores->near,
+                                   .keyspace = e->read.keyspace},
+            &value);
     if (done.read.status == STATUS_INCOMPLETE) {
         worker_reads_start(&l->stores->workers, store, e, want_of(e));
         return;

@@ -7,6 +7,7 @@
 #include "node/shell/doors.h"
 #include "node/shell/node.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/shell/store/string_pages.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
 
@@ -22,6 +23,8 @@ struct read_job {
     size_t want;
     size_t large;  /* size of the value, once it is known to be large */
     bool deferred; /* the worker has only found that size */
+    bool paged;    /* `value` is not the stored record */
+    uint32_t keyspace;
     enum status status;
     struct store_value value;
     struct buf key;
@@ -31,6 +34,17 @@ static void get(struct read_job *j, size_t want)
 {
     j->status = store_get_some(store_view_store(j->view), j->view,
                                buf_slice(&j->key), want, STORE_ANY, &j->value);
+    j->paged = j->want == SIZE_MAX && record_is_paged(j->value.bytes);
+    if (!j->paged)
+        return;
+    if (want != SIZE_MAX) {
+        j->value.size = layout_weight(j->value.bytes, j->value.size);
+        return;
+    }
+    j->status = string_pages_flatten(
+        &(struct string_pages){.store = store_view_store(j->view),
+                               .view = j->view, .keyspace = j->keyspace},
+        &j->value);
 }
 
 static void read_work(uv_work_t *w)
@@ -39,7 +53,7 @@ static void read_work(uv_work_t *w)
     bool locked;
 
     if (budgets_are_reduced() && !j->large) {
-        get(j, 1);
+        get(j, LAYOUT_HEADS_BYTES);
         if (j->status != STATUS_OK ||
             j->value.bytes.size >= MIN_OF(j->want, j->value.size))
             return;
@@ -69,7 +83,8 @@ static void finish(struct read_job *j)
     e.read.record = j->value.bytes;
     e.read.size = j->value.size;
     loop_step(j->reads->l, &e);
-    if (j->status == STATUS_OK && j->value.bytes.size == j->value.size)
+    if (j->status == STATUS_OK && !j->paged &&
+        j->value.bytes.size == j->value.size)
         store_keep(store_view_store(j->view), j->view, buf_slice(&j->key),
                    j->value.bytes);
     j->reads->reserved -= j->large;
@@ -123,6 +138,7 @@ void worker_reads_start(struct worker_reads *r, struct store *store,
     j->token = e->read.token;
     j->from = e->read.from;
     j->want = want;
+    j->keyspace = e->read.keyspace;
     doors_reading(r->l, j->from, true);
     j->view = store_view_take(store);
     buf_append(&j->key, e->read.key.data, e->read.key.size);

@@ -1,5 +1,5 @@
 /* bits.c - GETBIT, SETBIT, BITCOUNT. The first bit is the highest of the
- * first byte. */
+ * first byte. The two reads fetch the value only if they cannot be calls. */
 #include "node/front/redis/redis.h"
 
 #include "node/front/redis/call.h"
@@ -78,9 +78,17 @@ static bool answer_bits(struct redis_cmd *cmd,
 
 void redis_bitcount(struct redis_cmd *cmd, const struct redis_args *a)
 {
+    const struct loop *l = cmd->client->door->l;
     const struct call_words w = redis_words(cmd, a);
-    struct counting *x = xmalloc(sizeof *x);
+    struct counting *x;
 
+    /* The call accepts a start without an end only from level 6 on. */
+    if (redis_has_calls(l) &&
+        (a->n != 3 || shard_map(l->shard)->level >= SINCE_6)) {
+        redis_call(cmd, a);
+        return;
+    }
+    x = xmalloc(sizeof *x);
     x->error = args_range(&w, &x->range);
     cmd->state = x;
     ask_value(cmd, a, answer_bits);

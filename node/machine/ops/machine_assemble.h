@@ -1,0 +1,47 @@
+/* machine_assemble.h - whole values of paged strings, while entries are
+ * applied.
+ *
+ * Pages are read through the calls' overlay, so a command may have to wait for
+ * them. The values live until the next step begins.
+ *
+ * An OPERATION that needs a value assembles it on every replica, within a limit
+ * that depends only on the entry. A CHANGE gets its values only where they are
+ * wanted, so that must never affect a result or count towards a limit. A PUT
+ * that did not get its value keeps the type LAYOUT_TYPE_PAGED. */
+#ifndef NODE_MACHINE_OPS_MACHINE_ASSEMBLE_H
+#define NODE_MACHINE_OPS_MACHINE_ASSEMBLE_H
+
+#include "node/machine/machine_state.h"
+#include "node/machine/overlay.h"
+#include "proto/call/calls.h"
+
+/* Free all values. */
+void machine_assemble_clear(struct assembly *a);
+
+/* ---- operations ---- */
+
+/* Give `c`, the paged record of `key`, the string's size and its first `want`
+ * bytes.
+ *
+ * STATUS_INCOMPLETE  the step waits; the command will run again
+ * STATUS_BUSY        the entry has assembled too much
+ * STATUS_CORRUPT */
+MUST_CHECK enum status machine_assemble(struct doing *d, struct slice key,
+                                        size_t want, struct current *c);
+/* Undo those of a transaction that waits. */
+void machine_assemble_take_back(struct assembly *a);
+
+/* ---- changes ---- */
+
+/* After a command that has set `has_previous`: list the values that it has
+ * replaced. If the step then waits, call this again instead of the command. */
+void machine_assemble_previous(struct doing *d, struct result *r);
+
+/* Around a call, whose changes begin at `first`. False: fetch what the overlay
+ * misses, and call it again. */
+bool machine_assemble_before(struct doing *d, struct overlay *overlay,
+                             const struct call_words *w);
+bool machine_assemble_after(struct doing *d, struct overlay *overlay,
+                            unsigned first);
+
+#endif
