@@ -214,6 +214,7 @@ void store_tidy(struct store *s)
 {
     pthread_mutex_lock(&s->lock);
     page_cache_tidy(s->pages);
+    store_account(s);
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -37,6 +37,7 @@ struct page_cache {
     struct run *dead;      /* removed, and not freed yet */
     uint64_t clean_bytes;  /* with all runs, and the pages of dead ones */
     uint64_t dirty_bytes;
+    uint64_t drained_bytes; /* of clean pages that tables hold too, at least */
     size_t written;        /* pages, since it was tidied */
     uint64_t credit;       /* taken of the budget */
 };
@@ -160,6 +161,7 @@ static void drop(struct page_cache *c, struct run *r, uint64_t which)
         } else {
             r->clean_bytes -= bytes;
             c->clean_bytes -= bytes;
+            page_cache_flushed(c, bytes); /* it may have been one of those */
         }
         blob_unref(r->pages[i]);
         r->pages[i] = NULL;
@@ -181,14 +183,47 @@ static void free_dead(struct page_cache *c, size_t most)
 
 /* ---- the budget ---- */
 
-/* Have credit for the clean bytes and `more`, and little beyond that. */
+/* The credit that `bytes` of unflushed pages can make use of. */
+static uint64_t usable(const struct page_cache *c, uint64_t bytes)
+{
+    uint64_t most = c->budget->bytes_max / 3 * 2;
+
+    return MIN_OF(bytes, most);
+}
+
+/* How much of them `credit` pays for. A quarter is left for clean pages. */
+static uint64_t covered(const struct page_cache *c, uint64_t bytes,
+                        uint64_t credit)
+{
+    return usable(c, MIN_OF(bytes, credit)) / 4 * 3;
+}
+
+static uint64_t clean_room(const struct page_cache *c, uint64_t credit)
+{
+    return credit - covered(c, c->dirty_bytes, credit);
+}
+
+/* Beyond the cache's fair share, dirty pages use only memory that is idle: they
+ * must not take back the segment that was just given to another cache. */
+static bool may_borrow(const struct page_cache *c)
+{
+    const struct row_budget *b = c->budget;
+
+    return c->credit * atomic_load(&b->caches) < b->bytes_max ||
+           atomic_load(&b->bytes) + 2 * (uint64_t)ROW_SEGMENT_BYTES <=
+               b->bytes_max;
+}
+
+/* Have credit for the clean bytes and `more`, if possible also for the dirty
+ * ones, and little beyond that. */
 static bool afford(struct page_cache *c, uint64_t more)
 {
     uint64_t before = c->credit, need = c->clean_bytes + more;
-    uint64_t enough = (need + ROW_SEGMENT_BYTES - 1) / ROW_SEGMENT_BYTES *
+    uint64_t all = need + usable(c, c->dirty_bytes);
+    uint64_t enough = (all + ROW_SEGMENT_BYTES - 1) / ROW_SEGMENT_BYTES *
                       ROW_SEGMENT_BYTES;
 
-    while (c->credit < need &&
+    while ((c->credit < need || (c->credit < all && may_borrow(c))) &&
            row_budget_take(c->budget, ROW_SEGMENT_BYTES, c->credit))
         c->credit += ROW_SEGMENT_BYTES;
     if (c->credit > enough) {
@@ -198,7 +233,7 @@ static bool afford(struct page_cache *c, uint64_t more)
     /* It has a share only while it has something. */
     if (!before != !c->credit)
         atomic_fetch_add(&c->budget->caches, c->credit ? 1U : -1U);
-    return c->credit >= need;
+    return clean_room(c, c->credit) >= need;
 }
 
 /* Until there are `bytes` clean ones at most, or for `most` buckets: what was
@@ -232,11 +267,13 @@ void page_cache_tidy(struct page_cache *c)
     c->written = 0;
     free_dead(c, TIDY_RUNS + written);
     if (!afford(c, 0) && !c->dead) {
-        sweep(c, c->credit,
+        sweep(c, clean_room(c, c->credit),
               MIN_OF(TIDY_RUNS + SWEPT_FOR_WRITE * written, 2 * c->n_buckets));
     } else if (row_budget_is_wanted(c->budget, c->credit)) {
         atomic_store(&c->budget->wanted, false);
-        sweep(c, c->credit - ROW_SEGMENT_BYTES, TIDY_RUNS);
+        atomic_fetch_sub(&c->budget->bytes, ROW_SEGMENT_BYTES);
+        c->credit -= ROW_SEGMENT_BYTES;
+        sweep(c, clean_room(c, c->credit), TIDY_RUNS);
         (void)afford(c, 0);
     }
 }
@@ -343,10 +380,12 @@ struct blob *page_cache_keep(struct page_cache *c, struct slice key,
     if (value.size > PAGE_CACHE_BYTES_MAX)
         return NULL;
     if (!afford(c, most)) {
+        uint64_t room = clean_room(c, c->credit);
+
         free_dead(c, 1);
-        if (c->credit >= most)
-            sweep(c, c->credit - most, TIDY_RUNS);
-        if (c->clean_bytes + most > c->credit)
+        if (room >= most)
+            sweep(c, room - most, TIDY_RUNS);
+        if (c->clean_bytes + most > room)
             return NULL;
     }
     r = run_for(c, n);
@@ -452,6 +491,7 @@ void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg)
 {
     uint8_t room[LAYOUT_PAGE_KEY_BYTES];
 
+    c->drained_bytes += c->dirty_bytes;
     while (c->dirty) {
         struct run *r = c->dirty;
         for (uint64_t left = r->dirty; left; left &= left - 1)
@@ -462,6 +502,17 @@ void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg)
         }
         cleanse(c, r);
     }
+}
+
+void page_cache_flushed(struct page_cache *c, uint64_t bytes)
+{
+    c->drained_bytes -= MIN_OF(c->drained_bytes, bytes);
+}
+
+uint64_t page_cache_covered_bytes(const struct page_cache *c)
+{
+    return c->credit ? covered(c, c->dirty_bytes + c->drained_bytes, c->credit)
+                     : 0;
 }
 
 uint64_t page_cache_dirty_bytes(const struct page_cache *c)

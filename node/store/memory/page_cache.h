@@ -7,7 +7,8 @@
  * often a page changes, a table hears of it once for each view or flush.
  *
  * Exact as the row cache is, with which clean pages share a budget: those that
- * were not read lately go first. Dirty ones are the store's to bound.
+ * were not read lately go first. Unflushed pages may use up to half of that
+ * budget, too. The rest of them is the store's to bound.
  *
  * Keys are those of pages (layout_is_page_key), but for the ends of ranges.
  *
@@ -64,6 +65,11 @@ typedef void page_cache_visit(void *arg, struct slice key, struct blob *page);
 void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg);
 
 uint64_t page_cache_dirty_bytes(const struct page_cache *c);
+/* Tables no longer share so many bytes of the pages that were drained. */
+void page_cache_flushed(struct page_cache *c, uint64_t bytes);
+/* The bytes of unflushed pages, dirty or drained, that the cache's budget pays
+ * for: at most three quarters of them. */
+uint64_t page_cache_covered_bytes(const struct page_cache *c);
 
 /* Give back some of what was removed, or is beyond the budget, or is needed by
  * other caches: a millisecond's work, and more for each page that was written

@@ -115,7 +115,7 @@ rocksdb_compactionfilterfactory_t *store_compact_filters(struct store_env *e)
 
 uint64_t store_env_needs(struct store_env *e)
 {
-    uint64_t most = 0, written, tables;
+    uint64_t most = 0, pages = 0, written, tables;
     bool runs = false;
 
     pthread_mutex_lock(&e->mutex);
@@ -125,6 +125,7 @@ uint64_t store_env_needs(struct store_env *e)
             continue;
         size = store_property(s, "rocksdb.live-sst-files-size");
         most = MAX_OF(most, size);
+        pages += atomic_load(&s->page_bytes);
         runs = runs || store_property(s, "rocksdb.num-running-compactions");
     }
     pthread_mutex_unlock(&e->mutex);
@@ -133,5 +134,7 @@ uint64_t store_env_needs(struct store_env *e)
     most = MIN_OF(most, (uint64_t)STORE_COMPACT_BYTES_MAX);
     written = atomic_load(&e->compact_written);
     tables = atomic_load(&e->active_bytes) + atomic_load(&e->flushing_bytes);
+    /* The caches may pay for three of four pages: see store_account(). */
+    tables += MIN_OF(3 * pages, atomic_load(&e->rows.bytes));
     return tables + (most > written ? most - written : 0);
 }

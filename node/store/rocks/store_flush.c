@@ -55,11 +55,17 @@ static bool is_stuck(const struct store *s)
     return status != STATUS_OK && status != STATUS_DISK_FULL;
 }
 
+/* Pages that their cache pays for are left out. Some always count, because
+ * active_bytes also says whether there is anything to flush. */
 void store_account(struct store *s)
 {
     uint64_t table = table_bytes(s->active);
-    uint64_t pages = s->active_page_bytes + page_cache_dirty_bytes(s->pages);
-    uint64_t flushing_pages = s->immutable ? s->immutable_page_bytes : 0;
+    uint64_t active = s->active_page_bytes + page_cache_dirty_bytes(s->pages);
+    uint64_t frozen = s->immutable ? s->immutable_page_bytes : 0;
+    uint64_t covered = page_cache_covered_bytes(s->pages);
+    uint64_t covered_active = MIN_OF(covered, active / 4 * 3);
+    uint64_t pages = active - covered_active;
+    uint64_t flushing_pages = frozen - MIN_OF(frozen, covered - covered_active);
     uint64_t flushing =
         s->immutable ? table_bytes(s->immutable) + flushing_pages : 0;
     uint64_t stuck = is_stuck(s) ? table + pages + flushing : 0;
@@ -315,6 +321,7 @@ static void ended(struct store *s)
     s->immutable = NULL;
     s->immutable_view = NULL;
     s->base = base;
+    page_cache_flushed(s->pages, s->immutable_page_bytes);
     atomic_store(&s->flush_status, STATUS_OK);
     atomic_store(&s->tables_flushed, s->tables_frozen);
     atomic_store(&s->flush_asked, false);
@@ -371,6 +378,7 @@ void store_stats(struct store *s, struct store_stats *out)
         .flushing = store_flush_state(s) == FLUSH_RUNNING,
     };
     pthread_mutex_lock(&s->lock);
+    out->memtable_bytes += page_cache_covered_bytes(s->pages);
     out->background_errors += s->flushes_failed;
     partial = s->estimate.partial;
     out->keys_estimate = partial ? table_count(store_table(s))

@@ -173,6 +173,7 @@ static void pages_count_for_the_node_alone(void **state UNUSED)
     uint32_t n = 0;
 
     fixture_init(&f, &(struct store_env_options){
+        .row_cache_bytes = 1, /* it has nothing to lend */
         .group_flush_bytes = MIB, .node_flush_bytes = (uint64_t)8 * MIB});
     fixture_open(&f);
     for (uint32_t i = 0; i < 20000; i++) {
@@ -200,6 +201,40 @@ static void pages_count_for_the_node_alone(void **state UNUSED)
     fixture_release(&f);
 }
 
+/* The number of writes, to `pages` pages in turn, that fill the budget. */
+static uint32_t writes_until_flush(uint32_t pages, bool views)
+{
+    struct write_set w = {0};
+    struct fixture f;
+    uint32_t n = 0;
+
+    fixture_init(&f, &(struct store_env_options){
+        .row_cache_bytes = (uint64_t)8 * MIB,
+        .node_flush_bytes = (uint64_t)4 * MIB});
+    fixture_open(&f);
+    for (; n < 20000 && !store_flush_wanted(f.store); n++) {
+        add_page(&w, n % pages, n, KIB, true);
+        apply(f.store, &w);
+        if (views && n % 100 == 0)
+            store_view_unref(store_view_take(f.store));
+    }
+    assert_true(store_env_needs(f.env) >= (uint64_t)MIN_OF(n, pages) * KIB);
+    assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    assert_int_equal(page_cache_covered_bytes(f.store->pages), 0);
+    fixture_release(&f);
+    return n;
+}
+
+/* Would break: a set that fits into memory is flushed over and over. */
+static void unflushed_pages_use_half_of_the_cache(void **state UNUSED)
+{
+    assert_int_equal(writes_until_flush(7000, false), 20000);
+    assert_in_range(writes_until_flush(20000, false), 7000, 8192);
+    assert_in_range(writes_until_flush(20000, true), 6000, 8192);
+    /* Old versions are only in the table, so the cache does not pay. */
+    assert_in_range(writes_until_flush(100, true), 3000, 4200);
+}
+
 /* A collection that goes would make all other keys slow. */
 static void a_range_of_pages_leaves_other_rows(void **state)
 {
@@ -223,6 +258,7 @@ int main(void)
         WITH_STORE(a_glimpse_shows_what_the_caches_have),
         WITH_STORE(a_page_is_not_copied),
         cmocka_unit_test(pages_count_for_the_node_alone),
+        cmocka_unit_test(unflushed_pages_use_half_of_the_cache),
         WITH_STORE(a_range_of_pages_leaves_other_rows),
     };
 

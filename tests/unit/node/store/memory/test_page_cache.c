@@ -216,6 +216,28 @@ static void pages_and_rows_share_the_budget(void **state UNUSED)
     blob_unref(value);
 }
 
+static void dirty_pages_give_borrowed_memory_back(void **state UNUSED)
+{
+    struct row_cache *rows;
+    struct blob *value = page_of(1, KIB);
+
+    budget.bytes_max = (uint64_t)48 * SEGMENT;
+    rows = row_cache_new(&budget, 1);
+    for (uint32_t i = 0; i < 20000; i++)
+        page_cache_write(cache, key(1, i), value);
+    page_cache_tidy(cache);
+    assert_int_equal(page_cache_covered_bytes(cache), 24 * SEGMENT);
+    for (uint32_t i = 0; i < 20000; i++) {
+        row_cache_put(rows, key(2, i), blob_slice(value));
+        page_cache_tidy(cache);
+    }
+    assert_in_range(page_cache_covered_bytes(cache), 16 * SEGMENT,
+                    20 * SEGMENT);
+    assert_true(keep_page(key(3, 0), 1, KIB)); /* clean ones still have room */
+    row_cache_free(rows);
+    blob_unref(value);
+}
+
 #define FRESH(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
 
 int main(void)
@@ -226,6 +248,7 @@ int main(void)
         FRESH(dirty_pages_stay_beyond_the_budget),
         FRESH(a_load_of_many_trees_keeps_to_the_budget),
         FRESH(a_range_is_freed_bit_by_bit),
+        FRESH(dirty_pages_give_borrowed_memory_back),
         FRESH(pages_and_rows_share_the_budget),
     };
 
