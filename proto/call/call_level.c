@@ -110,7 +110,13 @@ static bool has_new_payload(const struct call_words *w)
     return rdb_payload_needs_level_7(w->words[3]);
 }
 
+static bool asks_for_seed(const struct call_words *w)
+{
+    return call_word_is(w->words[1], "SEED");
+}
+
 static bool (*const needs_7[CALL_NEXT])(const struct call_words *w) = {
+    [CALL_OBJECT] = asks_for_seed,
     [CALL_XADD] = has_trim_policy,
     [CALL_XTRIM] = has_trim_policy,
     [CALL_BITOP] = has_new_logic,

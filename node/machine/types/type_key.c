@@ -4,6 +4,7 @@
 #include "node/machine/calls/args.h"
 #include "node/machine/calls/functions.h"
 #include "node/machine/collection/collection.h"
+#include "node/machine/collection/paged.h"
 #include "node/machine/types/string/string_value.h"
 
 void call_key_del(struct call *c)
@@ -219,7 +220,7 @@ static const char *encoding_of(struct call *c, const struct held *h)
     return "stream";
 }
 
-enum sub { ENCODING, FREQ, IDLETIME, REFCOUNT, HELP, SUBS };
+enum sub { ENCODING, FREQ, IDLETIME, REFCOUNT, HELP, SEED, SUBS };
 
 static const struct {
     const char *name, *small;
@@ -227,14 +228,16 @@ static const struct {
     [ENCODING] = {"ENCODING", "encoding"}, [FREQ] = {"FREQ", "freq"},
     [IDLETIME] = {"IDLETIME", "idletime"},
     [REFCOUNT] = {"REFCOUNT", "refcount"}, [HELP] = {"HELP", "help"},
+    [SEED] = {"SEED", "seed"},
 };
 
+/* It omits SEED, because every release must give the same reply. */
 static void help(struct buf *out)
 {
-    answer_begin(out, ANSWER_ARRAY, SUBS + 1);
+    answer_begin(out, ANSWER_ARRAY, SEED + 1);
     answer_text(out, ANSWER_STATUS,
                 slice_str("OBJECT <subcommand> <key>. Subcommands are:"));
-    for (unsigned i = 0; i < SUBS; i++)
+    for (unsigned i = 0; i < SEED; i++)
         answer_text(out, ANSWER_STATUS, slice_str(subs[i].name));
 }
 
@@ -252,6 +255,22 @@ static void tell(struct call *c, enum sub sub)
         call_fails(c, sub == FREQ ? ARGS_NO_FREQUENCY : ARGS_NO_IDLE_TIME);
 }
 
+/* The seed of paged.h, with which a loader can send elements in page order. */
+static void tell_seed(struct call *c)
+{
+    struct layout_collection head;
+    struct paged_roots roots;
+    struct held h;
+
+    if (call_read(c, c->words[2], 0, &h) &&
+        (h.type == LAYOUT_TYPE_HASH || h.type == LAYOUT_TYPE_SET) &&
+        h.flags & LAYOUT_TREE &&
+        collection_roots(h.flags, h.body, &head, &roots))
+        answer_integer(c->out, (int64_t)roots.seed);
+    else
+        answer_null(c->out);
+}
+
 void call_key_object(struct call *c)
 {
     struct slice name = c->words[1];
@@ -259,7 +278,7 @@ void call_key_object(struct call *c)
 
     while (sub < SUBS && !call_is(c, 1, subs[sub].name))
         sub++;
-    if (sub == SUBS)
+    if (sub == SUBS || (sub == SEED && !call_allows(c, SINCE_7)))
         call_error(c, "ERR unknown subcommand '%.*s'. Try OBJECT HELP.",
                    (int)MIN_OF(name.size, (size_t)64), (const char *)name.data);
     else if (c->n != (sub == HELP ? 2 : 3))
@@ -267,6 +286,8 @@ void call_key_object(struct call *c)
                    subs[sub].small);
     else if (sub == HELP)
         help(c->out);
+    else if (sub == SEED)
+        tell_seed(c);
     else
         tell(c, sub);
 }
