@@ -13,6 +13,7 @@
 enum {
     MEMORY_MAX = 64 << 20, /* of all pages of a scan */
     PAGE_MIN = 64 << 10,
+    SHARE_MARGIN = 4,      /* entries */
     ANEW_MS = 50,          /* slots on their way are nobody's for a moment */
     IN_VAIN_MAX = 400,
     MISPLACED_MAX = 20,
@@ -121,6 +122,15 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
 
 static void on_page(const struct coat_reply *reply, void *user);
 
+/* How many of the entries that the limit still allows to expect from a group,
+ * with a margin. Keys are hashed, so each group usually has an equal share. */
+static uint64_t share_of_limit(const struct coat_scan *s)
+{
+    uint64_t left = MIN_OF(s->limit - s->delivered, UINT32_MAX);
+
+    return MIN_OF(left, left * 3 / 2 / s->n_sources + SHARE_MARGIN);
+}
+
 static void ask(struct source *x)
 {
     struct coat_scan *s = x->scan;
@@ -142,10 +152,14 @@ static void ask(struct source *x)
     enum status rv;
 
     assert(!x->asked && !x->done && !x->has_next);
-    /* A few entries are wanted: do not have a MiB read for them. */
-    if (s->limit && s->limit - s->delivered < UINT32_MAX / 2 &&
-        (!scan.keys_max || scan.keys_max > s->limit - s->delivered))
-        scan.keys_max = (uint32_t)MAX_OF(s->limit - s->delivered, 1);
+    if (s->limit && s->limit - s->delivered < UINT32_MAX / 2) {
+        /* A group that has used up its share may have all the rest. */
+        uint64_t wanted = x->page.records ? s->limit - s->delivered
+                                          : share_of_limit(s);
+
+        if (!scan.keys_max || scan.keys_max > wanted)
+            scan.keys_max = (uint32_t)MAX_OF(wanted, 1);
+    }
     scan_encode(&scan, &body);
     m.body = buf_slice(&body);
     stream_request_encode(&m, &payload);
@@ -166,8 +180,7 @@ static void ask_ahead(struct source *x)
 
     if (x->asked || x->done || x->has_next || s->failed)
         return;
-    if (x->has_entry && s->limit &&
-        x->page.records >= s->limit - s->delivered)
+    if (x->has_entry && s->limit && x->page.records >= share_of_limit(s))
         return;
     ask(x);
 }

@@ -68,6 +68,7 @@ struct fake_node {
     unsigned strangers;  /* watches still to be refused: UNAUTHENTICATED */
     bool frozen;         /* takes watches, but tells nothing, and no map */
     unsigned scans;      /* pages given */
+    unsigned scanned;    /* entries in them */
     unsigned page_keys;  /* of a page at most; 0: as asked */
     unsigned connections; /* accepted so far */
     struct conn *conns[FAKE_CONNS_MAX];

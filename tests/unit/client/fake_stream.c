@@ -93,6 +93,7 @@ static void write_page(struct fake_node *n, unsigned group,
             p.ownership ^= scan_ownership_of((uint16_t)i);
     scan_writer_end(&w, &p);
     n->scans++;
+    n->scanned += p.counted;
 }
 
 void fake_scan(struct fake_node *n, struct conn *c,

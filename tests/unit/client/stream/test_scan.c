@@ -140,6 +140,49 @@ static void ranges_prefixes_and_limits_cut_it(void **state)
     stop(t);
 }
 
+/* Would break: every group reads as many entries as the whole scan returns. */
+static void groups_share_the_limit(void **state)
+{
+    struct fixture *t = begin_filled();
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+    unsigned entries = 0;
+    struct seen *s;
+
+    (void)state;
+    o.limit = 20;
+    s = run(t, &o);
+    check(s, 0, 20, false);
+    for (unsigned i = 0; i < 3; i++)
+        entries += t->f.nodes[i].scanned;
+    assert_in_range(entries, 20, 75); /* 20 from each would be all KEYS */
+    free(s);
+    stop(t);
+}
+
+static void a_group_with_all_keys_needs_one_more_page(void **state)
+{
+    struct fixture *t = begin(3);
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+    unsigned pages = 0;
+    struct seen *s;
+
+    (void)state;
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "{a}%03u", i);
+        fake_put(&t->f, key, "v");
+    }
+    o.limit = 90;
+    s = run(t, &o);
+    assert_int_equal(s->n, 90);
+    assert_string_equal(s->keys[89], "{a}089");
+    for (unsigned i = 0; i < 3; i++)
+        pages += t->f.nodes[i].scans;
+    assert_int_equal(pages, t->f.map->n_groups); /* counts the meta group */
+    free(s);
+    stop(t);
+}
+
 /* While it is paused nothing comes; behind a pause nothing is missing. */
 static void a_paused_scan_waits(void **state)
 {
@@ -581,6 +624,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(groups_are_merged_in_key_order_whatever_the_page),
         cmocka_unit_test(ranges_prefixes_and_limits_cut_it),
+        cmocka_unit_test(groups_share_the_limit),
+        cmocka_unit_test(a_group_with_all_keys_needs_one_more_page),
         cmocka_unit_test(a_paused_scan_waits),
         cmocka_unit_test(a_cancelled_scan_says_nothing_more),
         cmocka_unit_test(a_cursor_goes_on_behind_the_last_entry),
