@@ -14,6 +14,8 @@ add_library(coat_shell STATIC
   shell/inline_scripts.c shell/libraries.c shell/query/script_query.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/loop_tour.c
+  shell/cold/fetch_job.c shell/cold/prefetch.c shell/cold/read_pool.c
+  shell/cold/read_rounds.c shell/cold/script_prefetch.c
   shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c
   shell/datadir/files.c shell/datadir/orphan_stores.c shell/datadir/removed.c
   shell/datadir/replica_create.c shell/datadir/replica_id.c

@@ -203,6 +203,8 @@ UNTESTED = {
     for name in ("activity", "group_slots", "json", "locks", "plan", "survey",
                  "users")
 }
+UNTESTED |= {f"node/shell/cold/{name}.c": "see tests/system/test_cold_reads.py"
+             for name in ("fetch_job", "script_prefetch")}
 UNTESTED["client/embedded.c"] = "see tests/system/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/test_redis_contexts.py"
@@ -235,6 +237,7 @@ TESTED_BY = {
     "node/machine/state/eviction.c": "machine_evict",
     "node/settings.c": "config",
     "node/shell/bootstrap/init_step.c": "start_init",
+    "node/shell/cold/prefetch.c": "read_rounds",
     "node/shell/peer/locate.c": "links",
     "node/shell/peer/routing.c": "links",
     "node/shell/store/view_job.c": "scans",

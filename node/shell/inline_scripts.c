@@ -145,6 +145,12 @@ static uint64_t *bucket_of(struct inline_scripts *s, const struct operation *o)
     return &s->by_source[XXH3_64bits(source.data, source.size) % BUCKETS];
 }
 
+static bool is_eligible(const struct operation *o)
+{
+    return o->value.size <= SCRIPT_CONTEXT_LOOP_BYTES && !eval_is_of_shelf(o) &&
+           !function_is_called(o);
+}
+
 static bool may_try(struct inline_scripts *s, const struct script_run *r,
                     uint64_t now_us)
 {
@@ -154,8 +160,7 @@ static bool may_try(struct inline_scripts *s, const struct script_run *r,
         return false;
     for (unsigned i = 0; i < r->n; i++) {
         const struct operation *o = r->takes[i].operation;
-        if (o->value.size > SCRIPT_CONTEXT_LOOP_BYTES || eval_is_of_shelf(o) ||
-            function_is_called(o) || *bucket_of(s, o) > now_us + BURST_US)
+        if (!is_eligible(o) || *bucket_of(s, o) > now_us + BURST_US)
             return false;
     }
     return true;
@@ -185,4 +190,20 @@ enum inline_outcome inline_scripts_run(struct inline_scripts *s,
         return INLINE_DONE;
     script_run_reset(r);
     return INLINE_ABORTED;
+}
+
+bool inline_scripts_trial(struct inline_scripts *s, const struct script_run *r,
+                          unsigned i, scratch_host_read *read, void *arg)
+{
+    struct take take = {.operation = r->takes[i].operation};
+    struct script_run alone = *r;
+
+    if (!is_eligible(take.operation))
+        return false;
+    alone.takes = &take;
+    alone.n = 1;
+    alone.elsewhere = (struct buf){0};
+    attempt(s, &alone, read, arg);
+    script_run_release(&alone);
+    return alone.next != STATUS_INCOMPLETE;
 }

@@ -36,6 +36,11 @@ enum inline_outcome inline_scripts_run(struct inline_scripts *s,
                                        struct script_run *r, uint64_t now_us,
                                        scratch_host_read *read, void *arg);
 
+/* Run take `i` alone, only to learn what it reads; `r` does not change. False:
+ * it was not tried, or did not finish. A worker may keep an `s` for this. */
+bool inline_scripts_trial(struct inline_scripts *s, const struct script_run *r,
+                          unsigned i, scratch_host_read *read, void *arg);
+
 /* A loop iteration has ended. */
 void inline_scripts_turn(struct inline_scripts *s);
 

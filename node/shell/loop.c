@@ -11,6 +11,7 @@
 
 #include "node/core/budget.h"
 #include "node/core/vitals.h"
+#include "node/shell/cold/fetch_job.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/doors.h"
 #include "node/shell/log/log_writer.h"
@@ -338,7 +339,7 @@ static void carry_out(struct loop *l, const struct effect *e)
         links_break(l, e);
         break;
     case EFFECT_FETCH:
-        stores_fetch(l, e);
+        fetch_job_start(l, e);
         break;
     case EFFECT_APPLY:
         stores_apply(l, e);

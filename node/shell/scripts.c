@@ -10,6 +10,8 @@
 #include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
+#include "node/shell/cold/read_rounds.h"
+#include "node/shell/cold/script_prefetch.h"
 #include "node/shell/inline_scripts.h"
 #include "node/shell/libraries.h"
 #include "node/shell/node.h"
@@ -21,7 +23,7 @@
 #include "node/store/store_view.h"
 #include "proto/call/function.h"
 
-enum { SLOW_NICENESS = 10 };
+enum { SLOW_NICENESS = 10, TRIAL_US = 2000 };
 
 struct job {
     struct post post;
@@ -31,6 +33,8 @@ struct job {
     struct store_view *view;
     unsigned kills;              /* there had been when it came */
     struct store_reader reader;
+    bool prefetches;             /* script_prefetch.h */
+    bool blocked;                /* a read has waited for the disk */
     instant begun;
     struct libraries_request request;
     struct library_set *libraries; /* NULL: not needed, or not available */
@@ -56,6 +60,7 @@ struct scripts {
     struct per_loop {
         struct inline_scripts *scripts; /* made when it is first needed */
         bool ran;
+        instant cold_until;             /* after a job has blocked */
     } loops[LOOPS_MAX];                 /* each is used by its loop only */
 };
 
@@ -149,15 +154,19 @@ static void work(struct job *j, struct interpreter *lua)
                                          .query = query,
                                          .lua_max = memory->lua,
                                          .scratch_max = memory->scratch};
+    struct read_rounds rounds = {.in_order = true};
 
     interpreter_lend(lua, &tools);
     interpreter_use_libraries(lua, j->libraries);
     j->begun = node_now();
     j->reader = store_reader_of(j->view);
+    j->reader.rounds = &rounds;
     if (instant_reached(j->begun, j->script_run->deadline))
         j->script_run->next = STATUS_TIMEOUT;
     else
         script_run_run(j->script_run, &tools);
+    j->blocked = rounds.cold;
+    j->reader.rounds = NULL;
     store_reader_release(&j->reader);
     store_view_unref(j->view);
 }
@@ -178,6 +187,7 @@ static void serve(void *arg)
     struct pool *p = arg;
     struct scripts *s = p->all;
     struct interpreter *lua = interpreter_new();
+    struct inline_scripts *trials = NULL;
 
     if (p == &s->slow) /* else it runs as the others do */
         (void)setpriority(PRIO_PROCESS, (id_t)gettid(), SLOW_NICENESS);
@@ -189,6 +199,10 @@ static void serve(void *arg)
             continue;
         }
         uv_mutex_unlock(&s->lock);
+        if (j->prefetches) {
+            trials = trials ? trials : inline_scripts_new(TRIAL_US);
+            script_prefetch(trials, j->script_run, j->view);
+        }
         work(j, lua);
         uv_mutex_lock(&s->lock);
         p->jobs--;
@@ -197,10 +211,16 @@ static void serve(void *arg)
         uv_mutex_lock(&s->lock);
     }
     uv_mutex_unlock(&s->lock);
+    inline_scripts_free(trials);
     interpreter_free(lua);
 }
 
 /* ---- on the loops ---- */
+
+static struct per_loop *own(const struct loop *l)
+{
+    return &l->node->scripts->loops[l->index];
+}
 
 static void tell(struct loop *l, struct script_run *r)
 {
@@ -214,6 +234,9 @@ static void run_done(struct loop *to, struct post *p)
 {
     struct job *j = CONTAINER_OF(p, struct job, post);
 
+    if (j->blocked)
+        own(to)->cold_until =
+            instant_add(node_now(), MS(INLINE_READS_AFTER_MS));
     to->meter.scripts_on_threads += j->script_run->done;
     tell(to, j->script_run);
     job_free(j);
@@ -269,11 +292,6 @@ static bool calls_function(const struct script_run *r)
     return false;
 }
 
-static struct per_loop *own(const struct loop *l)
-{
-    return &l->node->scripts->loops[l->index];
-}
-
 /* False: a thread has to run it. */
 static bool run_inline(struct loop *l, struct store *store,
                        struct script_run *r)
@@ -326,6 +344,9 @@ void scripts_evaluate(struct loop *l, const struct effect *e)
                       .script_run = e->evaluate.script_run,
                       .view = store ? store_view_take(store) : NULL,
                       .request.done = on_libraries};
+    j->prefetches = !j->script_run->slow && !j->script_run->remote &&
+                    (stores_are_cold(l) ||
+                     !instant_reached(node_now(), own(l)->cold_until));
     if (j->view && calls_function(j->script_run))
         libraries_confirm(l->node->scripts->libraries, l, &j->request);
     else

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/shell/cold/read_pool.h"
 #include "node/shell/datadir/damaged_data.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/doors.h"
@@ -165,14 +166,21 @@ static unsigned workers(struct loop *l)
     return (unsigned)uv_loop_alive(l->uv);
 }
 
+/* A task posts its result before it stops being pending. */
+static unsigned reads(struct loop *l)
+{
+    return read_pool_pending() || post_waiting(l);
+}
+
 static bool free_loop(struct loop *l)
 {
     struct shard *shard = l->shard;
 
     l->shard = NULL; /* nothing is begun any more */
+    run_until_none(l, reads, WORKERS_MS);
     uv_walk(l->uv, unref, NULL);
     run_until_none(l, workers, WORKERS_MS);
-    if (workers(l))
+    if (workers(l) || read_pool_pending())
         return false;
     if (shard)
         stores_close(l);

@@ -201,8 +201,11 @@ void store_glimpse(struct store *s, const struct slice *keys, unsigned n,
 void store_expect_apply(const struct store *s);
 
 /* Somebody will read `key` soon: have what the files know of it come into
- * RocksDB's cache. MAY WAIT. Errors are left for him to find. */
-void store_warm(struct store *s, struct slice key);
+ * RocksDB's cache. That includes the body of a large value, if `want` needs it
+ * and it has at most `body_max` bytes. Returns the value's size, or 0. MAY
+ * WAIT. Errors are left for the reader to find. */
+size_t store_warm(struct store *s, struct slice key, size_t want,
+                  size_t body_max);
 
 /* Reading a store into memory, piece by piece, once gets have gone to its files
  * so often that this pays. The owner asks from a timer, and after each piece,

@@ -376,15 +376,30 @@ void store_glimpse(struct store *s, const struct slice *keys, unsigned n,
         seen[i] = row_cache_glimpse(s->rows, keys[i]);
 }
 
-void store_warm(struct store *s, struct slice key)
+size_t store_warm(struct store *s, struct slice key, size_t want,
+                  size_t body_max)
 {
     char *err = NULL;
     rocksdb_pinnableslice_t *pin = rocksdb_get_pinned(
         s->db, s->env->read_any, (const char *)key.data, key.size, &err);
+    struct store_value v = {0};
+    struct slice begin;
+    size_t size;
 
-    if (pin)
-        rocksdb_pinnableslice_destroy(pin);
     rocksdb_free(err);
+    if (!pin)
+        return 0;
+    value_set(&v, pin);
+    size = v.size;
+    if (large_values_head_parse(key, v.bytes, &size, &begin) &&
+        want > begin.size && size <= body_max) {
+        struct buf body = {0};
+        large_values_key(&body, key);
+        store_warm(s, buf_slice(&body), 0, 0);
+        buf_release(&body);
+    }
+    store_value_release(&v);
+    return size;
 }
 
 void store_keep(struct store *s, const struct store_view *view,

@@ -31,13 +31,18 @@ target_link_libraries(ycsb_client PRIVATE coat_client m)
 # An emulated volume: tests/bench/cloud.py.
 add_library(slow_disk MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/slow_disk.c)
+# Counts reads in flight: test_cold_reads.py. Shells load it too.
+add_library(read_depth MODULE
+  ${CMAKE_SOURCE_DIR}/tests/bench/emulation/read_depth.c)
+target_compile_options(read_depth PRIVATE -fno-sanitize=all)
+target_link_options(read_depth PRIVATE -fno-sanitize=all)
 
 # All that tests/system/run needs.
 add_custom_target(system_test_programs)
 add_dependencies(system_test_programs coatcheckd coatcheckd_failpoints coatcheck
   coatcheck_shared coatcheck_static coatcheck_texts coatcheckd_manual hammer
   recorder ledger candidate pipeline alter count_trees watchers coat_check
-  client_example_mirror client_example_pool)
+  client_example_mirror client_example_pool read_depth)
 if(HIREDIS_FOUND)
   add_dependencies(system_test_programs redis_hiredis)
 endif()

@@ -66,6 +66,14 @@ void memory_limit_tick(void)
         retain_freed_pages(!tight);
 }
 
+void memory_limit_small_thread(void)
+{
+    bool enabled = false;
+
+    if (mallctl && budgets_are_reduced())
+        mallctl("thread.tcache.enabled", NULL, NULL, &enabled, sizeof enabled);
+}
+
 bool memory_limit_lock(void)
 {
     return tight && !pthread_mutex_lock(&large_read);

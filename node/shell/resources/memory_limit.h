@@ -26,6 +26,10 @@ const struct memory_plan *memory_limit_plan(void);
 /* Call on the main loop, with every tick. */
 void memory_limit_tick(void);
 
+/* The calling thread is one of many. Under a limit, it gives up the allocator's
+ * cache, which can hold a megabyte per thread. */
+void memory_limit_small_thread(void);
+
 /* Enclose a large read on a worker. Near the limit these run one at a time, so
  * that each measures what the previous one has allocated. Pass the result of
  * the first call to the second. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/shell/cold/read_pool.h"
 #include "node/shell/node.h"
 #include "node/shell/resources/cgroup.h"
 #include "node/shell/resources/memory_limit.h"
@@ -80,6 +81,7 @@ struct threads_choice threads_configure(struct node_options *o)
     char workers[16];
 
     o->threads = c.loops;
+    read_pool_configure(c.loops);
     snprintf(workers, sizeof workers, "%u", LOOP_WORKERS * c.loops);
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread so far */
     setenv("UV_THREADPOOL_SIZE", workers, 0); /* libuv has no call for it */

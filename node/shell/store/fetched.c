@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/shell/cold/prefetch.h"
 #include "node/store/rocks/large_values.h"
 #include "proto/base/memory.h"
 
@@ -60,6 +61,32 @@ static void point(struct fetched_records *f)
             f->records[i].record.data = f->copies.data + f->copied[i];
 }
 
+void fetched_batch(const struct fetched_records *f, unsigned first,
+                   struct store *store, const struct store_view *view,
+                   struct prefetch *batch)
+{
+    for (unsigned i = first; i < f->n && i - first < FETCHED_BATCH_KEYS; i++) {
+        struct store_value v;
+        if (store_get_some(store, view, f->keys[i], 1, STORE_OWN, &v) ==
+            STATUS_INCOMPLETE)
+            prefetch_add(batch, f->keys[i], f->want[i] & ~FETCH_SMALL);
+        store_value_release(&v);
+    }
+}
+
+static enum status get_from_view(struct fetched_records *f, unsigned i,
+                                 struct store *store,
+                                 const struct store_view *view)
+{
+    if (f->prefetches && i % FETCHED_BATCH_KEYS == 0) {
+        struct prefetch batch = {0};
+        fetched_batch(f, i, store, view, &batch);
+        prefetch_wait(&batch, store);
+    }
+    return store_get_some(store, view, f->keys[i], f->want[i] & ~FETCH_SMALL,
+                          STORE_ANY, &f->values[i]);
+}
+
 enum status fetched_read(struct fetched_records *f, struct store *store,
                          const struct store_view *view,
                          struct inline_reads *near)
@@ -71,7 +98,7 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
         struct store_value *v = &f->values[i];
         size_t asked = f->want[i] & ~FETCH_SMALL;
         enum status st =
-            view ? store_get_some(store, view, f->keys[i], asked, STORE_ANY, v)
+            view ? get_from_view(f, i, store, view)
                  : inline_reads_get(near, store, f->keys[i], asked, v);
         size_t size = v->size, want = fetch_wanted(size, f->want[i]);
         if (!view && i % EXPECT_MAX == 0 && i + 2 < f->n)
@@ -83,6 +110,8 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
             unpin(f);
             return st;
         }
+        if (f->some) /* for calls, which may ask for pages next */
+            prefetch_observe(f->keys[i], v->bytes);
         if (sum >= f->bytes_max)
             copy(f, i, FETCH_CUT_BYTES);
         else if (size < FETCHED_PIN_MIN || size > want)

@@ -15,12 +15,17 @@
 
 enum { FETCHED_PIN_MIN = 16 * 1024 }; /* a block ends behind such a record */
 
+enum { FETCHED_BATCH_KEYS = 256 };
+
+struct prefetch;
+
 struct fetched_records {
     const struct slice *keys;    /* these two: the effect's */
     const uint32_t *want;
     unsigned n;
     size_t bytes_max;
     bool some;
+    bool prefetches;             /* each batch before it is read; WAITS */
     struct fetched *records;     /* the answers */
     struct store_value *values;  /* those that are pinned */
     struct buf copies;
@@ -29,6 +34,11 @@ struct fetched_records {
 
 struct fetched_records fetched_of(const struct effect *e);
 void fetched_free(struct fetched_records *f);
+/* Of the FETCHED_BATCH_KEYS keys from `first` on, add those to `batch` that
+ * only the store's files can have. `view` is as below. */
+void fetched_batch(const struct fetched_records *f, unsigned first,
+                   struct store *store, const struct store_view *view,
+                   struct prefetch *batch);
 /* Read all of them: a worker in `view`, or (NULL) the loop that has `near`. As
  * store_get(); anything but OK: nothing is held, and it may be tried again. */
 MUST_CHECK enum status fetched_read(struct fetched_records *f,

@@ -8,6 +8,7 @@
 #include "node/core/budget.h"
 #include "node/core/shard.h"
 #include "node/machine/calls/piece.h"
+#include "node/shell/cold/read_rounds.h"
 #include "node/shell/doors.h"
 #include "node/shell/loop.h"
 #include "node/shell/resources/memory_limit.h"
@@ -34,12 +35,16 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     enum status st;
 
     store_value_release(&r->value);
-    st = r->view ? store_get_some(r->store, r->view, key, want, STORE_ANY,
-                                  &r->value)
-                 : inline_reads_get(r->near, r->store, key, want, &r->value);
+    if (r->rounds)
+        st = read_rounds_get(r->rounds, r->view, key, want, &r->value);
+    else if (r->view)
+        st = store_get_some(r->store, r->view, key, want, STORE_ANY, &r->value);
+    else
+        st = inline_reads_get(r->near, r->store, key, want, &r->value);
     *record = r->value.bytes;
     *size = r->value.size;
     r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
+                 !(r->rounds && r->rounds->run.missed) &&
                  st != STATUS_INCOMPLETE && st != STATUS_STALLED;
     r->stalled |= st == STATUS_STALLED;
     return st;
@@ -55,6 +60,8 @@ enum status store_reader_walk(void *arg, struct slice lower, struct slice upper,
     struct store_iter *it = store_iter_new(r->view, &o);
     enum status st;
 
+    if (r->rounds) /* each round would repeat the walk */
+        r->rounds->in_order = true;
     store_iter_first(it);
     while (store_iter_valid(it) &&
            visit(visit_arg, store_iter_key(it), store_iter_value(it)))
@@ -95,6 +102,7 @@ struct look_job {
     struct slot_set locked;
     struct call_piece piece;
     struct looker looker;
+    struct read_rounds rounds;
     size_t delivered; /* looks->delivered when it was queued */
     size_t produced;
 };
@@ -108,18 +116,31 @@ static bool is_in_burst(const struct look_job *j)
            j->looks->produced - j->delivered > budget(BUDGET_CLIENT_OUTPUT) / 2;
 }
 
-static enum status look_work(void *job)
+/* Unlike a call, a LOCK would stop at its first miss. */
+static enum status read_for_lock(void *arg, struct slice key, uint32_t want,
+                                 struct slice *record, size_t *size)
 {
-    struct look_job *j = job;
+    enum status st = store_reader_read(arg, key, want, record, size);
+
+    return st == STATUS_INCOMPLETE ? STATUS_NOT_FOUND : st;
+}
+
+static enum status look_once(struct look_job *j)
+{
     struct store_reader r = store_reader_of(j->job.view);
     enum status st;
     bool locked;
 
     if (is_in_burst(j))
         return STATUS_BUSY;
+    r.rounds = &j->rounds;
     locked = memory_limit_lock(); /* it may fill BUDGET_READ_CALL */
-    st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
-                       store_reader_read, &r);
+    st = read_call_run(
+        &j->looker, &j->look, READ_CALL_ON_WORKER,
+        j->look.operation.op == OP_LOCK ? read_for_lock : store_reader_read,
+        &r);
+    if (j->rounds.run.missed)
+        looker_release(&j->looker);
     j->produced = j->looker.answer.size;
     j->looks->produced += j->produced;
     store_reader_release(&r);
@@ -133,6 +154,23 @@ static enum status look_work(void *job)
     }
     memory_limit_unlock(locked);
     return outcome(&r, st);
+}
+
+/* Between its rounds, a call holds no records and no lock. */
+static enum status look_work(void *job)
+{
+    struct look_job *j = job;
+    const struct call_piece piece = j->piece;
+    enum status st;
+
+    do {
+        j->piece = piece;
+        read_pool_enter();
+        st = look_once(j);
+        read_pool_leave();
+    } while (read_rounds_next(&j->rounds, j->job.view));
+    read_rounds_release(&j->rounds);
+    return st;
 }
 
 /* Only who asks the very same, with the same random bits, is the same. */
@@ -208,7 +246,8 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     struct look_job *j = xcalloc(1, sizeof *j);
 
     j->job = (struct view_job){.l = l, .view = view, .work = look_work,
-                               .done = look_done};
+                               .done = look_done, .lane = READ_LANE_CALLS};
+    j->rounds.cold = stores_are_cold(l);
     j->looks = k;
     j->delivered = k->delivered;
     j->group = e->group;

@@ -188,6 +188,7 @@ void scans_begin(struct loop *l, const struct effect *e)
 
     j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
                                .work = scan_work, .done = scan_done,
+                               .lane = READ_LANE_BULK,
                                .status = STATUS_IO_ERROR};
     j->group = e->group;
     j->keyspace = e->scan.keyspace;

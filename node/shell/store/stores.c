@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/shell/cold/prefetch.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/start.h"
-#include "node/shell/store/fetched.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/readahead.h"
 #include "node/shell/store/reopen.h"
@@ -242,6 +242,13 @@ struct inline_reads *stores_inline_reads(const struct loop *l)
     return &l->stores->near;
 }
 
+bool stores_are_cold(const struct loop *l)
+{
+    const struct inline_reads *near = &l->stores->near;
+
+    return near->far_until_us && inline_reads_is_far(near, node_now_us().us);
+}
+
 /* ---- effects ---- */
 
 static void want_flush(struct loop *l, uint32_t group)
@@ -333,68 +340,6 @@ void stores_expect_apply(const struct loop *l, uint32_t group)
         store_expect_apply(store);
 }
 
-struct fetch_job {
-    uv_work_t work;
-    struct loop *l;
-    struct store_view *view;
-    uint32_t group;
-    struct fetched_records got;
-    enum status status;
-};
-
-static void fetch_work(uv_work_t *w)
-{
-    struct fetch_job *j = w->data;
-
-    j->status = fetched_read(&j->got, store_view_store(j->view), j->view, NULL);
-}
-
-static void fetched(struct loop *l, uint32_t group, enum status st,
-                    const struct fetched *records)
-{
-    struct event e = {.type = EVENT_FETCHED, .now = node_now()};
-
-    e.fetched.group = group;
-    e.fetched.status = st;
-    e.fetched.records = records;
-    loop_step(l, &e);
-}
-
-static void fetch_done(uv_work_t *w, int canceled)
-{
-    struct fetch_job *j = w->data;
-
-    (void)canceled;
-    fetched(j->l, j->group, j->status, j->got.records);
-    fetched_free(&j->got);
-    store_view_unref(j->view);
-    free(j);
-}
-
-void stores_fetch(struct loop *l, const struct effect *e)
-{
-    struct store *store = stores_find(l, e->group);
-    struct fetched_records got = fetched_of(e);
-    enum status st = store ? fetched_read(&got, store, NULL, &l->stores->near)
-                           : STATUS_IO_ERROR;
-    struct fetch_job *j;
-
-    /* A fetch of nothing is a pause: the loop runs before it is answered. */
-    if (st != STATUS_INCOMPLETE && (got.n || !store)) {
-        fetched(l, e->group, st, got.records);
-        fetched_free(&got);
-        return;
-    }
-    j = xcalloc(1, sizeof *j);
-    j->work.data = j;
-    j->l = l;
-    j->group = e->group;
-    j->view = store_view_take(store);
-    j->got = got;
-    if (uv_queue_work(l->uv, &j->work, fetch_work, fetch_done))
-        node_die("worker", "cannot queue");
-}
-
 /* What cannot be read is left for FETCH to find. */
 void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                  peek_found *found, void *with)
@@ -412,6 +357,8 @@ void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
         return;
     st =
         inline_reads_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v);
+    if (st == STATUS_OK)
+        prefetch_observe(key, v.bytes);
     if (st == STATUS_OK || st == STATUS_NOT_FOUND)
         found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes},
               v.page);
@@ -435,15 +382,14 @@ void stores_ahead(struct loop *l, const struct effect *e)
     struct stores *s = l->stores;
     struct store *store;
 
-    if (!s->near.far_until_us ||
-        !inline_reads_is_far(&s->near, node_now_us().us))
+    if (!stores_are_cold(l))
         return;
     store = stores_find(l, e->group);
     for (unsigned i = 0; store && i < e->persist_entries.n; i++) {
         const struct group_entry *x = group_entry_at(
             e->persist_entries.raft, e->persist_entries.first + i);
         if (x && x->type == ENTRY_COMMAND)
-            readahead_read(&s->ahead, l->uv, store, blob_slice(x->payload));
+            readahead_read(&s->ahead, store, blob_slice(x->payload));
     }
 }
 
@@ -571,6 +517,7 @@ void stores_tick(struct loop *l)
     enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5, TIDY_TICKS = 5 };
     struct stores *s = l->stores;
 
+    inline_reads_follow(&s->near, read_pool_device_reads(), node_now_us().us);
     read_calls_tick(l, &s->looks);
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
         reclaim(l, &s->v[i]);

@@ -33,6 +33,8 @@ MUST_CHECK enum status stores_create(struct node *n, uint32_t group,
 struct store *stores_find(const struct loop *l, uint32_t group);
 /* For reading them on the loop. */
 struct inline_reads *stores_inline_reads(const struct loop *l);
+/* Have reads had to wait for the disk lately? */
+bool stores_are_cold(const struct loop *l);
 /* What its tables take, in memory and on disk; 0: there is none. */
 uint64_t stores_bytes(const struct loop *l, uint32_t group);
 /* Put another store in a group's place; gives the one it replaces. NULL: its
@@ -41,7 +43,6 @@ struct store *stores_replace(struct loop *l, uint32_t group,
                              struct store *store);
 /* The group's replica has left: gives its store, or NULL. */
 struct store *stores_take(struct loop *l, uint32_t group);
-void stores_fetch(struct loop *l, const struct effect *e);
 /* A peek_ask and a peek_expect (fetched.h), whose `arg` is the loop. */
 void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                  peek_found *found, void *with);

@@ -1,7 +1,33 @@
 /* string_pages.c - see string_pages.h. */
 #include "node/shell/store/string_pages.h"
 
+#include "node/shell/cold/prefetch.h"
+
 enum { INLINE_BYTES_MAX = 1 << 20 };
+
+/* Once a read has blocked, pages are prefetched. Filters answer for those that
+ * are holes or beyond the end. */
+static enum status read_from_view(struct string_pages *p, uint64_t tree,
+                                  uint32_t page, struct slice key)
+{
+    uint64_t began;
+    enum status st;
+
+    if (p->timer.far_until_us && (tree != p->tree || page >= p->prefetched)) {
+        uint8_t bytes[LAYOUT_PAGE_KEY_BYTES];
+        struct prefetch batch = {0};
+        p->tree = tree;
+        p->prefetched = page + READ_POOL_DEPTH;
+        for (uint32_t i = page; i < p->prefetched; i++)
+            prefetch_add(&batch, layout_page_key(bytes, p->keyspace, tree, i),
+                         SIZE_MAX);
+        prefetch_wait(&batch, p->store);
+    }
+    began = inline_reads_begin(&p->timer);
+    st = store_get(p->store, p->view, key, STORE_ANY, &p->page);
+    inline_reads_end(&p->timer, began);
+    return st;
+}
 
 enum status string_pages_read(void *arg, uint64_t tree, uint32_t page,
                               struct slice *out)
@@ -14,7 +40,7 @@ enum status string_pages_read(void *arg, uint64_t tree, uint32_t page,
     if (p->incomplete)
         return STATUS_INCOMPLETE;
     store_value_release(&p->page);
-    st = p->view ? store_get(p->store, p->view, key, STORE_ANY, &p->page)
+    st = p->view ? read_from_view(p, tree, page, key)
                  : inline_reads_get(p->near, p->store, key, SIZE_MAX, &p->page);
     p->incomplete = st == STATUS_INCOMPLETE;
     *out = p->page.bytes;

@@ -15,6 +15,9 @@ struct string_pages {
     struct inline_reads *near;     /* on the event loop */
     uint32_t keyspace;
     bool incomplete;
+    struct inline_reads timer; /* of a worker's reads */
+    uint64_t tree;             /* whose pages were prefetched, */
+    uint32_t prefetched;       /* ... up to before this one */
     struct store_value page; /* the last one read; the owner releases it */
 };
 

@@ -36,11 +36,32 @@ static void on_done(uv_work_t *request, int canceled UNUSED)
     free(job);
 }
 
+static void run_task(struct read_task *t, unsigned item UNUSED)
+{
+    on_work(&CONTAINER_OF(t, struct view_job, task)->request);
+}
+
+static void on_post(struct loop *l UNUSED, struct post *p)
+{
+    on_done(&CONTAINER_OF(p, struct view_job, post)->request, 0);
+}
+
+static void task_done(struct read_task *t)
+{
+    struct view_job *job = CONTAINER_OF(t, struct view_job, task);
+
+    job->post = (struct post){.run = on_post};
+    post_from_afar(job->l, &job->post);
+}
+
 void view_job_start(struct view_job *job)
 {
     job->request.data = job;
+    job->task = (struct read_task){1, run_task, task_done};
     if (!job->view)
         on_done(&job->request, 0);
+    else if (job->lane)
+        read_pool_submit(job->lane, &job->task);
     else if (uv_queue_work(job->l->uv, &job->request, on_work, on_done))
         node_die("worker", "cannot queue");
 }

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
+#include "node/shell/cold/read_pool.h"
+#include "node/shell/post.h"
 #include "proto/base/status.h"
 
 struct loop;
@@ -17,13 +19,17 @@ struct store_view;
 struct view_job {
     struct loop *l;
     struct store_view *view; /* a reference that the job owns, or NULL */
+    enum read_lane lane;     /* NONE: libuv's pool */
     bool background;         /* the loops get the processor first: patient.h */
     /* On a worker. Its result becomes `status`. */
     enum status (*work)(void *job);
     /* On the loop: post the event, and release what the job holds. */
     void (*done)(void *job);
     enum status status;
-    uv_work_t request; /* private */
+    /* Private. */
+    uv_work_t request;
+    struct read_task task;
+    struct post post;
 };
 
 /* A view of the group's store as of now. NULL: it has no open store. */

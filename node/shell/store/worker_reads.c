@@ -4,17 +4,20 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/shell/cold/read_pool.h"
 #include "node/shell/doors.h"
 #include "node/shell/node.h"
+#include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/store/string_pages.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
 
-enum { LARGE_BYTES = 64 << 10 };
+enum { LARGE_BYTES = 2 << 20, LARGE_BYTES_UNDER_LIMIT = 64 << 10 };
 
 struct read_job {
-    uv_work_t work;
+    struct post post;
+    struct read_task task;
     STAILQ_ENTRY(read_job) next;
     struct worker_reads *reads;
     struct store_view *view;
@@ -47,17 +50,19 @@ static void get(struct read_job *j, size_t want)
         &j->value);
 }
 
-static void read_work(uv_work_t *w)
+static void read_work(struct read_task *t, unsigned item UNUSED)
 {
-    struct read_job *j = w->data;
+    struct read_job *j = CONTAINER_OF(t, struct read_job, task);
+    size_t large =
+        budgets_are_reduced() ? LARGE_BYTES_UNDER_LIMIT : LARGE_BYTES;
     bool locked;
 
-    if (budgets_are_reduced() && !j->large) {
+    if (!j->large) {
         get(j, LAYOUT_HEADS_BYTES);
         if (j->status != STATUS_OK ||
             j->value.bytes.size >= MIN_OF(j->want, j->value.size))
             return;
-        j->deferred = j->value.size > LARGE_BYTES;
+        j->deferred = j->value.size > large;
         j->large = j->deferred ? j->value.size : 0;
         store_value_release(&j->value);
     }
@@ -94,20 +99,24 @@ static void finish(struct read_job *j)
     free(j);
 }
 
-static void read_done(uv_work_t *w, int canceled);
+static void post_done(struct read_task *t)
+{
+    struct read_job *j = CONTAINER_OF(t, struct read_job, task);
+
+    post_from_afar(j->reads->l, &j->post);
+}
 
 static void submit(struct read_job *j)
 {
-    if (uv_queue_work(j->reads->l->uv, &j->work, read_work, read_done))
-        node_die("worker", "cannot queue");
+    j->task = (struct read_task){1, read_work, post_done};
+    read_pool_submit(j->large ? READ_LANE_BULK : READ_LANE_KEYS, &j->task);
 }
 
-static void read_done(uv_work_t *w, int canceled)
+static void read_done(struct loop *l UNUSED, struct post *p)
 {
-    struct read_job *j = w->data;
+    struct read_job *j = CONTAINER_OF(p, struct read_job, post);
     struct worker_reads *r = j->reads;
 
-    (void)canceled;
     if (j->deferred)
         STAILQ_INSERT_TAIL(&r->waiting, j, next);
     else
@@ -133,7 +142,7 @@ void worker_reads_start(struct worker_reads *r, struct store *store,
 {
     struct read_job *j = xcalloc(1, sizeof *j);
 
-    j->work.data = j;
+    j->post.run = read_done;
     j->reads = r;
     j->token = e->read.token;
     j->from = e->read.from;

@@ -1,8 +1,8 @@
-/* worker_reads.h - point reads that need the disk, on libuv's thread pool.
+/* worker_reads.h - point reads that need the disk, on the read pool.
  *
- * Under a memory limit, a worker first looks up the size of the value. Large
- * values then wait in a queue until they fit into BUDGET_LARGE_READS, or until
- * no other is being read. The shard's limit on reads bounds the queue. */
+ * A worker first looks up the size of the value. Large values then wait in a
+ * queue until they fit into BUDGET_LARGE_READS, or until no other is being
+ * read. The shard's limit on reads bounds the queue. */
 #ifndef NODE_SHELL_STORE_WORKER_READS_H
 #define NODE_SHELL_STORE_WORKER_READS_H
 

@@ -259,7 +259,7 @@ static void the_own_tier_knows_tables_and_rows(void **state)
     assert_int_equal(get_as(f->store, "read", STORE_OWN), STATUS_OK);
     assert_int_equal(store_flush_wait(f->store), STATUS_OK);
     assert_int_equal(get_as(f->store, "read", STORE_OWN), STATUS_OK);
-    store_warm(f->store, slice_str("unread"));
+    store_warm(f->store, slice_str("unread"), 0, 0);
     assert_int_equal(get_as(f->store, "unread", STORE_OWN), STATUS_INCOMPLETE);
     assert_int_equal(get_as(f->store, "unread", STORE_CACHE_ONLY), STATUS_OK);
     assert_int_equal(get_as(f->store, "unread", STORE_OWN), STATUS_OK);

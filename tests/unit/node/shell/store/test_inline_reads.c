@@ -46,6 +46,35 @@ static void after_a_sleep_workers_read_for_a_while(void **state)
     assert_true(inline_reads_may(&n, end));
 }
 
+/* Would break: one cold read in a thousand sends all others to workers; or a
+ * long warm period lets the loop block for just as long. */
+static void rare_short_sleeps_are_tolerated(void **state UNUSED)
+{
+    struct inline_reads n = {0};
+
+    for (unsigned i = 1; i < 100000; i++)
+        inline_reads_did(&n, 0, 200, i % 1000 == 0);
+    inline_reads_did(&n, 0, INLINE_READS_CREDIT_MAX_US - 1, true);
+    assert_false(inline_reads_is_far(&n, 0));
+    inline_reads_did(&n, 0, 200, true);
+    assert_true(inline_reads_is_far(&n, 200));
+}
+
+/* Would break: under a cold load, a loop waits for the disk every second. */
+static void a_loop_does_not_try_while_workers_wait(void **state UNUSED)
+{
+    const uint64_t after = INLINE_READS_AFTER_MS * UINT64_C(1000);
+    struct inline_reads n = {0};
+
+    inline_reads_follow(&n, 1, 0); /* the reads of another loop */
+    assert_true(inline_reads_may(&n, 0));
+    inline_reads_did(&n, 0, 0, true);
+    inline_reads_follow(&n, 2, 100);
+    inline_reads_follow(&n, 2, 200);
+    assert_false(inline_reads_may(&n, after + 99));
+    assert_true(inline_reads_may(&n, after + 100));
+}
+
 static void a_loop_reads_a_file_only_while_it_may(void **state)
 {
     struct cold *c = *state;
@@ -66,7 +95,7 @@ static void what_is_in_memory_is_read_at_any_time(void **state)
     struct inline_reads far = {.far_until_us = UINT64_MAX};
     struct buf key = {0};
 
-    store_warm(c->store, cold_key(&key, 500));
+    store_warm(c->store, cold_key(&key, 500), 0, 0);
     assert_int_equal(get(c, &far, 500), STATUS_OK);
     assert_int_equal(get(c, &far, 500), STATUS_OK);
     assert_int_equal(far.spent_us, 0);
@@ -79,6 +108,8 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, cold_setup, cold_teardown)
         cmocka_unit_test(a_turn_spends_only_so_much),
         cmocka_unit_test(after_a_sleep_workers_read_for_a_while),
+        cmocka_unit_test(a_loop_does_not_try_while_workers_wait),
+        cmocka_unit_test(rare_short_sleeps_are_tolerated),
         T(a_loop_reads_a_file_only_while_it_may),
         T(what_is_in_memory_is_read_at_any_time),
     };

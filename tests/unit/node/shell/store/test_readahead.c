@@ -1,14 +1,45 @@
 /* test_readahead.c - workers read what will be asked for, and not too many. */
 #include "tests/unit/node/shell/cold.h"
 
+#include <unistd.h>
+
 #include "node/machine/command.h"
+#include "node/shell/cold/read_pool.h"
 #include "node/shell/store/readahead.h"
 
 enum { APART = 5 }; /* keys: no two of them share a block */
 
+static atomic_bool held;
+static atomic_uint holding;
+
+static void hold(struct read_task *t UNUSED, unsigned item UNUSED)
+{
+    for (holding++; held;)
+        usleep(1000);
+}
+
+static void released(struct read_task *t UNUSED)
+{
+    holding = 0;
+}
+
+/* No job ends before finish(). */
+static void occupy_workers(void)
+{
+    static struct read_task task = {READ_POOL_DEPTH, hold, released};
+
+    if (!atomic_exchange(&held, true))
+        read_pool_submit(READ_LANE_KEYS, &task);
+    while (holding < READ_POOL_DEPTH)
+        usleep(100);
+}
+
 static void finish(struct readahead *a)
 {
+    held = false;
     uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+    while (read_pool_pending())
+        usleep(100);
     assert_int_equal(a->jobs, 0);
     assert_false(a->preloads);
 }
@@ -26,7 +57,8 @@ static void logged(struct cold *c, struct readahead *a, enum op op, unsigned n)
         assert_true(entry_writer_add(&w, &x));
     }
     entry_writer_write(&w, 1, buf_grow(&entry, entry_writer_size(&w)));
-    readahead_read(a, uv_default_loop(), c->store, buf_slice(&entry));
+    occupy_workers();
+    readahead_read(a, c->store, buf_slice(&entry));
     entry_writer_release(&w);
     buf_release(&entry);
 }
@@ -46,7 +78,7 @@ static void applying_finds_what_was_read_ahead(void **state)
     logged(c, &a, OP_SET, 10);
     assert_int_equal(a.jobs, 0);
     logged(c, &a, OP_INCR, READAHEAD_JOB_KEYS + 1);
-    assert_in_range(a.jobs, 1, 2); /* the first may have read the last key */
+    assert_int_equal(a.jobs, 2);
     finish(&a);
     for (unsigned i = 0; i <= READAHEAD_JOB_KEYS; i++)
         assert_int_equal(cold_get(c, i * APART, STORE_CACHE_ONLY), STATUS_OK);
@@ -54,6 +86,7 @@ static void applying_finds_what_was_read_ahead(void **state)
                      STATUS_INCOMPLETE);
     logged(c, &a, OP_INCR, READAHEAD_JOB_KEYS + 1);
     assert_int_equal(a.jobs, 0);
+    finish(&a);
 }
 
 /* Would break: gets wait for a worker behind all of a follower's backlog. */

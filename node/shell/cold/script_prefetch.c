@@ -1,0 +1,72 @@
+/* script_prefetch.c - see script_prefetch.h. */
+#include "node/shell/cold/script_prefetch.h"
+
+#include "node/shell/cold/read_rounds.h"
+#include "node/shell/inline_scripts.h"
+#include "node/shell/store/read_calls.h"
+
+enum { ROUNDS_MAX = 8, TRIALS_MAX = 1024 };
+
+struct declared {
+    const struct store_reader *reader;
+    uint32_t keyspace;
+    unsigned keys;
+    struct buf key;
+    struct prefetch batch;
+};
+
+static bool add_declared(void *arg, struct slice key)
+{
+    struct declared *d = arg;
+    struct store_value v;
+
+    if (key.size > KEY_BYTES_MAX)
+        return true;
+    buf_clear(&d->key);
+    layout_data_key_append(&d->key, d->keyspace, key);
+    key = buf_slice(&d->key);
+    if (store_get_some(d->reader->store, d->reader->view, key, 1,
+                       STORE_CACHE_ONLY, &v) == STATUS_INCOMPLETE)
+        prefetch_add(&d->batch, key, 1);
+    store_value_release(&v);
+    return ++d->keys < READ_ROUNDS_BATCH_MAX;
+}
+
+static void prefetch_declared(const struct script_run *r,
+                              const struct store_reader *reader)
+{
+    struct declared d = {.reader = reader, .keyspace = r->keyspace};
+
+    for (unsigned i = 0; i < r->n; i++)
+        if (!eval_keys(r->takes[i].operation, add_declared, &d))
+            break;
+    prefetch_wait(&d.batch, reader->store);
+    buf_release(&d.key);
+}
+
+void script_prefetch(struct inline_scripts *trials, const struct script_run *r,
+                     struct store_view *view)
+{
+    struct read_rounds rounds = {.cold = true};
+    struct store_reader reader = store_reader_of(view);
+    unsigned n = MIN_OF(r->n, (unsigned)TRIALS_MAX);
+    bool finished[TRIALS_MAX] = {false};
+
+    prefetch_declared(r, &reader);
+    reader.rounds = &rounds;
+    do {
+        for (unsigned i = 0; i < n && !rounds.in_order; i++) {
+            if (finished[i])
+                continue;
+            rounds.run = (struct read_run){0};
+            /* One that exceeds a limit is probably followed by its like. */
+            if (!inline_scripts_trial(trials, r, i, store_reader_read,
+                                      &reader) &&
+                !rounds.run.missed && i >= READ_POOL_DEPTH)
+                n = i;
+            finished[i] = !rounds.run.missed;
+        }
+    } while (read_rounds_next(&rounds, view) && rounds.round < ROUNDS_MAX);
+    store_reader_release(&reader);
+    read_rounds_release(&rounds);
+}

@@ -1,0 +1,94 @@
+/* test_read_pool.c - how many items run at once, and in which order. */
+#include "tests/unit/node/shell/scratch.h"
+
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <unistd.h>
+
+#include "node/shell/cold/read_pool.h"
+#include "proto/base/macros.h"
+
+enum { ITEMS = 1000 };
+
+/* Each item blocks until it is let go. */
+struct batch {
+    struct read_task task;
+    sem_t started, go, finished;
+    atomic_uint begun, runs[ITEMS];
+};
+
+static void run(struct read_task *t, unsigned item)
+{
+    struct batch *b = CONTAINER_OF(t, struct batch, task);
+
+    b->begun++;
+    sem_post(&b->started);
+    sem_wait(&b->go);
+    b->runs[item]++;
+}
+
+static void done(struct read_task *t)
+{
+    sem_post(&CONTAINER_OF(t, struct batch, task)->finished);
+}
+
+/* Returns when `running` items have started. */
+static void start(struct batch *b, enum read_lane lane, unsigned items,
+                  unsigned running)
+{
+    *b = (struct batch){.task = {items, run, done}};
+    sem_init(&b->started, 0, 0);
+    sem_init(&b->go, 0, 0);
+    sem_init(&b->finished, 0, 0);
+    read_pool_submit(lane, &b->task);
+    while (running--)
+        sem_wait(&b->started);
+}
+
+static void finish(struct batch *b)
+{
+    for (unsigned i = 0; i < b->task.items; i++)
+        sem_post(&b->go);
+    sem_wait(&b->finished);
+    for (unsigned i = 0; i < b->task.items; i++)
+        assert_int_equal(b->runs[i], 1);
+}
+
+/* Would break: a GET waits for all reads of another client's HGETALL. */
+static void a_single_read_overtakes_a_batch(void **state UNUSED)
+{
+    static struct batch many, one;
+
+    start(&many, READ_LANE_KEYS, ITEMS, READ_POOL_DEPTH);
+    start(&one, READ_LANE_KEYS, 1, 0);
+    sem_post(&many.go);
+    sem_wait(&many.started);
+    sem_post(&many.go);
+    sem_wait(&one.started);
+    assert_int_equal(many.begun, READ_POOL_DEPTH + 1);
+    finish(&one);
+    finish(&many);
+}
+
+/* Would break: clients' scans keep a group from applying its log. */
+static void a_full_lane_does_not_delay_another(void **state UNUSED)
+{
+    static struct batch scans, fetch;
+
+    start(&scans, READ_LANE_BULK, ITEMS, READ_POOL_WORKERS);
+    start(&fetch, READ_LANE_APPLY, 1, 1);
+    finish(&fetch);
+    assert_int_equal(scans.begun, READ_POOL_WORKERS);
+    finish(&scans);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_single_read_overtakes_a_batch),
+        cmocka_unit_test(a_full_lane_does_not_delay_another),
+    };
+
+    alarm(120); /* a fault shows as a wait without end */
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
