@@ -10,8 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/machine/paged_string.h"
-
 void call_stop(struct call *c, enum status why)
 {
     if (c->stop == STATUS_OK)

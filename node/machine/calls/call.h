@@ -17,6 +17,7 @@
 #ifndef NODE_MACHINE_CALLS_CALL_H
 #define NODE_MACHINE_CALLS_CALL_H
 
+#include "node/machine/paged_string.h"
 #include "node/store/layout.h"
 #include "proto/base/arena.h"
 #include "proto/base/rng.h"
@@ -28,7 +29,6 @@ struct assembled;
 struct call;
 struct call_piece;
 struct collection;
-struct paged_string;
 struct removal;
 
 enum {

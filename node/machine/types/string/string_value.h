@@ -12,7 +12,6 @@
 #define NODE_MACHINE_TYPES_STRING_STRING_VALUE_H
 
 #include "node/machine/calls/call.h"
-#include "node/machine/paged_string.h"
 
 struct string_value {
     struct call *call;
