@@ -13,6 +13,7 @@ struct file {
     uint64_t id;
     struct slice bytes;
     bool *unread; /* by block; NULL: the disk gave all of it */
+    bool prepared;
 };
 
 struct wal_recovery {
@@ -22,6 +23,8 @@ struct wal_recovery {
     unsigned cap;
     unsigned used; /* files[0..used) have content or lie before such */
     struct wal_replay *replay;
+    void (*prepare)(void *arg, uint64_t id); /* may be NULL */
+    void *prepare_arg;
 };
 
 struct wal_recovery *wal_recovery_new(const struct wal_options *o)
@@ -86,6 +89,20 @@ void wal_recovery_unread(struct wal_recovery *r, uint64_t id, uint64_t offset,
     }
 }
 
+void wal_recovery_on_use(struct wal_recovery *r,
+                         void (*prepare)(void *arg, uint64_t id), void *arg)
+{
+    r->prepare = prepare;
+    r->prepare_arg = arg;
+}
+
+static void use(const struct wal_recovery *r, const struct file *f)
+{
+    if (r->prepare && !f->prepared)
+        r->prepare(r->prepare_arg, f->id);
+    r->files[f - r->files].prepared = true;
+}
+
 static int by_id(const void *a, const void *b)
 {
     const struct file *x = a, *y = b;
@@ -95,6 +112,7 @@ static int by_id(const void *a, const void *b)
 static struct wal_scan scan_of(const struct wal_recovery *r,
                                const struct file *f)
 {
+    use(r, f);
     return (struct wal_scan){
         .bytes = f->bytes,
         .log_id = r->options.log_id,
@@ -327,6 +345,7 @@ static void replay_all(struct wal_recovery *r)
             push_segment(p, NULL);
             whole_before = false;
         }
+        use(r, f);
         push_segment(p, f);
         end = replay_segment(r, f, whole_before, i + 1 == r->used);
         wal_segments_at(&p->segments, f->id)->end = end;

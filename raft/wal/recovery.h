@@ -101,6 +101,12 @@ MUST_CHECK enum status wal_recovery_segment(struct wal_recovery *r,
 void wal_recovery_unread(struct wal_recovery *r, uint64_t id, uint64_t offset,
                          uint64_t size);
 
+/* Have wal_recovery_finish() call `prepare` once for each segment, just before
+ * it first looks at it. `prepare` may call wal_recovery_unread(). An owner that
+ * checks the blocks only then does not read a log twice that exceeds memory. */
+void wal_recovery_on_use(struct wal_recovery *r,
+                         void (*prepare)(void *arg, uint64_t id), void *arg);
+
 /* Read everything. Takes `r`. Never fails: what cannot be read is damage. */
 struct wal_recovered *wal_recovery_finish(struct wal_recovery *r);
 void wal_recovered_free(struct wal_recovered *found);

@@ -37,6 +37,8 @@ enum {
 struct mapped {
     void *at;
     size_t size;
+    uint64_t id;
+    bool checked; /* for blocks that cannot be read */
 };
 
 struct opening {
@@ -47,6 +49,7 @@ struct opening {
     struct wal_recovery *recovery;
     struct mapped *maps;
     unsigned n_maps;
+    enum status late; /* of check_late() */
     char *error;
 };
 
@@ -279,38 +282,88 @@ static enum status cover_holes(struct mapped *m, const struct hole *holes,
     return STATUS_OK;
 }
 
+/* Read all of the file, and cover what the disk does not give. */
+static enum status check_blocks(struct opening *o, int fd, const char *path,
+                                struct mapped *m, struct hole **holes,
+                                unsigned *n)
+{
+    int cause;
+
+    m->checked = true;
+    *holes = find_holes(fd, m->size, n, &cause);
+    if (*n && !cause) { /* what is given up now is so for good */
+        free(*holes);
+        sleep(AGAIN_S);
+        *holes = find_holes(fd, m->size, n, &cause);
+    }
+    return cause ? refuse(o, "read", path, strerror(cause))
+                 : cover_holes(m, *holes, *n, path);
+}
+
+/* Takes `holes`. */
+static void tell_holes(struct opening *o, uint64_t id, struct hole *holes,
+                       unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        wal_recovery_unread(o->recovery, id, holes[i].from,
+                            holes[i].to - holes[i].from);
+    free(holes);
+}
+
+/* Recovery is about to read segment `id`, and will find it in the page cache.
+ * It cannot be stopped: after an error it gets zeros, and its result is
+ * discarded. */
+static void check_late(void *arg, uint64_t id)
+{
+    struct opening *o = arg;
+    struct mapped *m = NULL;
+    struct hole *holes = NULL;
+    char path[PATH_SIZE];
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < o->n_maps; i++)
+        if (o->maps[i].id == id && !o->maps[i].checked)
+            m = &o->maps[i];
+    if (!m)
+        return;
+    snprintf(path, sizeof path, "%.4200s/%016" PRIx64 ".seg", o->dir, id);
+    if (o->late == STATUS_OK) {
+        int fd = walfiles_descriptor(o->dir, id, false);
+        o->late = fd < 0 ? refuse(o, "open", path, strerror(errno))
+                         : check_blocks(o, fd, path, m, &holes, &n);
+        if (fd >= 0)
+            close(fd);
+        tell_holes(o, id, holes, n);
+    }
+    if (o->late != STATUS_OK)
+        (void)mmap(m->at, m->size, PROT_READ,
+                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
+}
+
 static enum status map_file(struct opening *o, int fd, const char *path,
                             uint64_t id, size_t size)
 {
-    struct mapped m = {.size = size};
+    struct mapped m = {.size = size, .id = id};
     struct hole *holes = NULL;
     enum status st = STATUS_OK;
+    uint8_t first[WAL_BLOCK];
     unsigned n = 0;
-    int cause;
 
     if (size) {
         m.at = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);
         if (m.at == MAP_FAILED)
             return refuse(o, "map", path, strerror(errno));
+        madvise(m.at, size, MADV_SEQUENTIAL);
+        /* Only the first block is looked at before check_late(). */
+        if (pread(fd, first, sizeof first, 0) != sizeof first)
+            st = check_blocks(o, fd, path, &m, &holes, &n);
         o->maps = xrealloc(o->maps, (o->n_maps + 1) * sizeof *o->maps);
         o->maps[o->n_maps++] = m;
-        madvise(m.at, size, MADV_SEQUENTIAL);
-        holes = find_holes(fd, size, &n, &cause);
-        if (n && !cause) { /* what is given up now is so for good */
-            free(holes);
-            sleep(AGAIN_S);
-            holes = find_holes(fd, size, &n, &cause);
-        }
-        st = cause ? refuse(o, "read", path, strerror(cause))
-                   : cover_holes(&m, holes, n, path);
     }
     if (st == STATUS_OK)
         st = wal_recovery_segment(o->recovery, id,
                                   slice_of(size ? m.at : "", size));
-    for (unsigned i = 0; i < n && st == STATUS_OK; i++)
-        wal_recovery_unread(o->recovery, id, holes[i].from,
-                            holes[i].to - holes[i].from);
-    free(holes);
+    tell_holes(o, id, holes, n);
     return st;
 }
 
@@ -374,10 +427,12 @@ static enum status recover(struct opening *o, const struct wal_options *options,
         st = open_segment(o, o->ids[i]);
     if (st != STATUS_OK)
         return st;
+    wal_recovery_on_use(o->recovery, check_late, o);
     *found = wal_recovery_finish(o->recovery);
     o->recovery = NULL;
-    report(*found);
-    return STATUS_OK;
+    if (o->late == STATUS_OK)
+        report(*found);
+    return o->late;
 }
 
 enum status walfiles_open(struct node *n, walfiles_each *each, void *arg,
