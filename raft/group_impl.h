@@ -56,6 +56,7 @@ struct peer {
     instant catching_at;
     /* Entries being read from the wal for it: next .. end; token 0: none. */
     uint64_t read_token, read_next, read_end;
+    bool read_paused;      /* until it acknowledges more; no read is out */
     unsigned reads_failed; /* one after the other */
     uint64_t sent;         /* the highest entry that has left for it */
     instant beat_next;     /* a heartbeat goes ahead of what is on its way */
@@ -204,6 +205,8 @@ struct message *group_message(const struct group *g, enum message_type type,
 void group_send_all(struct group *g, const struct step *s,
                     struct group_effects *fx);
 void group_send_durable(struct group *g, struct group_effects *fx);
+/* Continue with the entries that are being read for `p`, if it has room. */
+void group_read_on(struct group *g, struct peer *p, struct group_effects *fx);
 void group_drop_waiting(struct group *g);
 
 /* ---- group_receive.c ---- */

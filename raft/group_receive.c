@@ -237,6 +237,8 @@ static void receive_append_result(struct group *g, const struct message *m,
         return;
     p = group_peer(g, m->from);
     if (p && g->role == GROUP_LEADER) {
+        if (p->read_token && p->read_paused)
+            group_read_on(g, p, fx);
         group_regained(g, p, fx);
         group_snapshot_check(g, p, fx);
     }

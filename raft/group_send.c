@@ -162,15 +162,47 @@ static uint64_t send_ready(struct group *g, uint64_t to, uint64_t first,
     return first;
 }
 
-static void read_on(struct group *g, struct peer *p, struct group_effects *fx)
+/* libraft's window counts entries, and a disk delivers large ones faster than a
+ * connection takes them. So those from the wal also have a window in bytes,
+ * which the groups share. Returns how many of them may follow now. */
+static unsigned count_in_window(const struct group *g, const struct peer *p)
 {
-    struct group_effect *e = group_effects_add(fx, GROUP_LOG_READ);
+    const struct tail_budget *b = g->o.budget;
+    unsigned shares = !b ? 1 : g->held ? b->holders : b->groups, n = 0;
+    uint64_t window = MAX_OF(g->o.inflight_bytes_max / shares,
+                             (size_t)MESSAGE_BYTES_SPLIT);
+    uint64_t from = MAX_OF(group_match(g, p->replica) + 1, g->tail.first);
 
-    p->read_token = ++g->token;
-    e->log_read.token = p->read_token;
-    e->log_read.index = p->read_next;
-    e->log_read.n = (unsigned)MIN_OF(p->read_end - p->read_next + 1,
-                                     (uint64_t)MESSAGE_ENTRIES_MAX);
+    if (p->reads_probe)
+        from = p->read_next;
+    while (n < MESSAGE_ENTRIES_MAX && p->read_next + n <= p->read_end &&
+           tail_bytes(&g->tail, from, p->read_next + n - 1) < window)
+        n++;
+    return n;
+}
+
+void group_read_on(struct group *g, struct peer *p, struct group_effects *fx)
+{
+    p->read_token = 0;
+    while (p->read_next <= p->read_end && p->read_next >= g->tail.first &&
+           can_anchor(g, p->read_next - 1)) {
+        unsigned n = count_in_window(g, p);
+        struct group_effect *e;
+        if (n && tail_has_payload(&g->tail, p->read_next)) {
+            p->read_next = send_ready(g, p->replica, p->read_next,
+                                      p->read_next + n - 1, fx);
+            continue;
+        }
+        p->read_token = ++g->token;
+        p->read_paused = !n;
+        if (p->read_paused)
+            return;
+        e = group_effects_add(fx, GROUP_LOG_READ);
+        e->log_read.token = p->read_token;
+        e->log_read.index = p->read_next;
+        e->log_read.n = n;
+        return;
+    }
 }
 
 /* Cut libraft's probe, which ends at `*end`. Reading and large entries are only
@@ -252,7 +284,7 @@ static void send_append(struct group *g, const struct raft_message *out,
     p->read_next = next;
     p->read_end = end;
     p->reads_probe = guard_probes(&g->r, p->replica);
-    read_on(g, p, fx);
+    group_read_on(g, p, fx);
 }
 
 /* Old entries on our disk are damaged, and libraft sends no snapshot while its
@@ -296,13 +328,32 @@ bool group_wants_flush(const struct group *g)
            MAX_OF(g->unreadable, g->snapshot_index + 1) > g->flushed;
 }
 
+/* Send one message of the `n` entries that were read; returns how many. */
+static unsigned send_read(struct group *g, struct peer *p,
+                          const struct group_entry *entries, unsigned n,
+                          struct group_effects *fx)
+{
+    struct message *m;
+
+    while (n > 1 && tail_bytes(&g->tail, p->read_next, p->read_next + n - 1) >
+                        MESSAGE_BYTES_SPLIT)
+        n--;
+    m = append_message(g, p->replica, p->read_next - 1, n);
+    for (unsigned i = 0; i < n; i++) {
+        m->entries[i] = entries[i];
+        blob_ref(entries[i].payload);
+    }
+    send_in_order(g, m, fx);
+    p->read_next += n;
+    return n;
+}
+
 void group_log_read_done(struct group *g, instant now, uint64_t token,
                          const struct group_entry *entries, unsigned n,
                          struct group_effects *fx)
 {
     struct peer *p = NULL;
-    uint64_t at = 0;
-    struct message *m;
+    unsigned at = 0;
 
     /* Losing the leadership clears the tokens, so a match means that term and
      * role are still those of the question. */
@@ -326,15 +377,9 @@ void group_log_read_done(struct group *g, instant now, uint64_t token,
         return;
     }
     p->reads_failed = 0;
-    m = append_message(g, p->replica, p->read_next - 1, n);
-    for (unsigned i = 0; i < n; i++) {
-        m->entries[i] = entries[i];
-        blob_ref(entries[i].payload);
-    }
-    send_in_order(g, m, fx);
-    p->read_next = send_ready(g, p->replica, p->read_next + n, p->read_end, fx);
-    if (p->read_next <= p->read_end)
-        read_on(g, p, fx);
+    for (at = 0; at < n;)
+        at += send_read(g, p, entries + at, n - at, fx);
+    group_read_on(g, p, fx);
 }
 
 /* ---- the others ---- */

@@ -13,13 +13,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/core/budget.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/wal/walfiles.h"
 #include "proto/base/log.h"
 
-enum { PATH_SIZE = 4300, READ_BYTES = 1 << 20 };
+enum { PATH_SIZE = 4300, READ_BYTES = 1 << 20, SPANS_MAX = 8 };
 
 static bool read_range(int fd, uint8_t *to, uint32_t size, uint32_t offset)
 {
@@ -130,9 +131,10 @@ struct read_post {
     struct post post;
     uint32_t group;
     uint64_t token, from;
-    unsigned asked; /* entries, at most */
-    struct group_entry entries[WAL_SPAN_ENTRIES];
-    unsigned count;
+    unsigned asked;   /* entries, at most */
+    unsigned count;   /* of those before the first that cannot be read */
+    unsigned reading; /* spans */
+    struct group_entry entries[];
 };
 
 /* The answer, on the loop that asked. */
@@ -146,45 +148,63 @@ static void run_answer(struct loop *to, struct post *p)
     e.log_read.entries = x->entries;
     e.log_read.n = x->count;
     loop_step(to, &e);
-    for (unsigned i = 0; i < x->count; i++)
+    for (unsigned i = 0; i < x->asked; i++)
         blob_unref(x->entries[i].payload);
     free(x);
 }
 
 /* Without entries: the group asks again, or sends a snapshot. */
-static void answer(struct node *n, void *arg, const struct wal_span *span,
-                   const struct wal_entry *in, bool stalled UNUSED)
+static void answer_if_read(struct node *n, struct read_post *x)
 {
-    struct read_post *x = arg;
-
-    if (in)
-        x->count = MIN_OF(span->count, x->asked);
-    for (unsigned i = 0; i < x->count; i++) {
-        x->entries[i] = (struct group_entry){
-            in[i].term, (uint8_t)in[i].type,
-            in[i].data.size ? blob_copy(in[i].data) : NULL};
-        x->post.bytes += in[i].data.size;
-    }
+    if (x->reading)
+        return;
     x->post.run = run_answer;
     post_to(&n->loops[0], loop_of(n, x->group), &x->post);
 }
 
+static void take_span(struct node *n, void *arg, const struct wal_span *span,
+                      const struct wal_entry *in, bool stalled UNUSED)
+{
+    struct read_post *x = arg;
+    unsigned at = (unsigned)(span->first - x->from);
+
+    if (!in)
+        x->count = MIN_OF(x->count, at);
+    for (unsigned i = 0; in && i < span->count && at + i < x->count; i++) {
+        x->entries[at + i] = (struct group_entry){
+            in[i].term, (uint8_t)in[i].type,
+            in[i].data.size ? blob_copy(in[i].data) : NULL};
+        x->post.bytes += in[i].data.size;
+    }
+    x->reading--;
+    answer_if_read(n, x);
+}
+
+/* Several spans at once: a read takes a turn of the loop or more, and has to
+ * deliver more than the clients write meanwhile. */
 static void run_find(struct loop *to, struct post *p)
 {
     struct read_post *x = CONTAINER_OF(p, struct read_post, post);
     struct node *n = to->node;
     struct wal_span span;
+    size_t bytes = 0;
 
-    if (wal_find(n->journal.wal, x->group, x->from, READ_BYTES, &span) !=
-        STATUS_OK)
-        answer(n, x, NULL, NULL, false);
-    else
-        logread_start(n, &span, answer, x);
+    while (x->count < x->asked && x->reading < SPANS_MAX &&
+           bytes < budget(BUDGET_ENTRIES_IN_FLIGHT) &&
+           wal_find(n->journal.wal, x->group, x->from + x->count, READ_BYTES,
+                    &span) == STATUS_OK) {
+        x->count = MIN_OF(x->count + span.count, x->asked);
+        x->reading++;
+        bytes += span.bytes;
+        logread_start(n, &span, take_span, x);
+    }
+    answer_if_read(n, x);
 }
 
 void logread_entries(struct loop *l, const struct effect *e)
 {
-    struct read_post *x = xcalloc(1, sizeof *x);
+    struct read_post *x =
+        xcalloc(1, sizeof *x + e->log_read.n * sizeof x->entries[0]);
 
     x->post.run = run_find;
     x->group = e->group;

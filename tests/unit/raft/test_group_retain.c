@@ -221,6 +221,54 @@ static void the_receiver_learns_the_urgency(void **state)
     one_release(&x);
 }
 
+/* Answer the pending read; returns the last entry that was sent. */
+static uint64_t answer_read(struct one *x, struct blob *payload)
+{
+    struct group_effect e = *one_find(x, GROUP_LOG_READ, 0);
+    struct group_entry entries[64];
+    uint64_t last = e.log_read.index - 1;
+
+    for (unsigned i = 0; i < e.log_read.n; i++)
+        entries[i] = (struct group_entry){2, ENTRY_COMMAND, payload};
+    one_clear(x);
+    group_log_read_done(x->g, x->now, e.log_read.token, entries, e.log_read.n,
+                        &x->fx);
+    for (unsigned i = 0; one_sent(x, MESSAGE_APPEND, i); i++) {
+        const struct message *m = one_sent(x, MESSAGE_APPEND, i);
+        assert_int_equal(m->append.prev_index, last);
+        assert_true(m->n_entries * payload->size <= MESSAGE_BYTES_SPLIT);
+        last += m->n_entries;
+    }
+    return last;
+}
+
+/* Otherwise a full connection drops most entries, and they are read again. */
+static void the_log_is_read_no_faster_than_it_is_acknowledged(void **state)
+{
+    static const uint8_t bytes[256 << 10];
+    struct blob *payload = blob_copy(slice_of(bytes, sizeof bytes));
+    struct tail_budget no_cache = {0};
+    struct one x = {.options.budget = &no_cache,
+                    .options.inflight_bytes_max = 8 * sizeof bytes};
+
+    (void)state;
+    lead(&x);
+    x.options.retention.bytes_max = UINT64_MAX;
+    first_after(&x, 0);
+    for (unsigned i = 0; i < 40; i++)
+        write_more(&x, 1, sizeof bytes);
+    one_accept(&x, 3, 30);
+    one_reject(&x, 3, 70, 30);
+    assert_int_equal(answer_read(&x, payload), 31); /* the probe */
+    one_accept(&x, 3, 31);
+    assert_int_equal(answer_read(&x, payload), 39);
+    assert_int_equal(one_count(&x, GROUP_LOG_READ), 0);
+    one_accept(&x, 3, 34);
+    assert_int_equal(answer_read(&x, payload), 42);
+    one_release(&x);
+    blob_unref(payload);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +281,7 @@ int main(void)
         cmocka_unit_test(a_new_leader_keeps_what_fits_for_a_silent_member),
         cmocka_unit_test(a_snapshot_speeds_up_long_before_it_is_outrun),
         cmocka_unit_test(the_receiver_learns_the_urgency),
+        cmocka_unit_test(the_log_is_read_no_faster_than_it_is_acknowledged),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -324,6 +324,10 @@ static void who_is_taken_out_of_service_is_flushed(void **state)
     trial_run(&t, 1000);
     n = trial_other(&t, trial_elect(&t, 1));
     r = trial_replica(n, 1);
+    for (unsigned i = 0; i < 10 && r->applied == r->flushed; i++) {
+        assert_int_equal(trial_answer(&t, n, OP_SET, 0)->status, STATUS_OK);
+        trial_run(&t, 200);
+    }
     assert_true(r->applied > r->flushed);
     n->damaged = true;
     loop_post_event(&t.c, &n->loops[0], loop_of(n, 1), &e);
