@@ -51,6 +51,7 @@ class Pulse:
 
 def behind(c, o):
     """Kill the node and write until it needs snapshots."""
+    c.cli("replace-after", "1s")  # no log is kept for it after that
     c.nodes[NODE].kill()
     figures.bench(c, o, "set", 50, 16, 0, "--load")
     time.sleep(o.settle)
