@@ -154,6 +154,8 @@ def nodes_of_256_mib_take_a_million_keys():
             c.wait_healthy()
             hammer.verify()
         for asleep in (True, False):
+            if not asleep:  # then no log is kept for it
+                expect(c.cli("replace-after", "1s").code == 0, "replace-after")
             with survives(c, "stalled peer" if asleep else "snapshots"), \
                     c.without(3, asleep):
                 Hammer(c, 40_000, first=1_000_000, concurrency=256,
