@@ -102,7 +102,8 @@ static void check_previous(struct watcher *w, const struct watch_event *e)
     if (e->flags & WATCH_HAD_NOTHING && was)
         wrong(w, "told that there was nothing before", e->version);
     if (e->flags & WATCH_HAD_PREVIOUS &&
-        (!was || b->value != truth_digest(e->previous)))
+        (!was ||
+         (b->value != TRUTH_UNLISTED && b->value != truth_digest(e->previous))))
         wrong(w, "told of something else before", e->version);
 }
 

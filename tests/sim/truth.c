@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/slot.h"
+#include "tests/sim/cluster_stream.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -59,12 +60,17 @@ static unsigned key_place(struct truth_keys *k, struct cluster *c,
     return k->n++;
 }
 
+static uint64_t digest_of(const struct change *x)
+{
+    return x->type == LAYOUT_TYPE_PAGED ? TRUTH_UNLISTED
+                                        : truth_digest(x->value);
+}
+
 static void add(struct truth *t, struct cluster *c, const struct change *x)
 {
     unsigned key = key_place(t->keys, c, x->key);
     struct truth_state *last = &t->keys->v[key].last;
-    const struct truth_state now = {x->version, truth_digest(x->value),
-                                    x->kind};
+    const struct truth_state now = {x->version, digest_of(x), x->kind};
 
     if (t->n == t->cap) {
         t->cap = t->cap ? t->cap * 2 : 256;
@@ -96,8 +102,10 @@ void truth_note(struct truth *t, struct cluster *c, uint32_t group,
                              t->v[at - 1].version);
             add(t, c, x);
         }
+        if (t->v[at].value == TRUTH_UNLISTED)
+            t->v[at].value = digest_of(x);
         if (t->v[at].version != x->version || t->v[at].kind != x->kind ||
-            t->v[at].value != truth_digest(x->value) ||
+            (x->type != LAYOUT_TYPE_PAGED && t->v[at].value != digest_of(x)) ||
             !slice_equal(truth_key(t, at), x->key))
             cluster_fail(c, "group %u: a replica lists another change of "
                          "version %" PRIu64 " than the first one did of %"
@@ -112,6 +120,21 @@ static bool is_default(struct slice key)
     return key.data[0] == LAYOUT_DATA && !get_be32(key.data + 1);
 }
 
+static bool has_digest(const struct mem_table *t, const struct mem_row *row,
+                       uint64_t digest)
+{
+    struct layout_value v;
+    struct blob *record;
+    bool same =
+        stream_record(t, row, digest != TRUTH_UNLISTED, &record) == STATUS_OK &&
+        layout_value_parse(blob_slice(record), &v) == STATUS_OK &&
+        (v.type == LAYOUT_TYPE_PAGED ||
+         truth_digest(v.type ? slice_str("") : v.bytes) == digest);
+
+    blob_unref(record);
+    return same;
+}
+
 void truth_equals(const struct truth_keys *k, struct homes *o)
 {
     const struct group_ids groups = homes_groups(o);
@@ -122,7 +145,6 @@ void truth_equals(const struct truth_keys *k, struct homes *o)
         struct slice name = slice_of(x->bytes, x->size);
         uint32_t group = homes_of(o, slot_of(name));
         const struct mem_row *row;
-        struct layout_value v;
         struct buf key = {0};
         layout_data_key_append(&key, 0, name);
         row = mem_table_get(homes_table(o->c, group), buf_slice(&key));
@@ -132,9 +154,7 @@ void truth_equals(const struct truth_keys *k, struct homes *o)
             cluster_fail(o->c, "group %u: %.*s is %s, its last event was %d",
                          group, (int)x->size, (const char *)x->bytes,
                          row ? "there" : "gone", (int)x->last.kind);
-        if (row && (layout_value_parse(mem_row_value(row), &v) != STATUS_OK ||
-                    truth_digest(v.type ? slice_str("") : v.bytes) !=
-                        x->last.value))
+        if (row && !has_digest(homes_table(o->c, group), row, x->last.value))
             cluster_fail(o->c, "group %u: %.*s is not what its last event said",
                          group, (int)x->size, (const char *)x->bytes);
     }

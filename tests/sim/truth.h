@@ -12,6 +12,9 @@
 
 enum { TRUTH_KEY_MAX = 40 };
 
+/* The digest of a paged string whose value no replica has listed. */
+enum { TRUTH_UNLISTED = 0 };
+
 /* What an event left under its key. */
 struct truth_state {
     uint64_t version;    /* 0: there was none yet */

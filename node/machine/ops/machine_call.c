@@ -101,6 +101,8 @@ void machine_calls_write(struct machine_step *s, bool all)
 {
     size_t before = write_set_bytes(&s->set);
 
+    if (s->calling->open) /* machine_as_call() resumes; this was done before */
+        return;
     overlay_write_out(s->calling->host.overlay, &s->set, &s->view, all);
     s->uncounted += write_set_bytes(&s->set) - before;
     s->unwritten = !all;

@@ -270,6 +270,59 @@ static void it_is_proposed_once_until_it_is_decided(void **state)
     stop();
 }
 
+static void change_paged(struct sim_node *n, uint64_t offset)
+{
+    struct request q = {.operation = {.op = OP_SET_RANGE, .argument = offset,
+                                      .key = slice_str("paged"),
+                                      .value = slice_str("x")}};
+
+    q.from = (struct origin){.conn = CONN, .id = 1000};
+    q.deadline = (instant){t.c.now + 1000};
+    loop_request(&t.c, loop_of(n, 1), &q);
+}
+
+/* Broken: every SETBIT would copy its bitmap into the history. */
+static void unwatched_strings_are_listed_within_an_allowance(void **state)
+{
+    struct sim_node *leader;
+
+    (void)state;
+    start();
+    leader = trial_elect(&t, 1);
+    for (unsigned i = 0; i < 100; i++)
+        change_paged(leader, 200000);
+    trial_run(&t, 500);
+    assert_in_range(trial_replica(leader, 1)->watched->recent.bytes, 4 << 20,
+                    9 << 20);
+    assert_int_equal(left(leader), 0);
+    stop();
+}
+
+/* Broken: a watch from now on meets a change that was executed just before it
+ * began, without its value; or the next leader's history lacks the values. */
+static void a_watch_gets_the_values_of_a_busy_paged_string(void **state)
+{
+    (void)state;
+    for (unsigned begin = 20; begin < 30; begin++) {
+        struct sim_node *leader;
+
+        start();
+        trial_run(&t, 5000);
+        leader = trial_elect(&t, 1);
+        t.c.store_max = 10;
+        for (unsigned i = 0; i < 50; i++) {
+            if (i == begin)
+                ask(leader, 1, 0);
+            change_paged(leader, 270000);
+            trial_run(&t, 2);
+        }
+        trial_run(&t, 1000);
+        assert_int_equal(compacted, 0);
+        assert_true(left(trial_other(&t, leader)) > 0);
+        stop();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +333,8 @@ int main(void)
         cmocka_unit_test(the_next_watch_renews_it),
         cmocka_unit_test(who_begins_meanwhile_waits_for_it),
         cmocka_unit_test(it_is_proposed_once_until_it_is_decided),
+        cmocka_unit_test(unwatched_strings_are_listed_within_an_allowance),
+        cmocka_unit_test(a_watch_gets_the_values_of_a_busy_paged_string),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

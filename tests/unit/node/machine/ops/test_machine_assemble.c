@@ -1,0 +1,239 @@
+/* test_machine_assemble.c - operations and watches see a paged string as they
+ * see a flat one. */
+#include "tests/unit/node/machine/calling.h"
+
+#include "node/machine/paged_string.h"
+#include "proto/base/rng.h"
+
+enum { LENGTH_MAX = 3 * STRING_FLAT_MAX };
+
+/* FLAT is below level 7. COLD fetches every page and lists values. WARM has
+ * everything in memory and lists none. */
+enum { FLAT, COLD, WARM, RIGS };
+
+static struct rig rigs[RIGS];
+static struct rng rng;
+
+static bool wants_all(void *arg UNUSED, const struct made_change *c UNUSED,
+                      size_t size UNUSED, bool remembers UNUSED)
+{
+    return true;
+}
+
+static const char *any_key(void)
+{
+    static const char *const keys[] = {"a", "b", "c"};
+
+    return keys[rng_below(&rng, ARRAY_LEN(keys))];
+}
+
+static struct slice value_of(struct slice key)
+{
+    struct layout_value v = {.bytes = slice_str("")};
+
+    rig_record(&rigs[FLAT], (const char *)key.data, &v);
+    return v.bytes;
+}
+
+static struct operation any_operation(void)
+{
+    static const enum op ops[] = {
+        OP_SET,     OP_DELETE,  OP_INCR,      OP_APPEND, OP_APPEND, OP_EXPIRE,
+        OP_SET_BIT, OP_SET_BIT, OP_SET_RANGE, OP_COPY,   OP_RENAME};
+    static const uint32_t flags[] = {OPERATION_PREVIOUS, OPERATION_IF_VALUE,
+                                     OPERATION_IF_PRESENT, OPERATION_TTL};
+    struct operation o;
+
+    do {
+        o = rig_op(ops[rng_below(&rng, ARRAY_LEN(ops))], any_key(), "", 0);
+        for (unsigned i = 0; i < ARRAY_LEN(flags); i++)
+            o.flags |= rng_below(&rng, 4) ? 0 : flags[i];
+        if (rng_below(&rng, 2))
+            o.value = slice_str(any_key());
+        if (o.op == OP_SET_BIT || o.op == OP_SET_RANGE)
+            o.argument =
+                rng_below(&rng, LENGTH_MAX * (o.op == OP_SET_BIT ? 16 : 1));
+        if (o.flags & OPERATION_TTL)
+            o.expire = rng_below(&rng, 4);
+        if (o.flags & OPERATION_IF_VALUE)
+            o.if_value = value_of(o.key);
+    } while (operation_check(&o, NULL) != STATUS_OK);
+    return o;
+}
+
+static struct operation any_transaction(struct buf *room)
+{
+    const struct slice key = slice_str(any_key());
+    const struct compare c = {COMPARE_VALUE, RELATION_EQUAL, key, 0,
+                              value_of(key)};
+
+    transaction_begin(room, 1, 3, 1);
+    transaction_compare_encode(room, &c);
+    for (unsigned i = 0; i < 4; i++) {
+        const struct operation o =
+            rng_below(&rng, 2)
+                ? any_operation()
+                : rig_op(OP_GET, any_key(), "", i % 2 ? 0 : OPERATION_META);
+        operation_encode(&o, room);
+    }
+    return (struct operation){
+        .op = OP_TRANSACT, .key = key, .value = buf_slice(room)};
+}
+
+static void add_command(void)
+{
+    static const char *const calls[] = {
+        "append a x;append a y;setbit b 300000 1", "setrange c 20000 z;del c",
+        "rename a b;append b w", "copy b c replace;set b 1"};
+    const uint64_t kind = rng_below(&rng, 5);
+    struct buf room = {0};
+    struct operation o = any_operation();
+
+    if (kind == 0)
+        o = any_transaction(&room);
+    if (kind == 1)
+        o = typed_exec((struct exec){0},
+                       calls[rng_below(&rng, ARRAY_LEN(calls))], &room);
+    if (operation_check(&o, NULL) != STATUS_OK)
+        o = any_operation();
+    for (unsigned i = 0; i < RIGS; i++)
+        rig_add(&rigs[i], &o);
+    buf_release(&room);
+}
+
+static void assert_same_result(const struct rig *r, unsigned at)
+{
+    const struct result *flat = &rigs[FLAT].results[at], *x = &r->results[at];
+
+    assert_int_equal(x->status, flat->status);
+    assert_int_equal(x->version, flat->version);
+    assert_int_equal(x->expire_at, flat->expire_at);
+    assert_int_equal(x->argument, flat->argument);
+    assert_int_equal(!x->value.where, !flat->value.where);
+    assert_true(slice_equal(rig_value(r, at), rig_value(&rigs[FLAT], at)));
+}
+
+static void assert_same_changes(void)
+{
+    unsigned n, n_flat;
+    const struct change *flat = machine_changes(&rigs[FLAT].step, &n_flat);
+    const struct change *c = machine_changes(&rigs[COLD].step, &n);
+
+    assert_int_equal(n, n_flat);
+    for (; n--; c++, flat++) {
+        assert_int_equal(c->kind, flat->kind);
+        assert_int_equal(c->type, flat->type);
+        assert_int_equal(c->flags, flat->flags);
+        assert_int_equal(c->key_event, flat->key_event);
+        assert_int_equal(c->then, flat->then);
+        assert_true(slice_equal(c->value, flat->value));
+        assert_true(slice_equal(c->previous, flat->previous));
+    }
+}
+
+static void assert_same_stores(const struct mem_table *a,
+                               const struct mem_table *b)
+{
+    assert_int_equal(a->n, b->n);
+    for (unsigned i = 0; i < a->n; i++)
+        assert_true(
+            slice_equal(blob_slice(a->v[i].bytes), blob_slice(b->v[i].bytes)));
+}
+
+static void compare_forms(bool counted)
+{
+    enum { STEPS = 1500, COMMANDS = 4 };
+    const struct operation remember = {.op = OP_REMEMBER, .argument = STEPS};
+
+    rng_init(&rng, 1);
+    for (unsigned i = 0; i < RIGS; i++) {
+        rig_init(&rigs[i], i);
+        rigs[i].level = i == FLAT ? 0 : 7;
+        if (counted)
+            keyspaces_limit(&rigs[i].m.keyspaces,
+                            &(struct keyspace_limits){.changed = 1});
+    }
+    rigs[COLD].step.wants_value = wants_all;
+    rigs[WARM].step.peek = (struct peek){peek_all, &rigs[WARM]};
+    for (unsigned step = 1; step <= STEPS; step++) {
+        for (unsigned k = 0; k < COMMANDS; k++)
+            add_command();
+        for (unsigned i = 0; i < RIGS; i++) {
+            if (step == STEPS / 2)
+                rig_add(&rigs[i], &remember);
+            rig_close(&rigs[i], step);
+            rig_apply(&rigs[i]);
+            for (unsigned k = 0; k < COMMANDS; k++)
+                assert_same_result(&rigs[i], k);
+        }
+        assert_same_changes();
+        if (counted)
+            assert_int_equal(
+                keyspaces_counted(&rigs[COLD].m.keyspaces, 0)->bytes,
+                keyspaces_counted(&rigs[FLAT].m.keyspaces, 0)->bytes);
+    }
+    assert_int_equal(rig_rows(&rigs[FLAT], LAYOUT_PAGE), 0);
+    assert_true(rig_rows(&rigs[COLD], LAYOUT_OWNER) > STEPS / 10);
+    assert_same_stores(&rigs[COLD].store, &rigs[WARM].store);
+    for (unsigned i = 0; i < RIGS; i++)
+        rig_release(&rigs[i]);
+}
+
+static void random_commands_do_the_same_to_both_forms(void **state UNUSED)
+{
+    compare_forms(false);
+    compare_forms(true);
+}
+
+static void a_small_change_writes_one_page_and_assembles_nothing(void **state)
+{
+    struct operation ops[] = {rig_op(OP_APPEND, "k", "x", OPERATION_TTL),
+                              rig_op(OP_SET_RANGE, "k", "x", 0),
+                              rig_op(OP_SET_BIT, "k", "", 0)};
+    struct rig *r = *state;
+
+    r->level = 7;
+    ops[0].expire = 50;
+    rig_says(r, "setrange k 1000000 x");
+    for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
+        assert_int_equal(rig_do(r, 1000, ops[i])->expire_at, 1050);
+        assert_true(write_set_bytes(&r->step.set) < 2 * STRING_PAGE_BYTES);
+        assert_int_equal(r->step.assembly.bytes, 0);
+    }
+    assert_int_equal(rig_next_due(r), 1050);
+}
+
+/* A transaction that is over the limit by itself must not be retried. */
+static void an_entry_assembles_a_bounded_amount(void **state)
+{
+    const struct operation get = rig_op(OP_GET, "k", "", 0);
+    const struct operation previous =
+        rig_op(OP_SET, "k", "", OPERATION_IF_ABSENT | OPERATION_PREVIOUS);
+    struct operation transaction = rig_op(OP_TRANSACT, "k", "", 0);
+    struct rig *r = *state;
+    struct buf list = {0};
+
+    r->level = 7;
+    rig_says(r, "setrange k 100000 x");
+    r->step.bytes_max = 100000;
+    rig_add(r, &previous);
+    assert_int_equal(rig_do(r, 1000, previous)->value.size, 100001);
+    assert_int_equal(r->results[1].status, STATUS_BUSY);
+    transaction_begin(&list, 0, 2, 0);
+    operation_encode(&get, &list);
+    operation_encode(&get, &list);
+    transaction.value = buf_slice(&list);
+    assert_int_equal(rig_do(r, 1000, transaction)->status, STATUS_TOO_LARGE);
+    buf_release(&list);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(random_commands_do_the_same_to_both_forms),
+        RIG_TEST(a_small_change_writes_one_page_and_assembles_nothing),
+        RIG_TEST(an_entry_assembles_a_bounded_amount),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
