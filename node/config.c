@@ -303,7 +303,7 @@ static bool quota_holds(const struct node_options *o)
 static bool take_numbers(const struct settings *f, struct node_options *o)
 {
     enum { ANY = 1000000 };
-    uint32_t segment, fill, memory, cache, reserve, snapshot, quota;
+    uint32_t segment, fill, memory, cache, reserve, snapshot, quota, compaction;
 
     /* The largest entry has to fit a segment several times. */
     if (!take_number("segment-mib", f->segment_mib, 32 / FAILPOINT_SCALE,
@@ -321,6 +321,10 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
         !take_number("disk-quota-mib", f->disk_quota_mib, 1, ANY * 100,
                      &quota) ||
         !take_number("snapshot-mib", f->snapshot_mib, 1, ANY, &snapshot) ||
+        !take_number("compaction-mib", f->compaction_mib, 1, ANY,
+                     &compaction) ||
+        !take_number("compaction-threads", f->compaction_threads, 1, LOOPS_MAX,
+                     &o->compaction_threads) ||
         !take_number("threads", f->threads, 1, LOOPS_MAX, &o->threads))
         return false;
     o->segment_bytes = segment << 20;
@@ -330,6 +334,7 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
     o->disk_reserve_bytes = (uint64_t)(reserve ? reserve : 256) << 20;
     o->disk_quota_bytes = (uint64_t)quota << 20;
     o->snapshot_rate = (uint64_t)(snapshot ? snapshot : 128) << 20;
+    o->compaction_rate = (uint64_t)compaction << 20;
     return quota_holds(o);
 }
 

@@ -122,7 +122,13 @@ static const struct argp_option options[] = {
      "machine's memory, at most a quarter of the container's limit)", 0},
     {"cache-mib", OPT_CACHE_MIB, "N", 0,
      "size of the block cache, in MiB; does not resize the other caches "
-     "(default: a share of --memory-mib)", 0},
+     "(default: a share of --memory-mib that grows with the data)", 0},
+    {"compaction-threads", OPT_COMPACTION_THREADS, "N", 0,
+     "number of compactions that may run at once (default: one for each event "
+     "loop)", 0},
+    {"compaction-mib", OPT_COMPACTION_MIB, "N", 0,
+     "maximum rate at which compactions write, in MiB per second (default: no "
+     "limit)", 0},
     {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
      "maximum number of client connections (default: 10000, or fewer under a "
      "low memory limit)", 0},

@@ -56,6 +56,8 @@
     X(SEGMENT_MIB, segment_mib, "segment-mib", false)                          \
     X(SEGMENT_FILL_MIB, segment_fill_mib, "segment-fill-mib", false)           \
     X(MEMORY_MIB, memory_mib, "memory-mib", false)                             \
+    X(COMPACTION_THREADS, compaction_threads, "compaction-threads", false)     \
+    X(COMPACTION_MIB, compaction_mib, "compaction-mib", false)                 \
     X(CACHE_MIB, cache_mib, "cache-mib", false)                                \
     X(CONNECTIONS_MAX, connections_max, "connections-max", false)              \
     X(ELECTION_MS, election_ms, "election-ms", false)                          \

@@ -7,6 +7,7 @@
 #include "node/core/control/succession.h"
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/fitness/slowness.h"
+#include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/shard_state.h"
@@ -246,6 +247,7 @@ static void add_leader(const struct shard *s, const struct map_group *g,
     if (ahead_ms > VITALS_CLOCK_MS)
         note(&sum->ahead, g->id);
     sum->ahead_ms = MAX_OF(sum->ahead_ms, ahead_ms);
+    sum->throttled_groups += r->jobs->slowdown.rate != 0;
     add_locks(s, r, sum);
 }
 
@@ -294,6 +296,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     if (!s->o.shard)
         sum->leading = why_not_leading(s);
+    sum->store_pressure = s->jobs->slowdown.pressure;
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)

@@ -110,7 +110,9 @@ struct shard_vitals {
     char risky_zone[ZONE_NAME_MAX + 1]; /* that zone, for zone_risk.group */
     struct troubled ahead;    /* led here; its clock is ahead, */
     uint64_t ahead_ms;        /* ... the furthest by so much */
+    unsigned store_pressure;  /* node/store/rocks/pressure.h */
     /* In groups that are led here: */
+    unsigned throttled_groups;
     uint64_t locked_slots;
     unsigned stuck_locks;     /* older than VITALS_LOCK_MS */
     struct lock_vitals oldest_lock;

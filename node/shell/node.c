@@ -38,8 +38,7 @@
 
 enum {
     TICK_MS = 100,
-    DISK_NEAR_BYTES = 1 << 30, /* more than stores need, and is written in a
-                                * second */
+    DISK_NEAR_BYTES = 512 << 20, /* more than is written in a second */
     COPY_MARGIN_BYTES = 32 << 20, /* a group's unflushed log */
 };
 
@@ -149,7 +148,8 @@ static bool disk_low(struct node *n)
     n->disk_by_quota = n->disk_free < free;
     least += n->disk_low ? least / 8 : 0;
     /* Who is far from it need not ask what the stores would take. */
-    n->disk_near = n->disk_free < least + DISK_NEAR_BYTES;
+    n->disk_near = n->disk_free < least + DISK_NEAR_BYTES +
+                                      store_env_needs_max(n->env) / 2 * 3;
     n->disk_needs = n->disk_near ? store_env_needs(n->env) : 0;
     /* What was copied last is still to be flushed, and may begin a segment. */
     n->disk_short =
@@ -202,6 +202,7 @@ static void on_tick(uv_timer_t *t)
     e.disk.nearly_full = n->disk_low || !wal_accepts_entries(n->journal.wal);
     e.disk.short_of_space = n->disk_short;
     e.disk.free_bytes = n->disk_free + damaged_data_bytes(n);
+    e.disk.pressure = (uint16_t)store_env_tick(n->env);
     e.disk.no_replicas = replicas_full(n);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);
     for (unsigned i = 0; i < n->n_loops; i++)
@@ -314,14 +315,19 @@ static void make_loops(struct node *n)
     const struct memory_plan *memory = memory_limit_plan();
     struct store_env_options o = {.cache_bytes = memory->store.blocks,
                                   .row_cache_bytes = memory->store.rows,
+                                  .cache_grows = !n->o.cache_bytes,
+                                  .write_rate_bytes = n->o.compaction_rate,
                                   .node_flush_bytes = memory->store.tables};
     struct conn_options peers = conn_options_default();
 
     if (FAILPOINT_SCALE > 1)
         o.group_flush_bytes = (16u << 20) / FAILPOINT_SCALE;
+    n->n_loops = n->o.threads ? n->o.threads : 1;
+    o.compaction_threads =
+        n->o.compaction_threads ? n->o.compaction_threads : n->n_loops;
+    o.flush_threads = (n->n_loops + 1) / 2;
     n->env = store_env_new(&o);
     n->transaction_bytes_max = memory->transaction;
-    n->n_loops = n->o.threads ? n->o.threads : 1;
     n->loops = xcalloc(n->n_loops, sizeof *n->loops);
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_init(&n->loops[i], n, i);

@@ -19,6 +19,7 @@ add_library(coat_store STATIC
   rocks/large_values.c rocks/paced_file.c rocks/patient.c
   rocks/rocks_error.c rocks/sst_bounds.c rocks/sst_writer.c
   rocks/store_compact.c rocks/store_flush.c rocks/store_ingest.c
-  rocks/store_pool.c rocks/store_reclaim.c)
+  rocks/store_pool.c
+  rocks/pressure.c rocks/store_load.c rocks/store_reclaim.c)
 target_link_libraries(coat_store PUBLIC coat_proto
   PRIVATE ${rocksdb} PkgConfig::LZ4 Threads::Threads)

@@ -193,6 +193,7 @@ enum status store_open(struct store_env *env,
     pthread_cond_init(&s->flush_ended, NULL);
     atomic_init(&s->refs, 1);
     store_env_add(env, s);
+    store_measure(s);
     sst_writer_clean(s->dir);
     if (create && store_sync_parent(s->dir) != STATUS_OK) {
         if (error && error_size)

@@ -32,10 +32,12 @@ struct store_env_options {
                                   * included; default 64 MiB */
     uint64_t row_cache_bytes;    /* values that were read; default
                                   * 128 MiB, taken as they are read */
+    bool cache_grows;            /* with the files, at the expense of the row
+                                  * caches, to three quarters of both */
     uint64_t group_flush_bytes;  /* a store wants a flush; default 32 MiB of
                                   * table; see README.md */
     uint64_t node_flush_bytes;   /* the largest one wants it; default 128 MiB */
-    uint64_t write_rate_bytes;   /* flush and compaction, bytes per second;
+    uint64_t write_rate_bytes;   /* all compactions, bytes per second;
                                   * default 0: unlimited */
     unsigned flush_threads;      /* default 1, at most 4 */
     unsigned compaction_threads; /* default 1 */
@@ -66,10 +68,16 @@ struct store_env *store_env_new(const struct store_env_options *options);
 void store_env_space(struct store_env *env, bool scarce);
 
 /* Bytes of the disk that stores may take although nothing more is written:
- * what is not flushed yet, and a compaction, which writes tables anew before it
- * gives the old ones back, as large as the largest store, 512 MiB at most. Any
- * thread. */
+ * what is not flushed yet, and a compaction for each thread. A compaction
+ * writes tables anew before it gives the old ones back: as much as the largest
+ * store has, 512 MiB at most. Any thread. */
 uint64_t store_env_needs(struct store_env *env);
+/* An upper bound of that; cheap. */
+uint64_t store_env_needs_max(struct store_env *env);
+
+/* Resize the caches, and return the node's pressure (rocks/pressure.h). Call it
+ * ten times a second, always from the same thread. Never waits for the disk. */
+unsigned store_env_tick(struct store_env *env);
 
 /* What a store has open at least: its own six files, and ten tables. */
 enum { STORE_FILES_MIN = 16 };

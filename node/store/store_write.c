@@ -212,6 +212,8 @@ static size_t note_all(struct store *s, const struct write_set *w)
 
 void store_tidy(struct store *s)
 {
+    store_measure_if_due(s);
+    row_cache_share(s->rows);
     pthread_mutex_lock(&s->lock);
     page_cache_tidy(s->pages);
     store_account(s);

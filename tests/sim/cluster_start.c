@@ -350,6 +350,8 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
         n->nearly_full || !wal_accepts_entries(n->journal.wal);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);
     e.disk.free_bytes = FREE_BYTES;
+    /* A spell of stalling stores comes with pressure. */
+    e.disk.pressure = n->pressure ? n->pressure : MIN_OF(5 * c->stall, 999u);
     if (n->capacity) {
         uint64_t used = stored_bytes(n);
         e.disk.nearly_full |= used >= n->capacity;

@@ -8,6 +8,7 @@
 
 #include "node/core/control/controller.h"
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/members.h"
 #include "node/core/jobs/reaper.h"
@@ -31,6 +32,7 @@ struct jobs {
     struct verify_jobs verify;
     struct mover mover;
     struct users_job users;
+    struct slowdown slowdown;
     struct fitness_state *fitness; /* fitness.h */
     duration write_age;            /* at the last leader_transfer_on_disk() */
 };
@@ -46,6 +48,7 @@ struct group_jobs {
     struct group_members_job members;
     struct group_verify verify;
     struct group_mover mover;
+    struct group_slowdown slowdown;
     instant recover_again; /* OP_RECOVER is not proposed before */
     struct buf restore;    /* an answer */
 };

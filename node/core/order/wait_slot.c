@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/move/mover.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"
@@ -100,6 +101,18 @@ static bool is_locked(const struct shard *s, const struct routed *q)
             evictor_blocks(s, q));
 }
 
+/* If it is, the queue is looked at again soon. */
+static bool is_throttled(struct shard *s, const struct routed *q,
+                         enum slowdown_wait wait)
+{
+    if (!operation_is_write(q->operation->op) ||
+        !slowdown_blocks(s, q->group, wait))
+        return false;
+    shard_wake_by(&s->waiting->next,
+                  instant_add(s->now, MS(SLOWDOWN_RETRY_MS)));
+    return true;
+}
+
 /* Whose is the slot, as things are? False: nobody's, or its connection has
  * something out to who had it. */
 static bool find_group(struct shard *s, struct routed *q)
@@ -138,7 +151,8 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 
     if (!is_join(q) && !is_bound(q))
         return false;
-    if (find_group(s, q) && !w->in_lane[lane_of(q)] && !is_locked(s, q))
+    if (find_group(s, q) && !w->in_lane[lane_of(q)] && !is_locked(s, q) &&
+        !is_throttled(s, q, SLOWDOWN_NEW))
         return false;
     if (w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX)
         add(s, q);
@@ -168,6 +182,8 @@ void wait_slot_look(struct shard *s)
 static enum lane decide(struct shard *s, struct deferred_request *x)
 {
     enum lane before = s->waiting->lanes[lane_of(&x->q)];
+    bool overdue = instant_reached(s->now, x->until) &&
+                   !instant_reached(s->now, x->q.deadline);
 
     if (before != LANE_FREE)
         return before;
@@ -175,7 +191,8 @@ static enum lane decide(struct shard *s, struct deferred_request *x)
         return LANE_REFUSED;
     if (!is_join(&x->q))
         x->q.group = slot_hints_group(s, x->q.slot);
-    if (find_group(s, &x->q) && !is_locked(s, &x->q))
+    if (find_group(s, &x->q) && !is_locked(s, &x->q) &&
+        !is_throttled(s, &x->q, overdue ? SLOWDOWN_OVERDUE : SLOWDOWN_QUEUED))
         return LANE_FREE;
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }

@@ -1,6 +1,7 @@
 /* wait_slot.h - holds requests for keys whose slot is moving to another group,
- * writes to keys that a transaction has locked (txn/participant.h), and writes
- * to a keyspace whose eviction is behind (jobs/eviction/evictor.h).
+ * writes to keys that a transaction has locked (txn/participant.h), writes to
+ * a keyspace whose eviction is behind (jobs/eviction/evictor.h), and writes
+ * above their group's rate (jobs/fitness/slowdown.h).
  *
  * No group owns a frozen slot (node/machine/move/move.h). Requests for it wait
  * at the leader, usually for a few milliseconds, and then go to the slot's next

@@ -3,6 +3,7 @@
 
 #include "node/core/control/controller.h"
 #include "node/core/jobs/fitness/fitness.h"
+#include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
@@ -175,6 +176,8 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return progress_on_report(s, body);
     case ITEM_FITNESS:
         return on_fitness(s, p, body);
+    case ITEM_PRESSURE:
+        return slowdown_on_report(s, p, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

@@ -42,6 +42,7 @@ enum item_type {
     ITEM_BOUND,
     ITEM_PROGRESS, /* u32 keyspace: txn/progress.h. Level 7 */
     ITEM_FITNESS,  /* fitness.h. Level 7 */
+    ITEM_PRESSURE, /* slowdown.h. Level 7 */
 };
 
 enum { ITEM_HEADER_BYTES = 8 };

@@ -47,7 +47,7 @@ struct peer {
     size_t lock_bytes;         /* ... and of replies to LOCK */
     bool nearly_full;          /* its disk, as it told last */
     bool short_of_space;       /* ... it takes no copies */
-    unsigned pressure;         /* on its stores: jobs/fitness/throttle.h */
+    unsigned pressure;         /* on its stores: jobs/fitness/slowdown.h */
     instant pressure_until;
     bool knows_parts;          /* of large commands, as it said last */
     bool older;                /* it does not know all that clients can ask of

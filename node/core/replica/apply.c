@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "node/core/jobs/jobs.h"
 #include "node/core/replica/prefetch.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
@@ -526,13 +527,14 @@ void apply_on_applied(struct shard *s, const struct event *e,
 }
 
 /* A large transaction writes as fast as a store takes it, and so stalls those
- * of all replicas alike. */
+ * of all replicas alike. So does a burst that outruns the slowdown. */
 static bool is_flooded(const struct shard *s, const struct replica *r)
 {
     for (unsigned i = 0; i < r->machine.locks.n; i++)
         if (r->machine.locks.v[i].chunk)
             return true;
-    return !instant_reached(s->now, r->staging_until);
+    return s->jobs->slowdown.pressure ||
+           !instant_reached(s->now, r->staging_until);
 }
 
 /* A leader whose store has refused for longer than an election timeout gives

@@ -3,6 +3,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/control/admit.h"
+#include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
 #include "node/core/request/large_write.h"
@@ -102,9 +103,11 @@ bool propose_ahead(struct shard *s, struct replica *r,
     st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
                       &s->raft_fx);
     blob_unref(payload);
-    if (st == STATUS_OK)
+    if (st == STATUS_OK) {
         proposals_ahead(&r->proposals, waiters, entry->count, index, term)
             ->stamp = s->stamp;
+        slowdown_charge(s, r, entry_writer_size(entry));
+    }
     replica_carry(s, r, fx);
     return st == STATUS_OK;
 }
@@ -140,6 +143,8 @@ static enum status add_here(struct shard *s, struct replica *r,
     if (!seq)
         return STATUS_STALE_REQUEST;
     s->pending_bytes += proposals_open_bytes(&r->proposals) - before;
+    if (w->op != OP_MOVE) /* its pages would use up the clients' rate */
+        slowdown_charge(s, r, bytes);
     note_begin(&r->proposals.open, w, s->now);
     if (!operation_is(w->op, KIND_UNORDERED))
         proposed_writes_note(s, w->from.conn, r, seq);

@@ -12,6 +12,7 @@
 #include "node/front/doors.h"
 #include "node/front/http/exposition.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/store/rocks/pressure.h"
 
 struct door_row {
     const char *name;
@@ -239,6 +240,14 @@ SOURCE(oldest_lock)
 
 /* ---- groups and other nodes ---- */
 
+NUMBER(throttled_groups, v->shards.throttled_groups)
+
+SOURCE(store_pressure)
+{
+    expose_us(x, NULL,
+              s->v->shards.store_pressure * UINT64_C(1000000) / PRESSURE_MAX);
+}
+
 SOURCE(roles)
 {
     static const char *const names[VITAL_ROLES] = {
@@ -463,6 +472,10 @@ static const struct metric metrics[] = {
      "Time until a majority confirms the leader, per batch of reads."},
     {"coatcheck_apply_duration_seconds", "histogram", apply_duration,
      "Time to write a batch of committed entries into a store."},
+    {"coatcheck_store_pressure_ratio", "gauge", store_pressure,
+     "How far flushes or compactions are behind, from 0 to 1."},
+    {"coatcheck_throttled_groups", "gauge", throttled_groups,
+     "Groups that this node leads and whose write rate is limited."},
     {"coatcheck_log_sync_duration_seconds", "histogram", sync_duration,
      "Time to write to the log, including fdatasync."},
 

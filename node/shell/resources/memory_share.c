@@ -21,13 +21,14 @@ uint64_t memory_for_transaction(uint64_t told, uint64_t machine)
                   (uint64_t)TRANSACTION_BYTES_MAX);
 }
 
-/* More than 128 MiB of tables would not fit the log, which keeps what is not
- * flushed. A value costs less memory in a block than alone, and a tenth of the
- * time to read alone: so blocks come first only while there is little, which
- * the files' indexes and filters need. */
+/* The log to replay has its own bound (BUDGET_UNFLUSHED_LOG), so beyond 128 MiB
+ * the tables' share mostly holds dirty pages. A value costs less memory in a
+ * block than alone, and a tenth of the time to read alone: so blocks come first
+ * only while there is little, which the files' indexes and filters need. */
 struct memory_share memory_share_of(uint64_t total)
 {
-    struct memory_share s = {.tables = MIN_OF(total / 4, 128 * MIB)};
+    struct memory_share s = {
+        .tables = MAX_OF(MIN_OF(total / 4, 128 * MIB), total / 16)};
     uint64_t caches = total - 2 * s.tables;
 
     s.blocks = MAX_OF(MIN_OF(caches - caches / 3, 256 * MIB), caches / 4);

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "node/store/rocks/pressure.h"
 #include "node/store/store_private.h"
 #include "proto/base/log.h"
 
@@ -103,6 +104,23 @@ enum status store_budget_status(struct store *s)
     return status == STATUS_OK ? STATUS_STALLED : status;
 }
 
+unsigned store_budget_pressure(struct store *s)
+{
+    struct store_env *e = s->env;
+    uint64_t budget = e->options.node_flush_bytes;
+    uint64_t all = atomic_load(&e->active_bytes) +
+                   atomic_load(&e->flushing_bytes);
+    unsigned of_node =
+        pressure_of_memory(all - MIN_OF(all, store_env_excused(e)), 2 * budget);
+    unsigned of_pages =
+        pressure_of_memory(atomic_load(&s->page_bytes), 3 * budget / 2);
+    unsigned of_table = pressure_of_memory(atomic_load(&s->table_bytes),
+                                           2 * e->options.group_flush_bytes);
+    unsigned of_store = MAX_OF(of_pages, of_table);
+
+    return MAX_OF(of_node, of_store);
+}
+
 /* How much of the way from `from` to `to` was gone: 0 to 1. */
 static double gone(uint64_t at, uint64_t from, uint64_t to)
 {
@@ -174,7 +192,7 @@ enum status store_background_status(struct store *s)
     return rocks_error(store_place(s), "background", err, NULL, 0);
 }
 
-static unsigned tables_l0(struct store *s)
+unsigned store_tables_l0(struct store *s)
 {
     char *text =
         rocksdb_property_value(s->db, "rocksdb.num-files-at-level0");
@@ -214,7 +232,7 @@ static void start(struct store *s)
 
 enum status store_flush_begin(struct store *s)
 {
-    unsigned tables = tables_l0(s);
+    unsigned tables = store_tables_l0(s);
     bool too_many = tables >= s->env->options.stall_tables;
     enum status status = STATUS_OK;
 
@@ -352,6 +370,7 @@ void store_flush_run(struct store *s)
 
     if (status == STATUS_OK || status == STATUS_DISK_FULL)
         status = store_ingest(s, s->immutable_view);
+    store_measure(s);
     if (status == STATUS_OK)
         ended(s);
     else
@@ -373,7 +392,7 @@ void store_stats(struct store *s, struct store_stats *out)
             s, "rocksdb.estimate-pending-compaction-bytes"),
         .background_errors = store_property(s, "rocksdb.background-errors"),
         .snapshots = atomic_load(&s->views),
-        .tables_l0 = tables_l0(s),
+        .tables_l0 = store_tables_l0(s),
         .write_stopped = store_budget_status(s) != STATUS_OK,
         .flushing = store_flush_state(s) == FLUSH_RUNNING,
     };

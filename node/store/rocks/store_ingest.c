@@ -42,6 +42,7 @@ static void rest(struct store *s)
 {
     unsigned us = store_flush_rest_us(s);
 
+    atomic_store(&s->env->load.flushed_ms, store_now_ms());
     if (us)
         usleep(us);
 }

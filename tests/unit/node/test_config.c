@@ -205,6 +205,8 @@ static void numbers_out_of_range_are_named(void **state)
         {"election-ms", "60001", "200..60000"},
         {"slow-ms", "-1", "0..3600000"},
         {"threads", "65", "1..64"},
+        {"compaction-threads", "65", "1..64"},
+        {"compaction-mib", "1000001", "1..1000000"},
         {"memory-mib", "63", "64..10000000"},
         {"disk-quota-mib", "100000001", "1..100000000"},
         {"disk-quota-mib", "767", "at least 768"},

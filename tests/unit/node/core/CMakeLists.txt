@@ -13,7 +13,7 @@ coat_unit_tests(
   order/wait_slot
   peer/detector peer/failover
   peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin peer/route/router
-  jobs/fitness/fitness jobs/fitness/slowness
+  jobs/fitness/fitness jobs/fitness/slowness jobs/fitness/slowdown
   replica/apply replica/damaged_sender replica/inspect replica/replica
   replica/retention replica/snapshots replica/switch
   request/blocked request/large_write request/propose request/readpath

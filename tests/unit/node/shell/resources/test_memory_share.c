@@ -28,7 +28,7 @@ static void all_parts_together_are_what_it_may_take(void **state)
     for (uint64_t mib = MEMORY_MIB_MIN; mib < 2000000; mib += mib / 3) {
         struct memory_share s = memory_share_of(mib * MIB);
         assert_int_equal(2 * s.tables + s.blocks + s.rows, mib * MIB);
-        assert_in_range(s.tables, 16 * MIB, 128 * MIB);
+        assert_in_range(s.tables, mib * MIB / 16, mib * MIB / 4);
         assert_true(s.rows >= 10 * MIB && s.blocks >= 20 * MIB);
     }
 }
@@ -45,9 +45,9 @@ static void blocks_come_first_only_while_there_is_little(void **state)
     s = memory_share_of(1024 * MIB);
     assert_int_equal(s.blocks, 256 * MIB);
     assert_int_equal(s.rows, 512 * MIB);
-    s = memory_share_of(4352 * MIB);
-    assert_int_equal(s.blocks, 1024 * MIB);
-    assert_int_equal(s.rows, 3072 * MIB);
+    s = memory_share_of(4096 * MIB);
+    assert_int_equal(s.blocks, 896 * MIB);
+    assert_int_equal(s.rows, 2688 * MIB);
 }
 
 static void a_transaction_takes_a_part_within_bounds(void **state)

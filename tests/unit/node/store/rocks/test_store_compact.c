@@ -172,7 +172,6 @@ static void a_compaction_comes_to_its_rests_and_keeps_all(void **state)
     (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
-    atomic_store(&f.env->compact_written, UINT64_MAX / 2);
     while (n < TABLES_MAX && tables < STORE_COMPACT_TABLES)
         tables = flush_many(f.store, n++);
     while (tables >= STORE_COMPACT_TABLES) {
@@ -180,7 +179,12 @@ static void a_compaction_comes_to_its_rests_and_keeps_all(void **state)
         tables = tables_l0(f.store);
     }
     assert_true(pieces > 0);
-    assert_true(atomic_load(&f.env->compact_written) < UINT64_MAX / 2);
+    while (store_property(f.store, "rocksdb.num-running-compactions") ||
+           atomic_load(&f.env->compactions))
+        sched_yield();
+    assert_int_equal(f.env->compact_written, 0);
+    assert_true(f.env->compact_ended <=
+                store_property(f.store, "rocksdb.live-sst-files-size"));
     for (unsigned i = 0; i < n; i++)
         expect_many(f.store, i);
     fixture_release(&f);
@@ -202,12 +206,38 @@ static void what_stores_need_is_told_before_they_take_it(void **state)
     assert_true(store_env_needs(f.env) > empty + RECORDS * UINT64_C(1024));
     (void)flush(f.store); /* a compaction may write as much once more */
     assert_true(store_env_needs(f.env) > RECORDS * UINT64_C(1024));
-    atomic_store(&f.env->compact_written, UINT64_MAX / 2); /* a former one's */
+    atomic_store(&f.env->compact_ended, UINT64_MAX / 2); /* a former one's */
     assert_true(store_env_needs(f.env) > RECORDS * UINT64_C(1024));
     store_close(f.store);
     f.store = NULL;
     assert_int_equal(store_env_needs(f.env), 0);
     fixture_release(&f);
+}
+
+/* Would break: compactions of several stores fill the disk together. */
+static void each_thread_gets_room_for_a_compaction(void **state UNUSED)
+{
+    for (unsigned threads = 1; threads <= 3; threads++) {
+        struct fixture f;
+        struct store *other;
+        char dir[320];
+        struct store_options o = {.dir = dir, .mode = STORE_OPEN_OR_CREATE};
+        uint64_t one;
+
+        fixture_init(&f, &(struct store_env_options){
+                             .no_compaction = true,
+                             .compaction_threads = threads});
+        fixture_open(&f);
+        (void)flush_many(f.store, 0);
+        one = store_env_needs(f.env);
+        snprintf(dir, sizeof dir, "%s/other", f.root);
+        assert_int_equal(store_open(f.env, &o, &other, NULL, 0), STATUS_OK);
+        (void)flush_many(other, 0);
+        assert_int_equal((store_env_needs(f.env) + one / 2) / one,
+                         MIN_OF(threads, 2u));
+        store_close(other);
+        fixture_release(&f);
+    }
 }
 
 int main(void)
@@ -220,6 +250,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_hurry_ends, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test(what_stores_need_is_told_before_they_take_it),
+        cmocka_unit_test(each_thread_gets_room_for_a_compaction),
         cmocka_unit_test(a_compaction_comes_to_its_rests_and_keeps_all),
     };
 

@@ -1,0 +1,121 @@
+/* slowdown.c - see slowdown.h. */
+#include "node/core/jobs/fitness/slowdown.h"
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/shard_state.h"
+#include "node/store/rocks/pressure.h"
+
+enum {
+    RATE_MAX = 64 << 20,
+    HALVING = PRESSURE_MAX / 10, /* so much more pressure halves the rate */
+    /* 1 MiB/s. A follower that cannot even take that falls behind instead. */
+    FOLLOWER_PRESSURE_MAX = 6 * HALVING,
+    REPORT_FRESH_MS = 1000,
+    /* How far writes may run ahead of the rate. A connection with nothing in
+     * the queue gets more, so that a bulk load does not delay light clients. */
+    QUEUED_BURST_MS = 2 * SLOWDOWN_RETRY_MS,
+    NEW_BURST_MS = 5 * SLOWDOWN_RETRY_MS,
+    DEBT_MAX_US = 4000000,
+};
+
+uint32_t slowdown_rate(unsigned pressure)
+{
+    uint32_t upper = RATE_MAX >> (pressure / HALVING);
+
+    return pressure ? upper - upper / (2 * HALVING) * (pressure % HALVING) : 0;
+}
+
+static unsigned group_pressure(struct shard *s, const struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    unsigned worst = 0;
+
+    for (unsigned i = 0; i < m->n; i++) {
+        const struct peer *p =
+            peers_find(s, shard_node_of(s, r->group, m->v[i].replica), 0);
+        if (p && m->v[i].role == MEMBER_VOTER &&
+            !instant_reached(s->now, p->pressure_until))
+            worst = MAX_OF(worst, p->pressure);
+    }
+    worst = MIN_OF(worst, (unsigned)FOLLOWER_PRESSURE_MAX);
+    return MAX_OF(worst, s->jobs->slowdown.pressure);
+}
+
+static uint64_t debt_us(const struct group_slowdown *g, instant now)
+{
+    return g->paid_until_us - MIN_OF(g->paid_until_us, now.ms * 1000);
+}
+
+static void set_debt(struct group_slowdown *g, instant now, uint64_t us)
+{
+    g->paid_until_us = now.ms * 1000 + MIN_OF(us, (uint64_t)DEBT_MAX_US);
+}
+
+static void set_rate(struct group_slowdown *g, instant now, uint32_t rate)
+{
+    set_debt(g, now, rate ? debt_us(g, now) * g->rate / rate : 0);
+    g->rate = rate;
+}
+
+static void report(struct shard *s, unsigned pressure)
+{
+    uint8_t body[4];
+
+    put_u32(body, pressure);
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct peer *p = &s->peers[i];
+        if (p->node != s->o.node && p->level >= SINCE_7)
+            peers_tell(p, ITEM_PRESSURE, slice_of(body, sizeof body));
+    }
+}
+
+void slowdown_on_disk(struct shard *s, unsigned pressure)
+{
+    struct slowdown *t = &s->jobs->slowdown;
+
+    if ((pressure || t->pressure) && !s->o.shard && s->map->level >= SINCE_7)
+        report(s, pressure);
+    t->pressure = pressure;
+    if (!pressure && !t->active && instant_reached(s->now, t->reported_until))
+        return;
+    t->active = false;
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        bool leads = r->group && r->raft && r->role == GROUP_LEADER;
+        uint32_t rate = leads ? slowdown_rate(group_pressure(s, r)) : 0;
+        set_rate(&r->jobs->slowdown, s->now, rate);
+        t->active |= rate != 0;
+    }
+}
+
+bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body)
+{
+    if (body.size != 4 || get_u32(body.data) > PRESSURE_MAX)
+        return false;
+    p->pressure = get_u32(body.data);
+    p->pressure_until = instant_add(s->now, MS(REPORT_FRESH_MS));
+    s->jobs->slowdown.reported_until = p->pressure_until;
+    return true;
+}
+
+void slowdown_charge(struct shard *s, struct replica *r, size_t bytes)
+{
+    struct group_slowdown *g = &r->jobs->slowdown;
+
+    if (s->jobs->slowdown.active && g->rate)
+        set_debt(g, s->now, debt_us(g, s->now) + bytes * 1000000 / g->rate);
+}
+
+bool slowdown_blocks(const struct shard *s, uint32_t group,
+                     enum slowdown_wait wait)
+{
+    const struct slowdown *t = &s->jobs->slowdown;
+    const struct replica *r = t->active ? shard_find(s, group) : NULL;
+    uint64_t burst_ms = wait == SLOWDOWN_NEW ? NEW_BURST_MS : QUEUED_BURST_MS;
+
+    /* Rejecting a write is the last resort. */
+    if (wait == SLOWDOWN_OVERDUE && t->pressure < PRESSURE_MAX)
+        return false;
+    return r && r->role == GROUP_LEADER &&
+           debt_us(&r->jobs->slowdown, s->now) > burst_ms * 1000;
+}

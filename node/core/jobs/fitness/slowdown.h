@@ -1,0 +1,54 @@
+/* slowdown.h - slows a group's writes down before a store has to reject them.
+ *
+ * Each node measures the pressure on its stores (node/store/rocks/pressure.h).
+ * A leader limits the bytes per second that clients add to its log, by the
+ * highest pressure among the group's voters. Writes above that rate wait in
+ * order/wait_slot.h. Heartbeats, applying and the meta group are never delayed,
+ * and safety does not depend on any of this.
+ *
+ * PRESSURE: u32 pressure. From feature level 7, a node's first shard sends it
+ * to all shards on every tick while it is not 0, and once when it ends. */
+#ifndef NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
+#define NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/time.h"
+
+struct peer;
+struct replica;
+struct shard;
+
+enum { SLOWDOWN_RETRY_MS = 10 };
+
+struct slowdown {
+    unsigned pressure;      /* of this node */
+    instant reported_until; /* some peer has pressure */
+    bool active;            /* some group has a limit */
+};
+
+struct group_slowdown {
+    uint32_t rate;          /* bytes per second; 0: no limit */
+    uint64_t paid_until_us; /* when the rate will have covered past writes */
+};
+
+/* How long a write has waited. */
+enum slowdown_wait { SLOWDOWN_NEW, SLOWDOWN_QUEUED, SLOWDOWN_OVERDUE };
+
+/* Bytes per second for one group, from 64 MiB down to 64 KiB; 0: no limit. */
+uint32_t slowdown_rate(unsigned pressure);
+
+/* Ten times a second. */
+void slowdown_on_disk(struct shard *s, unsigned pressure);
+/* ITEM_PRESSURE. False: it is malformed. */
+bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body);
+
+/* The leader has accepted `bytes` for its log. */
+void slowdown_charge(struct shard *s, struct replica *r, size_t bytes);
+/* Must a write to this group be held back? Ask again in SLOWDOWN_RETRY_MS. */
+bool slowdown_blocks(const struct shard *s, uint32_t group,
+                     enum slowdown_wait wait);
+
+#endif

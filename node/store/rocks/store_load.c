@@ -1,0 +1,104 @@
+/* store_load.c - measures the stores, and derives the node's pressure and the
+ * size of its block cache. See store_env_tick() in store_env.h.
+ *
+ * RocksDB holds its mutex across a sync while it ingests a file. Each store
+ * therefore publishes its figures when that cannot happen, and the tick reads
+ * only those. */
+#include "node/store/rocks/pressure.h"
+#include "node/store/store_private.h"
+
+enum {
+    IDLE_MEASURE_MS = 10000,
+    /* Work that shows no progress for so long hangs. Slower writes would not
+     * help it: the store has to stall, so that its group goes on without it. */
+    FLUSH_HUNG_MS = 2000,
+    COMPACTION_HUNG_MS = 10000,
+    /* Indexes and filters take up to a 32nd of compressed files, and have
+     * priority in half of the cache. */
+    FILE_BYTES_PER_CACHE_BYTE = 16,
+    SHRINK_BYTES = 4 << 20, /* per tick: the caller's thread frees them */
+};
+
+void store_measure(struct store *s)
+{
+    const struct compaction_backlog b = {
+        .tables_l0 = store_tables_l0(s),
+        .stall_tables = s->env->options.stall_tables,
+        .debt_bytes =
+            store_property(s, "rocksdb.estimate-pending-compaction-bytes"),
+        .file_bytes = store_property(s, "rocksdb.live-sst-files-size")};
+    uint64_t before = atomic_exchange(&s->load.file_bytes, b.file_bytes);
+    unsigned pressure = pressure_of_backlog(&b);
+
+    if (pressure && store_background_status(s) != STATUS_OK)
+        pressure = 0;
+    atomic_fetch_add(&s->env->load.file_bytes, b.file_bytes - before);
+    atomic_store(&s->load.pressure, pressure);
+    atomic_store(&s->load.in_debt, b.debt_bytes || pressure);
+    atomic_store(&s->load.measured_ms, store_now_ms());
+}
+
+void store_measure_if_due(struct store *s)
+{
+    if (store_flush_state(s) != FLUSH_RUNNING &&
+        (atomic_load(&s->load.in_debt) ||
+         store_now_ms() >= atomic_load(&s->load.measured_ms) + IDLE_MEASURE_MS))
+        store_measure(s);
+}
+
+/* The block cache grows only by what the row caches have given back. */
+static void size_caches(struct store_env *e)
+{
+    const uint64_t least = e->options.cache_bytes;
+    const uint64_t total = least + e->options.row_cache_bytes;
+    const uint64_t size = rocksdb_cache_get_capacity(e->cache);
+    const uint64_t rows = atomic_load(&e->rows.bytes);
+    uint64_t want =
+        atomic_load(&e->load.file_bytes) / FILE_BYTES_PER_CACHE_BYTE;
+
+    want = MAX_OF(MIN_OF(want, total / 4 * 3), least);
+    if (want + SHRINK_BYTES < size)
+        want = size - SHRINK_BYTES;
+    atomic_store(&e->rows.bytes_max, total - want);
+    if (want > size && rows > total - want) {
+        atomic_store(&e->rows.wanted, true);
+        want = MAX_OF(size, total - MIN_OF(total, rows));
+    }
+    if (want != size)
+        rocksdb_cache_set_capacity(e->cache, want);
+}
+
+static unsigned node_pressure(struct store_env *e)
+{
+    struct env_load *load = &e->load;
+    const uint64_t now = store_now_ms();
+    const bool flushes = now < atomic_load(&load->flushed_ms) + FLUSH_HUNG_MS;
+    const bool compacts =
+        now < atomic_load(&load->compacted_ms) + COMPACTION_HUNG_MS;
+    unsigned memory = 0, backlog = 0;
+    bool in_debt = false;
+
+    pthread_mutex_lock(&e->mutex);
+    for (struct store *s = e->stores; s && (flushes || compacts); s = s->next) {
+        if (store_flush_status(s) != STATUS_OK)
+            continue;
+        if (flushes && store_flush_state(s) == FLUSH_RUNNING)
+            memory = MAX_OF(memory, store_budget_pressure(s));
+        if (compacts) {
+            backlog = MAX_OF(backlog, atomic_load(&s->load.pressure));
+            in_debt |= atomic_load(&s->load.in_debt);
+        }
+    }
+    pthread_mutex_unlock(&e->mutex);
+    load->backlog = pressure_smooth(load->backlog, backlog, in_debt);
+    if (load->backlog)
+        store_compact_hurry(e);
+    return MAX_OF(memory, load->backlog);
+}
+
+unsigned store_env_tick(struct store_env *e)
+{
+    if (e->options.cache_grows)
+        size_caches(e);
+    return node_pressure(e);
+}

@@ -1,0 +1,149 @@
+/* test_slowdown.c - simulated clusters whose stores are under pressure. */
+#include "node/core/jobs/fitness/slowdown.h"
+
+#include "node/store/rocks/pressure.h"
+#include "tests/unit/node/core/asking.h"
+
+enum { VALUE_KIB = 32 };
+
+static struct trial t;
+static struct sim_node *leader, *follower;
+
+static void start(unsigned loops, unsigned level)
+{
+    struct cluster_options o = trial_three();
+
+    o.loops = loops;
+    o.level = level;
+    trial_start(&t, &o);
+    trial_run(&t, 8000);
+    leader = trial_elect(&t, 1);
+    follower = trial_other(&t, leader);
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    asking_end();
+    trial_release(&t);
+}
+
+static void press(struct sim_node *n, uint16_t pressure)
+{
+    n->pressure = pressure;
+    trial_run(&t, 300);
+}
+
+static void send_write(void)
+{
+    static const uint8_t value[VALUE_KIB << 10];
+    const struct operation set = {.op = OP_SET, .key = slice_str("bulk"),
+                                  .value = slice_of(value, sizeof value)};
+
+    asking_send(leader, "", &set, NULL);
+}
+
+/* In KiB per second, of a pipeline. */
+static uint64_t write_rate(unsigned writes)
+{
+    uint64_t began = t.c.now;
+
+    for (unsigned i = 0; i < writes; i++)
+        send_write();
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    return UINT64_C(1000) * writes * VALUE_KIB / (t.c.now - began);
+}
+
+static void the_rate_falls_without_jumps(void **state UNUSED)
+{
+    assert_int_equal(slowdown_rate(0), 0);
+    for (unsigned p = 1; p < PRESSURE_MAX; p++)
+        assert_in_range(slowdown_rate(p + 1), slowdown_rate(p) / 50 * 49,
+                        slowdown_rate(p) - 1);
+    assert_int_equal(slowdown_rate(PRESSURE_MAX), 64 << 10);
+}
+
+static void a_leader_slows_writes_and_keeps_its_term(void **state UNUSED)
+{
+    struct shard_vitals v = {0};
+    uint64_t term;
+
+    start(1, 0);
+    term = trial_replica(leader, 1)->term;
+    press(leader, 700);
+    assert_in_range(write_rate(15), 450, 600);
+    vitals_add(leader->loops[0].shard, &v);
+    assert_int_equal(v.throttled_groups, 1);
+    press(leader, 0);
+    assert_true(write_rate(15) > 2000);
+    assert_int_equal(trial_replica(leader, 1)->term, term);
+    end();
+}
+
+/* Would break: a follower falls ever further behind; or it stops its group,
+ * even after it has gone. */
+static void a_follower_slows_its_group_within_bounds(void **state UNUSED)
+{
+    for (unsigned loops = 1; loops <= 2; loops++) {
+        start(loops, 0);
+        press(follower, PRESSURE_MAX);
+        assert_in_range(write_rate(25), 900, 1200);
+        trial_isolate(&t, follower, true);
+        trial_run(&t, 1500);
+        assert_true(write_rate(25) > 2000);
+        end();
+    }
+}
+
+static void below_level_7_only_the_leader_counts(void **state UNUSED)
+{
+    start(1, 6);
+    press(follower, PRESSURE_MAX);
+    assert_true(write_rate(25) > 2000);
+    press(leader, 600);
+    assert_in_range(write_rate(25), 900, 1200);
+    end();
+}
+
+/* Would break: a deep pipeline fails although the store has room, or runs into
+ * a store that has none. */
+static void writes_are_rejected_only_at_full_pressure(void **state UNUSED)
+{
+    start(1, 0);
+    press(leader, PRESSURE_MAX - 1);
+    assert_in_range(write_rate(10), 250, 320);
+    press(leader, PRESSURE_MAX);
+    send_write();
+    assert_int_equal(asking_wait()->status, STATUS_BUSY);
+    end();
+}
+
+static void other_clients_pass_a_bulk_load(void **state UNUSED)
+{
+    uint64_t began;
+
+    start(1, 0);
+    press(leader, 500);
+    for (unsigned i = 0; i < 50; i++)
+        send_write();
+    trial_run(&t, 100);
+    began = t.c.now;
+    (void)trial_answer(&t, leader, OP_SET, 0);
+    (void)trial_answer(&t, leader, OP_GET, 0);
+    assert_true(t.c.now - began < 100);
+    assert_false(asking.answered);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_rate_falls_without_jumps),
+        cmocka_unit_test(a_leader_slows_writes_and_keeps_its_term),
+        cmocka_unit_test(a_follower_slows_its_group_within_bounds),
+        cmocka_unit_test(below_level_7_only_the_leader_counts),
+        cmocka_unit_test(writes_are_rejected_only_at_full_pressure),
+        cmocka_unit_test(other_clients_pass_a_bulk_load),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,99 @@
+/* test_store_load.c - pressure and cache sizes follow the stores. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <stdio.h>
+
+#include "node/store/rocks/pressure.h"
+#include "node/store/store_private.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+static struct fixture f;
+
+static unsigned run(unsigned ticks)
+{
+    unsigned pressure = 0;
+
+    while (ticks--) {
+        store_tidy(f.store);
+        pressure = store_env_tick(f.env);
+    }
+    return pressure;
+}
+
+/* Would break: no throttling; or one hung disk throttles its groups forever. */
+static void a_backlog_is_pressure_while_compactions_move(void **state UNUSED)
+{
+    fixture_init(&f, &(struct store_env_options){.no_compaction = true,
+                                                 .stall_tables = 9});
+    fixture_open(&f);
+    f.env->load.compacted_ms = store_now_ms() + 3600000;
+    assert_int_equal(run(1), 0);
+    while (store_tables_l0(f.store) < 6) {
+        put(f.store, "k", "v");
+        assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    }
+    assert_int_equal(run(1), PRESSURE_MAX / 2);
+    f.env->load.compacted_ms = 0;
+    assert_int_equal(run(50), 0);
+    assert_true(f.env->load.file_bytes > 0);
+    store_close(f.store);
+    f.store = NULL;
+    assert_int_equal(f.env->load.file_bytes, 0);
+    fixture_release(&f);
+}
+
+static void fill_row_cache(unsigned keys)
+{
+    put_many(f.store, "d", keys);
+    for (unsigned i = 0; i < keys; i++) {
+        struct store_value v;
+        char key[16];
+        (void)snprintf(key, sizeof key, "d%04u", i);
+        assert_int_equal(
+            store_get(f.store, NULL, slice_str(key), STORE_ANY, &v), STATUS_OK);
+        store_value_release(&v);
+    }
+}
+
+static uint64_t blocks_with(uint64_t file_mib)
+{
+    uint64_t blocks = 0;
+
+    f.env->load.file_bytes = file_mib * MIB;
+    for (unsigned i = 0; i < 50; i++) {
+        (void)run(1);
+        blocks = rocksdb_cache_get_capacity(f.env->cache);
+        assert_true(blocks + f.env->rows.bytes <= 8 * MIB);
+    }
+    /* A row cache gives back whole segments. */
+    assert_in_range(blocks + f.env->rows.bytes_max, 8 * MIB - ROW_SEGMENT_BYTES,
+                    8 * MIB);
+    return (blocks + ROW_SEGMENT_BYTES) / MIB;
+}
+
+/* Would break: indexes do not fit, or the caches exceed their budget. */
+static void the_block_cache_follows_the_data(void **state UNUSED)
+{
+    for (int grows = 0; grows < 2; grows++) {
+        fixture_init(&f, &(struct store_env_options){.cache_bytes = 2 * MIB,
+                                                     .row_cache_bytes = 6 * MIB,
+                                                     .cache_grows = grows});
+        fixture_open(&f);
+        fill_row_cache(7000);
+        assert_int_equal(blocks_with(16), 2);
+        assert_int_equal(blocks_with(64), grows ? 4 : 2);
+        assert_int_equal(blocks_with(9999), grows ? 6 : 2);
+        assert_int_equal(blocks_with(0), 2);
+        fixture_release(&f);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_backlog_is_pressure_while_compactions_move),
+        cmocka_unit_test(the_block_cache_follows_the_data),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
