@@ -100,7 +100,8 @@ static enum status read_range(struct call *c, struct slice key, size_t at,
         row->borrowed++;
         st = d->setup.read(d->setup.arg, row->key, end, &record, &whole);
     } else {
-        st = scratch_rows_load(d, row, end);
+        if (row->now.have < end) /* shorter copies stay, so double it */
+            st = scratch_rows_load(d, row, MAX_OF(end, 2 * row->now.have));
         record = slice_of(row->now.data, row->now.have);
     }
     if (st == STATUS_NOT_FOUND || (st == STATUS_OK && record.size < end))

@@ -261,6 +261,22 @@ static void partial_reads_need_little_memory_in_either_form(void **state)
     caller_teardown(&caller);
 }
 
+/* Broken: each read copies a longer prefix, until the script has no memory. */
+static void a_script_walks_through_a_flat_string(void **state)
+{
+    struct rig *r = *state;
+    const struct scratch_host_setup setup = {
+        .read = read_stored, .arg = &r->store, .bytes_max = 4 << 20};
+    void *caller;
+
+    caller_setup(&caller);
+    scratch_host_reset(((struct caller *)caller)->draft, &setup);
+    fill(r, "k", 1 << 20);
+    for (int at = 0; at < 8 << 20; at += 20000)
+        assert_says(caller, line_of("getbit k %d", at), "1");
+    caller_teardown(&caller);
+}
+
 static void holes_take_no_space_but_count_when_assembled(void **state)
 {
     struct rig *r = *state;
@@ -323,6 +339,7 @@ int main(void)
         ROUNDS_TEST(all_calls_answer_alike_in_multi_and_rounds),
         RIG_TEST(a_change_writes_one_page_and_the_record),
         RIG_TEST(partial_reads_need_little_memory_in_either_form),
+        RIG_TEST(a_script_walks_through_a_flat_string),
         RIG_TEST(holes_take_no_space_but_count_when_assembled),
         RIG_TEST(the_largest_string_stays_within_the_limits),
         ROUNDS_TEST(the_default_ttl_does_not_depend_on_the_form),
