@@ -27,6 +27,7 @@ PHASES = {  # title, workload
     "a": ("A: 50% updates", "a"),
     "b": ("B: 95% reads", "b"),
     "e": ("E: 95% scans", "e"),
+    "u": ("uniform reads", "u"),
     "restart": ("A, rolling restart", "a"),
     "replace": ("A, replaced node", "a"),
     "backup": ("B, backup", "b"),

@@ -1,6 +1,6 @@
 /* ycsb_client.c - YCSB-like load that checks every record that it reads.
  *
- *   ycsb_client ENDPOINTS STATE KEYS CLIENTS load|a|b|e|check
+ *   ycsb_client ENDPOINTS STATE KEYS CLIENTS load|a|b|e|u|check
  *
  * `load` writes the keys that are still missing, `check` reads all keys, and
  * the workloads run until SIGTERM. The result is one line of JSON.
@@ -34,7 +34,7 @@ enum {
     TIMEOUT_MS = 30000,
 };
 
-enum mode { LOAD, UPDATE_HEAVY, READ_HEAVY, SCANS, CHECK, MODES };
+enum mode { LOAD, UPDATE_HEAVY, READ_HEAVY, SCANS, UNIFORM, CHECK, MODES };
 
 struct revisions {
     uint32_t sent, confirmed;
@@ -231,6 +231,8 @@ static enum coat_status start_request(struct worker *w)
         r->position = r->keys;
         return start_read(w, 0, r->keys);
     }
+    if (r->mode == UNIFORM)
+        return start_read(w, (uint32_t)(next_random(&r->random) % r->keys), 1);
     if (next_random(&r->random) % 100 < (r->mode == UPDATE_HEAVY ? 50 : 5))
         return start_write(w, choose_key(r));
     if (r->mode == SCANS)
@@ -298,7 +300,8 @@ static void on_term(uv_signal_t *handle, int number)
 
 int main(int argc, char **argv)
 {
-    static const char *const modes[MODES] = {"load", "a", "b", "e", "check"};
+    static const char *const modes[MODES] = {"load", "a", "b", "e", "u",
+                                             "check"};
     static struct run r;
     struct coat_options options = COAT_OPTIONS;
     char error[COAT_ERROR_MAX];
@@ -312,7 +315,7 @@ int main(int argc, char **argv)
             r.mode++;
     }
     if (!r.keys || !r.active || r.active > CLIENTS_MAX || r.mode == MODES)
-        errx(2, "usage: ENDPOINTS STATE KEYS 1..%d load|a|b|e|check",
+        errx(2, "usage: ENDPOINTS STATE KEYS 1..%d load|a|b|e|u|check",
              CLIENTS_MAX);
     if (uv_signal_init(loop, &term) || uv_signal_start(&term, on_term, SIGTERM))
         errx(1, "cannot handle SIGTERM");
