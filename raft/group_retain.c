@@ -6,7 +6,8 @@
  * exceeds a limit. It then needs a snapshot.
  *
  * A replica that has just started, or a leader that has not heard from a member
- * yet, does not know what is needed. It keeps as much as the limits allow.
+ * yet, does not know what is needed. It keeps as much as the limits allow. So
+ * a follower, too, takes its leader's index only as a lower bound.
  *
  * None of this affects safety: every entry in question is in the store. */
 #include "raft/group_impl.h"
@@ -144,6 +145,7 @@ uint64_t group_review_needs(struct group *g)
     uint64_t from = UINT64_MAX;
 
     if (g->role != GROUP_LEADER) {
+        g->need.estimated = true;
         advance(g, &g->need, g->need.index);
         return first_for(g, &g->need);
     }
@@ -154,7 +156,6 @@ uint64_t group_review_needs(struct group *g)
         from = MIN_OF(from, first_for(g, &p->need));
         g->urgency = MAX_OF(g->urgency, urgency_of(g, p));
     }
-    g->need.estimated = false;
     advance(g, &g->need, MIN_OF(from, g->tail.last));
     return from;
 }
@@ -163,7 +164,6 @@ void group_told_need(struct group *g, const struct message *m)
 {
     if (m->term < g->term)
         return;
-    g->need.estimated = false;
     advance(g, &g->need, m->append.retain);
     g->urgency = m->append.urgency;
 }

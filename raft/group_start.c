@@ -175,7 +175,7 @@ enum status group_start(struct group *g, instant now,
     if (!entries_good(r) || !fits(r) || !find_members(g, r))
         return STATUS_CORRUPT;
     load_tail(g, r);
-    g->need = (struct log_need){g->tail.first, now, .estimated = true};
+    g->need = (struct log_need){.index = g->tail.first, .since = now};
     g->start_members = r->snapshot.members;
     g->start_members_index = r->snapshot.members_index;
     g->snapshot_index = r->snapshot.index;

@@ -160,6 +160,20 @@ static void a_follower_keeps_what_it_is_told_for_a_time(void **state)
     one_release(&x);
 }
 
+/* A restart finds entries again that the followers have long released. */
+static void a_follower_keeps_its_log_if_asked_for_more(void **state)
+{
+    struct one x = {.options.retention = usual};
+
+    (void)state;
+    one_start(&x, 3, 1, 19, 1);
+    tell(&x, 7);
+    flush(&x);
+    tell(&x, 2);
+    assert_int_equal(first_after(&x, 1), 7);
+    one_release(&x);
+}
+
 static void a_new_leader_keeps_what_fits_for_a_silent_member(void **state)
 {
     struct one x = {.options.retention = usual};
@@ -278,6 +292,7 @@ int main(void)
         cmocka_unit_test(bytes_memory_and_the_disk_each_end_retention),
         cmocka_unit_test(followers_are_told_only_if_all_can_decode_it),
         cmocka_unit_test(a_follower_keeps_what_it_is_told_for_a_time),
+        cmocka_unit_test(a_follower_keeps_its_log_if_asked_for_more),
         cmocka_unit_test(a_new_leader_keeps_what_fits_for_a_silent_member),
         cmocka_unit_test(a_snapshot_speeds_up_long_before_it_is_outrun),
         cmocka_unit_test(the_receiver_learns_the_urgency),
