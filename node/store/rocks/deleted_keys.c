@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { SAMPLES_MAX = 128 };
+enum { SAMPLES_MAX = 128, RANGES_BYTES_MAX = 256 << 10 };
 
 static void halve(struct deleted_keys *d)
 {
@@ -17,13 +17,25 @@ static void halve(struct deleted_keys *d)
     d->shift++;
 }
 
+static void add_range(struct deleted_keys *d, struct slice first,
+                      struct slice last)
+{
+    if (d->ranges.size >= RANGES_BYTES_MAX) {
+        key_range_widen(&d->more, first, last, 1);
+        return;
+    }
+    buf_u32(&d->ranges, (uint32_t)first.size);
+    buf_append(&d->ranges, first.data, first.size);
+    buf_u32(&d->ranges, (uint32_t)last.size);
+    buf_append(&d->ranges, last.data, last.size);
+}
+
 void deleted_keys_add(struct deleted_keys *d, struct slice first,
                       struct slice last, unsigned count)
 {
     key_range_widen(&d->span, first, last, count);
     if (!slice_equal(first, last)) {
-        d->ranges_dropped =
-            d->ranges_dropped || !key_ranges_add(&d->ranges, first, last, 1);
+        add_range(d, first, last);
         return;
     }
     if (d->added++ & ((UINT64_C(1) << d->shift) - 1))
@@ -39,7 +51,8 @@ void deleted_keys_add(struct deleted_keys *d, struct slice first,
 void deleted_keys_release(struct deleted_keys *d)
 {
     key_range_release(&d->span);
-    key_ranges_release(&d->ranges);
+    key_range_release(&d->more);
+    buf_release(&d->ranges);
     for (unsigned i = 0; i < d->n_samples; i++)
         buf_release(&d->samples[i]);
     free(d->samples);
@@ -56,6 +69,21 @@ static void compact_if_large(const struct compaction_plan *p,
 {
     if (p->size(p->arg, first, last) >= p->least_bytes)
         p->compact(p->arg, first, last);
+}
+
+/* A range is measured at its turn, when the compaction of a neighbor may have
+ * removed it already. */
+static void compact_ranges(const struct deleted_keys *d,
+                           const struct compaction_plan *p)
+{
+    struct reader r = reader_of(buf_slice(&d->ranges));
+
+    if (d->more.weight)
+        compact_if_large(p, buf_slice(&d->more.low), buf_slice(&d->more.high));
+    while (reader_left(&r)) {
+        struct slice first = reader_bytes(&r, reader_u32(&r));
+        compact_if_large(p, first, reader_bytes(&r, reader_u32(&r)));
+    }
 }
 
 /* About equally many deleted keys lie between any two adjacent samples. */
@@ -86,13 +114,11 @@ bool deleted_keys_compact(struct deleted_keys *d,
 
     if (!d->span.weight)
         return true;
-    if (d->ranges_dropped || p->size(p->arg, first, last) <= p->whole_bytes) {
+    if (p->size(p->arg, first, last) <= p->whole_bytes) {
         p->compact(p->arg, first, last);
         return true;
     }
-    for (unsigned i = 0; i < d->ranges.n; i++)
-        compact_if_large(p, buf_slice(&d->ranges.v[i].low),
-                         buf_slice(&d->ranges.v[i].high));
+    compact_ranges(d, p);
     if (d->n_samples)
         compact_dense(d, p);
     return false;

@@ -9,9 +9,9 @@
 #include "node/store/rocks/key_ranges.h"
 
 struct deleted_keys {
-    struct key_range span;    /* of all; its weight is their number */
-    struct key_ranges ranges; /* that were deleted as such */
-    bool ranges_dropped;
+    struct key_range span; /* of all; its weight is their number */
+    struct buf ranges;     /* the bounds of deleted ranges: u32 size, key */
+    struct key_range more; /* the span of the ranges that did not fit */
     struct buf *samples;
     unsigned n_samples, shift; /* one key in 2^shift is sampled */
     uint64_t added;

@@ -9,9 +9,9 @@
  * of deletes costs little. A mass delete ends the rest.
  *
  * Scans, which report the tombstones that they step over (skipping_iter.h). A
- * range is compacted once it has cost them about as much as the compaction
- * will. This covers every kind of record, needs no pause in the deletes, and
- * works after a restart.
+ * range is compacted once it has cost them enough: see many(). This covers
+ * every kind of record, needs no pause in the deletes, and works after a
+ * restart.
  *
  * A compaction keeps what was deleted for whoever still reads an earlier state,
  * also one that RocksDB begins by itself; and does not come back to it when
@@ -64,7 +64,7 @@ static bool widen(struct store_reclaim *r, struct slice begin, struct slice end)
         return false;
     if (kind >= kinds + BULK_KINDS && slice_equal(begin, end)) {
         if (++r->unsampled[kind - kinds] % INDEX_SAMPLE)
-            return false;
+            return true;
         count = INDEX_SAMPLE;
     }
     deleted_keys_add(&r->deleted[kind - kinds], begin, end, count);
@@ -383,7 +383,7 @@ static bool take(struct store *s, uint64_t now)
         r->earlier = false;
         recall(s);
     }
-    if (now >= r->began_ms + s->env->options.reclaim_after_ms)
+    if (!r->began_ms || now >= r->began_ms + s->env->options.reclaim_after_ms)
         take_scanned(s, &r->working.scanned);
     if (deletes_are_due(s, now))
         take_deleted(r);

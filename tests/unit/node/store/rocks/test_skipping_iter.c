@@ -1,0 +1,275 @@
+/* test_skipping_iter.c - scans over many tombstones: results and steps. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "node/store/store_iter.h"
+#include "node/store/store_private.h"
+#include "proto/base/rng.h"
+
+/* Valid until the third call after this one. */
+static const char *name(char kind, unsigned i)
+{
+    static char keys[3][16];
+    static unsigned turn;
+
+    snprintf(keys[++turn % 3], sizeof keys[0], "%c%07u", kind, i);
+    return keys[turn % 3];
+}
+
+static void flush(struct store *s)
+{
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    assert_false(store_flush_busy(s));
+}
+
+/* RocksDB's steps on the way to the first or last key, which is `want`. */
+static uint64_t steps_to(struct store *s, const char *want, bool back)
+{
+    rocksdb_perfcontext_t *c = rocksdb_perfcontext_create();
+    struct store_view *v = store_view_take(s);
+    struct store_iter *it =
+        store_iter_new(v, &(struct store_iter_options){.tier = STORE_ANY});
+    uint64_t n;
+
+    rocksdb_perfcontext_reset(c);
+    (back ? store_iter_last : store_iter_first)(it);
+    assert_true(slice_equal(store_iter_key(it), slice_str(want)));
+    n = rocksdb_perfcontext_metric(c, rocksdb_user_key_comparison_count);
+    store_iter_free(it);
+    store_view_unref(v);
+    rocksdb_perfcontext_destroy(c);
+    return n;
+}
+
+enum { FEW_STEPS = 500 };
+
+/* Would break: taking from a queue costs as much as all that was taken before,
+ * whether its tombstones are in the memtable or in files. */
+static void a_queue_is_consumed_at_a_flat_cost(void **state)
+{
+    enum { KEYS = 8000 };
+    struct store *s = ((struct fixture *)*state)->store;
+
+    for (unsigned i = 0; i <= KEYS; i++)
+        put(s, name('o', i), "v");
+    flush(s);
+    for (unsigned i = 0; i < KEYS / 2; i++) {
+        if (i == KEYS / 4) {
+            flush(s);
+            assert_true(steps_to(s, name('o', i), false) > FEW_STEPS);
+            assert_true(steps_to(s, name('o', KEYS - i), true) > FEW_STEPS);
+        }
+        if (i % 10 == 0) {
+            assert_in_range(steps_to(s, name('o', i), false), 1, FEW_STEPS);
+            assert_in_range(steps_to(s, name('o', KEYS - i), true), 1,
+                            FEW_STEPS);
+        }
+        del(s, name('o', i));
+        del(s, name('o', KEYS - i));
+    }
+    put(s, name('o', 77), "inside a known run");
+    assert_in_range(steps_to(s, name('o', 77), false), 1, FEW_STEPS);
+}
+
+/* The same for entries that never reached a file. */
+static void a_memtable_skips_whole_nodes(void **state UNUSED)
+{
+    enum { KEYS = 100000 };
+    struct table *t = table_new();
+
+    for (unsigned i = 0; i < KEYS; i++)
+        table_delete(t, slice_str(name('o', i)));
+    for (unsigned live = KEYS; live > 0; live /= 2) {
+        struct table_view *v;
+        struct table_iter it;
+        struct slice value;
+        unsigned moves = 0;
+        table_put(t, slice_str(name('o', live)), slice_str("v"));
+        v = table_view_take(t);
+        table_iter_init(&it, v);
+        for (table_iter_first(&it);
+             table_iter_value(&it, &value) == TABLE_DELETED; moves++)
+            table_iter_skip_deleted(&it, (struct slice){0}, false);
+        assert_memory_equal(table_iter_key(&it).data, name('o', live), 8);
+        assert_in_range(moves, 1, live == KEYS ? KEYS / 32 : 200);
+        table_view_unref(v);
+    }
+    table_unref(t);
+}
+
+enum { MODEL_KEYS = 6000 };
+
+struct model {
+    bool present[MODEL_KEYS];
+    struct store_view *view;
+};
+
+/* Between random bounds, from a random key, now and then turning around. */
+static void compare(const struct model *m, struct rng *r)
+{
+    const int low = (int)rng_below(r, MODEL_KEYS / 2);
+    const int high = MODEL_KEYS - (int)rng_below(r, MODEL_KEYS / 2);
+    const struct store_iter_options o = {
+        .lower = slice_str(name('o', (unsigned)low)),
+        .upper = slice_str(name('o', (unsigned)high)), .tier = STORE_ANY};
+    struct store_iter *it = store_iter_new(m->view, &o);
+    int at = (int)rng_below(r, MODEL_KEYS), step = rng_below(r, 2) ? 1 : -1;
+
+    (step > 0 ? store_iter_seek : store_iter_seek_back)(
+        it, slice_str(name('o', (unsigned)at)));
+    at = step > 0 ? MAX_OF(at, low) : MIN_OF(at, high - 1);
+    for (; at >= low && at < high; at += step) {
+        if (!m->present[at])
+            continue;
+        assert_true(store_iter_valid(it));
+        assert_memory_equal(store_iter_key(it).data, name('o', (unsigned)at),
+                            8);
+        if (!rng_below(r, 300))
+            step = -step;
+        (step > 0 ? store_iter_next : store_iter_prev)(it);
+    }
+    assert_false(store_iter_valid(it));
+    assert_int_equal(store_iter_status(it), STATUS_OK);
+    store_iter_free(it);
+}
+
+static void change(struct store *s, struct model *m, struct rng *r)
+{
+    const unsigned how = (unsigned)rng_below(r, 8);
+    const unsigned from = (unsigned)rng_below(r, MODEL_KEYS);
+    const unsigned n = 1 + (unsigned)rng_below(r, how < 2 ? 2 : 900);
+    const unsigned to = MIN_OF(from + n, (unsigned)MODEL_KEYS);
+
+    if (how == 7)
+        del_range(s, name('o', from), name('o', to));
+    for (unsigned i = from; i < to; i++) {
+        m->present[i] = how < 3;
+        if (how < 3)
+            put(s, name('o', i), "v");
+        else if (how < 7)
+            del(s, name('o', i));
+    }
+}
+
+/* Would break: a key is skipped that an older view has, that lies beyond
+ * another scan's bounds, or that was written into a run. */
+static void skipping_changes_no_result(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    static struct model now, held[4];
+    struct rng r;
+
+    rng_init(&r, 1);
+    for (unsigned round = 0; round < 300; round++) {
+        struct model *m = &held[rng_below(&r, ARRAY_LEN(held))];
+        if (round % 30 == 29 && !store_flush_busy(s))
+            assert_int_equal(store_flush_begin(s), STATUS_OK);
+        change(s, &now, &r);
+        store_view_unref(m->view);
+        *m = now;
+        m->view = store_view_take(s);
+        for (unsigned i = 0; i < ARRAY_LEN(held); i++)
+            if (held[i].view)
+                compare(&held[i], &r);
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(held); i++)
+        store_view_unref(held[i].view);
+}
+
+enum { MANY = 34000 };
+
+static void delete_many(struct store *s, char kind)
+{
+    for (unsigned i = 0; i <= MANY; i++)
+        put(s, name(kind, i), "v");
+    flush(s);
+    for (unsigned i = 0; i < MANY; i++)
+        del(s, name(kind, i));
+    flush(s);
+}
+
+/* It starts although the store rests, and leaves no tombstone in the files. */
+static void must_reclaim(struct fixture *f, char kind)
+{
+    struct store *s = f->store;
+
+    atomic_store(&s->reclaim.ended_ms, store_now_ms());
+    usleep(2000);
+    if (store_reclaim_look(s)) {
+        flush(s);
+        assert_false(store_reclaim_look(s));
+    }
+    assert_true(s->reclaim.thread_made);
+    while (atomic_load(&s->reclaim.works))
+        usleep(1000);
+    fixture_reopen(f);
+    assert_in_range(steps_to(f->store, name(kind, MANY), false), 0, FEW_STEPS);
+}
+
+/* Would break: scans stay slow after a restart, or while deletes continue. */
+static void a_slow_scan_has_its_range_compacted(void **state)
+{
+    struct fixture *f = *state;
+
+    delete_many(f->store, LAYOUT_SESSION);
+    fixture_reopen(f);
+    assert_true(steps_to(f->store, name(LAYOUT_SESSION, MANY), false) > MANY);
+    del(f->store, "dkey");
+    must_reclaim(f, LAYOUT_SESSION);
+}
+
+/* Would break: one earlier delete postpones a million by minutes, and indexes
+ * are never compacted. */
+static void a_mass_delete_ends_the_rest(void **state UNUSED)
+{
+    for (const char *kind = "dox"; *kind; kind++) {
+        struct fixture f;
+        fixture_init(&f, &(struct store_env_options){.reclaim_after_ms = 1});
+        fixture_open(&f);
+        delete_many(f.store, *kind);
+        must_reclaim(&f, *kind);
+        fixture_release(&f);
+    }
+}
+
+/* Would break: overlapping readers postpone it by ten minutes, and then it runs
+ * at the pace that spares writes, however much the scans suffer. */
+static void it_ignores_later_readers_and_hurries_for_scans(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    struct store_view *earlier = store_view_take(s), *later;
+
+    atomic_store(&s->env->reclaim_busy, true); /* by another store */
+    delete_many(s, 'o');
+    assert_true(steps_to(s, name('o', MANY), false) > MANY);
+    assert_false(store_reclaim_look(s));
+    assert_false(s->reclaim.thread_made);
+    later = store_view_take(s);
+    put(s, "x", "v");
+    flush(s);
+    store_view_unref(earlier);
+    assert_false(store_reclaim_look(s));
+    assert_true(s->reclaim.thread_made);
+    assert_int_equal(atomic_load(&s->env->compact_hurry_until_ms), 0);
+    store_reclaim_scanned(s, slice_str("o"), slice_str("p"), MANY);
+    assert_false(store_reclaim_look(s));
+    assert_true(atomic_load(&s->env->compact_hurry_until_ms) > 0);
+    store_view_unref(later);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
+        T(a_queue_is_consumed_at_a_flat_cost),
+        cmocka_unit_test(a_memtable_skips_whole_nodes),
+        T(skipping_changes_no_result),
+        T(a_slow_scan_has_its_range_compacted),
+        cmocka_unit_test(a_mass_delete_ends_the_rest),
+        T(it_ignores_later_readers_and_hurries_for_scans),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

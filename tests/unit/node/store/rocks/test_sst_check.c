@@ -1,0 +1,148 @@
+/* test_sst_check.c - the pieces of real tables, intact and damaged. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/store/rocks/sst_check.h"
+#include "node/store/store_private.h"
+
+enum { PIECE = 10000, WHOLE = -1, KEYS = 600 };
+
+/* The offset of the first piece that is refused, or WHOLE. */
+static off_t send_file(const char *path)
+{
+    struct sst_check *c = sst_check_new();
+    int fd = open(path, O_RDONLY);
+    uint8_t piece[PIECE];
+    off_t at = 0;
+    ssize_t n;
+
+    while ((n = pread(fd, piece, PIECE, at)) > 0 &&
+           sst_check_piece(c, 1, fd, (uint64_t)at,
+                           slice_of(piece, (size_t)n)) == STATUS_OK)
+        at += n;
+    close(fd);
+    sst_check_free(c);
+    return n ? at : WHOLE;
+}
+
+static off_t size_of(const char *path)
+{
+    struct stat st;
+
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_size;
+}
+
+static bool is_withheld(const char *path, off_t at)
+{
+    off_t refused;
+
+    flip_bit(path, at);
+    refused = send_file(path);
+    flip_bit(path, at);
+    return refused != WHOLE && refused <= at;
+}
+
+/* Takes the options. Returns the number of damaged bytes that were sent. */
+static off_t unchecked_bytes(struct fixture *f, rocksdb_options_t *o)
+{
+    rocksdb_sstfilewriter_t *w = rocksdb_sstfilewriter_create(f->env->files, o);
+    char path[400], key[64], value[200] = {0}, *err = NULL;
+    off_t missed = 0, size;
+
+    snprintf(path, sizeof path, "%s/table", f->root);
+    rocksdb_sstfilewriter_open(w, path, &err);
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof key, "d%040u", i);
+        rocksdb_sstfilewriter_put(w, key, 41, value, sizeof value, &err);
+        if (i % 50 == 0)
+            rocksdb_sstfilewriter_delete_range(w, key, 41, "e", 1, &err);
+    }
+    rocksdb_sstfilewriter_finish(w, &err);
+    assert_null(err);
+    rocksdb_sstfilewriter_destroy(w);
+    rocksdb_options_destroy(o);
+    assert_int_equal(send_file(path), WHOLE);
+    size = size_of(path);
+    for (off_t at = 0; at < size; at += 7)
+        missed += is_withheld(path, at) ? 0 : 7;
+    assert_int_equal(truncate(path, size - 1), 0);
+    assert_int_equal(send_file(path), 0);
+    return missed;
+}
+
+/* Only the footer's padding, the sequence number and the filter's directory are
+ * not checked. These tables are compressed, including their indexes. */
+static void damage_is_found_before_its_piece_is_sent(void **state)
+{
+    struct fixture *f = *state;
+    rocksdb_options_t *released = rocksdb_options_create();
+
+    assert_in_range(
+        unchecked_bytes(f, rocksdb_options_create_copy(f->env->base)), 0, 140);
+    /* Earlier releases do not partition the index. */
+    rocksdb_options_set_compression(released, rocksdb_lz4_compression);
+    assert_in_range(
+        unchecked_bytes(f, store_options_with(released,
+                                              "block_based_table_factory="
+                                              "{format_version=5}")),
+        0, 56);
+    rocksdb_options_destroy(released);
+}
+
+static void check_tables(const struct fixture *f)
+{
+    char pattern[400];
+    glob_t found;
+
+    snprintf(pattern, sizeof pattern, "%s/*.sst", f->dir);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    assert_true(found.gl_pathc >= 4);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        const char *path = found.gl_pathv[i];
+        off_t size = size_of(path);
+        assert_int_equal(send_file(path), WHOLE);
+        for (off_t k = 1; size > PIECE && k < 20; k++)
+            assert_true(is_withheld(path, size / 20 * k));
+    }
+    globfree(&found);
+}
+
+/* Would break: an intact store counts as damaged because of a sequence number,
+ * many index partitions, a large value or a table without records. */
+static void every_kind_of_flushed_table_is_understood(void **state UNUSED)
+{
+    enum { LARGE = 100000 };
+    struct write_set w = {0};
+    struct fixture f;
+
+    fixture_init(&f, &(struct store_env_options){.no_compaction = true});
+    fixture_open(&f);
+    put_many(f.store, "dkey", 4000);
+    memset(write_set_put_reserve(&w, slice_str("dlarge"), LARGE), 'v', LARGE);
+    assert_int_equal(store_apply(f.store, &w), STATUS_OK);
+    write_set_release(&w);
+    assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    del_range(f.store, "da", "dz");
+    assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    check_tables(&f);
+    fixture_release(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            damage_is_found_before_its_piece_is_sent, fixture_setup,
+            fixture_teardown),
+        cmocka_unit_test(every_kind_of_flushed_table_is_understood),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
