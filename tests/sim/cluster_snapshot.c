@@ -143,6 +143,14 @@ static void send_chunk(struct cluster *c, struct sim_loop *l, void *arg,
     free(s);
 }
 
+static void report_damage(struct cluster *c, struct sim_loop *l, void *arg,
+                          bool dropped)
+{
+    if (!dropped)
+        loop_step(c, l, arg);
+    free(arg);
+}
+
 static void serve(struct cluster *c, struct sim_loop *l,
                   struct sim_replica *r, const struct effect *e)
 {
@@ -164,6 +172,18 @@ static void serve(struct cluster *c, struct sim_loop *l,
         chunk.bytes.data = k->bytes[ask->file].data + ask->offset;
         chunk.bytes.size = MIN_OF(k->files[ask->file].size - ask->offset,
                                   (uint64_t)ask->size_max);
+    }
+    if (chunk.status == STATUS_OK && ask->file == FILE_MORE_ROWS && r->rotten &&
+        e->serve.verify) {
+        struct event *found = xcalloc(1, sizeof *found);
+        found->type = EVENT_CHECKPOINT;
+        found->checkpoint.group = ask->group;
+        found->checkpoint.token = e->serve.token;
+        found->checkpoint.status = STATUS_CORRUPT;
+        found->checkpoint.served = true;
+        cluster_later(c, l, 1, report_damage, found);
+        chunk.status = STATUS_IO_ERROR;
+        chunk.bytes.size = 0;
     }
     snapshot_chunk_encode(&out, &chunk);
     served = xcalloc(1, sizeof *served);

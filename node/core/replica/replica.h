@@ -133,7 +133,6 @@ struct replica {
     struct group_jobs *jobs;   /* see jobs/jobs.h */
     struct snapshot_send send;
     struct snapshot_damage damage;
-    struct snapshot_sound sound;
     struct snapshot_receive receive;
     struct inspect inspect;
     struct binding {           /* lease.h: as leader, by place in the members */

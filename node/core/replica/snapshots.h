@@ -8,10 +8,11 @@
  * goes on behind it. SAFETY, Snapshots, has the rules; the shell's install code
  * carries them out in their order.
  *
- * A checkpoint is read through before it is announced. A leader that finds
- * damage hands over, so that a sound replica sends its store. Only when the
- * other voters have had their turns, and leadership came back each time, the
- * files go as they are: docs/decisions/0071.
+ * Each piece is verified as it is sent. A leader that finds damage hands over,
+ * so that a sound replica sends its store, and from then on reads a checkpoint
+ * through before it announces it. Only when the other voters have had their
+ * turns, and leadership came back each time, the files go as they are:
+ * docs/decisions/0071.
  *
  * Several pieces are asked for at once, and written as they come, in any order.
  * What a node has asked for and not written yet is all that a snapshot takes of
@@ -57,6 +58,7 @@ struct snapshot_send {
     size_t plain_bytes;      /* ... which are behind these */
     unsigned n_files;
     bool unread;             /* it was not to be read through */
+    bool verify;             /* false: known damage is sent */
     bool listed;             /* its receiver has asked for this manifest */
     instant asked_at;        /* its receiver was heard of last */
 };
@@ -66,14 +68,6 @@ struct snapshot_damage {
     uint64_t to, wanted;     /* as that checkpoint's; `to` 0: none is known */
     unsigned turns;          /* so often it has tried to hand over */
     instant next;            /* nothing more is done before */
-};
-
-/* The store was read through for `to`, and is sound: further attempts begin at
- * once. Else a store that takes longer to read than its log can be kept would
- * never be sent. */
-struct snapshot_sound {
-    uint64_t to;
-    instant until;
 };
 
 enum snapshot_receive_state {

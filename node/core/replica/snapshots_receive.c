@@ -300,7 +300,6 @@ static void installed(struct shard *s, struct replica *r, struct effects *fx)
     r->flushing = false; /* of the old store: nobody may answer it any more */
     replica_forget_failures(r);
     r->damage = (struct snapshot_damage){0};
-    r->sound = (struct snapshot_sound){0};
     memset(&r->bad_block, 0, sizeof r->bad_block);
     r->mode = REPLICA_SERVING;
     s->events->reset(r);

@@ -10,7 +10,6 @@ enum {
     TURNS = 16,            /* of other voters, until damage is sent; */
     TURNS_EACH_IN_NEED = 2, /* ... where nothing is committed meanwhile */
     TURN_MS = 3000,        /* each lasts so much longer than the one before */
-    SOUND_MS = 600000,
 };
 
 static bool is_quiet(const struct shard *s, const struct snapshot_send *send)
@@ -103,8 +102,8 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
         .asked_at = s->now,
         .wanted = index,
         .manifest = send->manifest,
-        .unread = r->damage.to || (r->sound.to == to &&
-                                   !instant_reached(s->now, r->sound.until)),
+        .unread = r->damage.to || !r->bad_block.in_checkpoint.ms,
+        .verify = !r->damage.to,
     };
     log_info("snapshot_wanted", "group=%u to_node=%u index=%lu", r->group,
              shard_node_of(s, r->group, to), (unsigned long)index);
@@ -168,7 +167,6 @@ void snapshots_found_damage(const struct shard *s, struct replica *r)
 {
     log_error("store_damaged", "group=%u", r->group);
     r->bad_block.in_checkpoint = s->now;
-    r->sound = (struct snapshot_sound){0};
 }
 
 /* What the last checkpoint has shown of the store, even if it comes late. */
@@ -176,11 +174,8 @@ static void learn(const struct shard *s, struct replica *r, enum status st)
 {
     const struct snapshot_send *send = &r->send;
 
-    if (st == STATUS_OK && !send->unread) {
-        r->sound = (struct snapshot_sound){
-            send->to, instant_add(s->now, MS(SOUND_MS))};
+    if (st == STATUS_OK && !send->unread)
         r->bad_block.in_checkpoint = (instant){0};
-    }
     if (st != STATUS_CORRUPT || r->damage.to)
         return;
     snapshots_found_damage(s, r);
@@ -287,6 +282,7 @@ bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,
     e->serve.token = r->send.token;
     e->serve.node = p->node;
     e->serve.shard = p->shard;
+    e->serve.verify = r->send.verify;
     e->serve.ask = ask;
     e->serve.ask.size_max = MIN_OF(ask.size_max, (uint32_t)SNAPSHOT_PIECE);
     return true;

@@ -18,6 +18,7 @@
 #include "node/shell/peer/links.h"
 #include "node/shell/store/stores.h"
 #include "node/store/rocks/patient.h"
+#include "node/store/rocks/sst_check.h"
 #include "node/store/store.h"
 #include "node/store/store_files.h"
 #include "node/store/store_scrub.h"
@@ -38,6 +39,8 @@ struct checkpoint {
     char dir[PATH_SIZE];
     struct snapshot_file *files;
     unsigned n_files;
+    struct sst_check *check;
+    unsigned refs; /* its maker or the list, and each piece being served */
 };
 
 struct checkpoints {
@@ -136,7 +139,7 @@ struct make_job {
     struct loop *l;
     struct checkpoint *made;
     struct store *store;
-    struct store_scrub *scrub; /* NULL: it goes as it is */
+    struct store_scrub *scrub; /* NULL: it is not read through first */
     struct group_record record;
     struct buf record_bytes;
     enum status status;
@@ -233,8 +236,11 @@ static void make_work(uv_work_t *w)
     read_work(&j->oneshot);
 }
 
-static void checkpoint_free(struct checkpoint *c)
+static void checkpoint_unref(struct checkpoint *c)
 {
+    if (!c || --c->refs)
+        return;
+    sst_check_free(c->check);
     free(c->files);
     free(c);
 }
@@ -265,7 +271,7 @@ static void make_end(struct make_job *j)
                  j->made->dir);
         checkpoints_discard(l, NULL, unfinished);
         checkpoints_discard(l, NULL, j->made->dir);
-        checkpoint_free(j->made);
+        checkpoint_unref(j->made);
     }
     buf_release(&j->record_bytes);
     free(j);
@@ -307,6 +313,8 @@ void checkpoints_make(struct loop *l, const struct effect *e)
     j->work.data = j;
     j->l = l;
     j->made = xcalloc(1, sizeof *j->made);
+    j->made->refs = 1;
+    j->made->check = sst_check_new();
     j->made->group = e->group;
     j->made->token = e->checkpoint.token;
     snprintf(j->made->dir, sizeof j->made->dir, "%s/send-%" PRIu64, dir,
@@ -332,7 +340,7 @@ void checkpoints_drop(struct loop *l, const struct effect *e)
             continue;
         *at = c->next;
         checkpoints_discard(l, NULL, c->dir);
-        checkpoint_free(c);
+        checkpoint_unref(c);
         return;
     }
 }
@@ -348,6 +356,7 @@ struct serve_job {
     char path[PATH_SIZE];
     uint32_t size;
     uint64_t token;
+    struct checkpoint *verify; /* a reference; NULL: the piece is not checked */
     bool damaged;
     struct buf items;
 };
@@ -375,10 +384,19 @@ static void serve_work(struct oneshot *e)
     uint8_t *bytes = xmalloc(j->size);
     ssize_t got = fd < 0 ? -1 : pread(fd, bytes, j->size, (off_t)j->ask.offset);
     int cause = got < 0 ? errno : ENODATA;
+    enum status st = got == (ssize_t)j->size ? STATUS_OK : STATUS_IO_ERROR;
 
+    if (st == STATUS_OK && j->verify)
+        st = sst_check_piece(j->verify->check, j->ask.file, fd, j->ask.offset,
+                             slice_of(bytes, j->size));
+    if (st == STATUS_CORRUPT) {
+        log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
+                  " error=\"a block is damaged\"", j->path, j->ask.offset);
+        j->damaged = true;
+    }
     if (fd >= 0)
         close(fd);
-    if (got == (ssize_t)j->size)
+    if (st == STATUS_OK)
         answer(j, STATUS_OK, slice_of(bytes, j->size));
     else
         answer(j, STATUS_IO_ERROR, slice_of("", 0));
@@ -405,6 +423,7 @@ static void serve_done(struct oneshot *e)
         found.checkpoint.served = true;
         loop_step(j->l, &found);
     }
+    checkpoint_unref(j->verify);
     buf_release(&j->items);
     free(j);
 }
@@ -437,6 +456,11 @@ void checkpoints_serve(struct loop *l, const struct effect *e)
              c->files[ask->file].name);
     j->size = (uint32_t)MIN_OF((uint64_t)ask->size_max,
                                c->files[ask->file].size - ask->offset);
+    /* RocksDB has verified the manifest: describe() opened the checkpoint. */
+    if (e->serve.verify && strstr(c->files[ask->file].name, ".sst")) {
+        j->verify = c;
+        c->refs++;
+    }
     j->oneshot.bytes = j->size;
     background_add(&l->checkpoints->serving, &j->oneshot);
 }

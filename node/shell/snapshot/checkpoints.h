@@ -1,5 +1,5 @@
-/* checkpoints.h - stores of which another node gets a copy: made, read
- * through, served in pieces. On the loop's thread. */
+/* checkpoints.h - stores of which another node gets a copy: made, then
+ * verified and served in pieces. On the loop's thread. */
 #ifndef NODE_SHELL_SNAPSHOT_CHECKPOINTS_H
 #define NODE_SHELL_SNAPSHOT_CHECKPOINTS_H
 

@@ -4,11 +4,15 @@
 #include "node/core/jobs/leader_transfer.h"
 #include "node/core/vitals.h"
 
-static bool has_a_list(struct trial *x UNUSED, void *arg)
+/* Of a transfer that will not end at a damaged piece. */
+static bool has_a_list(struct trial *x, void *arg)
 {
     const struct replica *r = trial_replica(arg, 1);
+    struct sim_node *leader = trial_leader(x, 1);
 
-    return r && r->receive.state >= RECEIVE_BEGINNING;
+    return r && r->receive.state >= RECEIVE_BEGINNING && leader &&
+           !(cluster_replica(leader, 1)->rotten &&
+             trial_replica(leader, 1)->send.verify);
 }
 
 /* `lost` comes back, and gets a store within `ms`: whose? */

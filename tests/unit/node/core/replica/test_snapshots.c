@@ -91,6 +91,8 @@ static void a_reading_outlasts_its_attempt_and_serves_the_next(void **state)
     uint64_t token;
 
     (void)state;
+    /* Only a store with earlier damage is read first. */
+    trial_replica(trial_leader(&t, 1), 1)->bad_block.in_checkpoint.ms = 1;
     start_node(&t.c, lost);
     trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
     leader = trial_leader(&t, 1);
@@ -104,7 +106,7 @@ static void a_reading_outlasts_its_attempt_and_serves_the_next(void **state)
     assert_true(shard_wants_checkpoint(s, 1, token));
     assert_false(shard_wants_checkpoint(s, 99, token));
     trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "the next attempt");
-    assert_true(r->send.unread);
+    assert_true(r->send.unread && r->send.verify);
     assert_false(shard_wants_checkpoint(s, 1, token));
     effects_release(&fx);
     trial_release(&t);
