@@ -6,7 +6,7 @@ BUILD_PACKAGES=(
     gcc g++ make cmake ninja-build pkg-config ca-certificates
     libuv1-dev libprotobuf-c-dev protobuf-c-compiler librocksdb-dev
     libyaml-dev libjansson-dev libsmartcols-dev libedit-dev
-    libisal-dev libxxhash-dev zlib1g-dev libssl-dev libcrypt-dev
+    libisal-dev liblz4-dev libxxhash-dev zlib1g-dev libssl-dev libcrypt-dev
     uthash-dev libbsd-dev libjemalloc-dev libsystemd-dev
     liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libjs-chart.js
 )

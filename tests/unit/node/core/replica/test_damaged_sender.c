@@ -57,6 +57,19 @@ static void a_damaged_leader_leaves_the_snapshot_to_a_sound_one(void **state)
     trial_release(&t);
 }
 
+/* Broken: every snapshot reads the disk twice. */
+static void an_intact_store_is_verified_only_while_it_is_sent(void **state)
+{
+    struct cluster_options o = flushing(0);
+    const struct replica *r =
+        trial_replica(sender_to(left_behind(&o), 5000), 1);
+
+    (void)state;
+    assert_true(r->send.unread);
+    assert_true(r->send.verify);
+    trial_release(&t);
+}
+
 static unsigned bad_blocks(struct sim_node *n)
 {
     struct shard_vitals v = {0};
@@ -240,6 +253,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_leader_leaves_the_snapshot_to_a_sound_one),
+        cmocka_unit_test(an_intact_store_is_verified_only_while_it_is_sent),
         cmocka_unit_test(damage_is_told_as_long_as_it_is_there),
         cmocka_unit_test(who_has_found_damage_is_compared_soon),
         cmocka_unit_test(leadership_stays_while_its_snapshot_is_fetched),

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/shell/datadir/replica_id.h"
+#include "node/shell/node.h"
 #include "proto/op/scan.h"
 
 /* A store is flushed, and its log cut, after 32 MiB; of these 8 stay. */
@@ -309,6 +311,20 @@ static unsigned who_makes_one(struct fixture *f)
     return 0;
 }
 
+/* A stopped node recalls damage, and will read its next checkpoint first. */
+static void note_damage(const struct daemon *d)
+{
+    struct node *n = xcalloc(1, sizeof *n);
+    struct placed p;
+
+    snprintf(n->dir.path, sizeof n->dir.path, "%s", d->data);
+    assert_int_equal(replica_id_read(n, 1, &p), STATUS_OK);
+    assert_int_equal(
+        replica_id_note_damage(n, 1, p.replica, DAMAGE_IN_CHECKPOINT),
+        STATUS_OK);
+    free(n);
+}
+
 /* Would break: a large store is read to its end for a snapshot that nobody
  * wants any more; or a node cannot stop meanwhile. */
 static void reading_a_checkpoint_ends_with_the_leadership(void **state)
@@ -319,6 +335,7 @@ static void reading_a_checkpoint_ends_with_the_leadership(void **state)
     leave_behind_for_good(f);
     for (unsigned n = 0; n < 2; n++) {
         daemon_stop(f->d[n]);
+        note_damage(f->d[n]);
         f->d[n]->args[0] = "--snapshot-mib=1"; /* it takes 9 s and more */
         daemon_start(f->d[n]);
     }
