@@ -51,6 +51,8 @@ def reads():
     yield "HGETALL", pairs("HSET", "h"), [("HGETALL", "h")]
     yield "ZRANGE", pairs("ZADD", "i"), [("ZRANGE", "i", 0, -1)]
     yield "LRANGE", pairs("RPUSH", "j"), [("LRANGE", "j", 0, -1)]
+    yield "paged string", [("SET", "m", value(0, 300_000)),
+                           ("SETBIT", "m", 0, 1)], [("GET", "m")]
     yield "scripts", strings("k"), [script("'get', KEYS[1]", 1, x)
                                     for x in keys("k")]
     yield "scripts on pages", pairs("HSET", "l"), [

@@ -40,9 +40,11 @@ static void grow(struct read_rounds *r)
     free(old);
 }
 
+/* A batch fills all threads a whole number of times. */
 static bool has_missed_enough(const struct read_rounds *r)
 {
-    unsigned limit = MAX_OF(r->run.before, (unsigned)READ_POOL_DEPTH);
+    unsigned limit =
+        MAX_OF(r->run.before / READ_POOL_DEPTH, 1u) * READ_POOL_DEPTH;
 
     return r->in_order || r->run.added >= limit ||
            r->run.after >= HITS_PER_MISS * limit ||
