@@ -12,6 +12,7 @@
 #ifndef NODE_MACHINE_CHANGE_H
 #define NODE_MACHINE_CHANGE_H
 
+#include "node/store/layout.h"
 #include "proto/base/bytes.h"
 #include "proto/call/key_event.h"
 #include "proto/op/watch.h"

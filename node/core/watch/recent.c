@@ -4,8 +4,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/store/layout.h"
-
 enum {
     ROW_HEADER = 8,    /* u32 size of the event | u32 keyspace */
     ONLY_KEY = 1 << 7, /* among an event's flags: its value is missing */

@@ -2,7 +2,6 @@
 #include "node/core/watch/watch_filter.h"
 
 #include "node/core/watch/move_marks.h"
-#include "node/store/layout.h"
 
 struct watch_event watch_filter_of(const struct watch *w,
                                    const struct watch_event *e)
