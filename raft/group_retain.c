@@ -19,6 +19,9 @@ enum {
     ENTRIES_MAX = 4000000,
     /* A snapshot is most urgent when it has used a quarter of a limit. */
     URGENCY_SLOPE = 4,
+    /* Restoring a lost copy matters more than the latency of writes. */
+    DEGRADED_URGENCY = MESSAGE_URGENCY_MAX / 4,
+    SILENT_MS = 5000,
 };
 
 /* ---- limits ---- */
@@ -128,6 +131,17 @@ static void review_peer(const struct group *g, struct peer *p)
     advance(g, &p->need, index);
 }
 
+/* Whether a voter is silent or has no usable copy. */
+static bool is_degraded(const struct group *g)
+{
+    for (const struct peer *p = g->peers; p < g->peers + g->n_peers; p++)
+        if (group_is_voter(g, p->replica) &&
+            (p->snapshot == PEER_SNAPSHOT_SENDING || !p->heard ||
+             instant_since(g->now, p->heard_at).ms >= SILENT_MS))
+            return true;
+    return false;
+}
+
 static uint8_t urgency_of(const struct group *g, const struct peer *p)
 {
     uint64_t from = MAX_OF(p->sending_index + 1, g->tail.first);
@@ -137,6 +151,8 @@ static uint8_t urgency_of(const struct group *g, const struct peer *p)
         return 0;
     most = MAX_OF(scale * cost(g, from, g->tail.last) / snapshot_bytes_max(g),
                   scale * count(from, g->tail.last) / (entries_max(g) + 1));
+    if (is_degraded(g))
+        most = MAX_OF(most, (uint64_t)DEGRADED_URGENCY);
     return (uint8_t)MIN_OF(most, (uint64_t)MESSAGE_URGENCY_MAX);
 }
 

@@ -60,7 +60,7 @@ void one_start(struct one *x, unsigned n, uint64_t term, uint64_t last,
     struct group_restore r = {.term = term, .first_index = 1, .n = last,
                               .doubtful = x->doubtful};
     struct group_entry *e = xcalloc(last, sizeof *e);
-    struct members m = one_members(n, 0);
+    struct members m = one_members(n, x->standbys);
     struct blob *command = blob_copy(slice_str("command"));
 
     make(x);

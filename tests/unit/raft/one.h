@@ -11,6 +11,7 @@ struct one {
     instant now;
     struct group_options options;
     uint64_t seq; /* the highest seen in an effect */
+    unsigned standbys; /* that one_start() adds after the voters */
     bool doubtful; /* start so */
 };
 

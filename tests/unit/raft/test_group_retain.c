@@ -203,7 +203,8 @@ static void a_snapshot_speeds_up_long_before_it_is_outrun(void **state)
     assert_int_equal(
         group_snapshot_ready(x.g, x.now, 3, 20, 2, &three, 1, &x.fx),
         STATUS_OK);
-    assert_int_equal(group_snapshot_urgency(x.g), 0);
+    first_after(&x, 1);
+    assert_int_equal(group_snapshot_urgency(x.g), 25); /* it is for a voter */
     write_more(&x, 5, 1000 - 256);
     assert_int_equal(group_snapshot_urgency(x.g), 50);
     write_more(&x, 35, 1000 - 256);
@@ -211,6 +212,31 @@ static void a_snapshot_speeds_up_long_before_it_is_outrun(void **state)
     assert_true(group_snapshot_sending(x.g));
     write_more(&x, 1, 5);
     assert_int_equal(group_first(x.g), group_last(x.g) + 1);
+    one_release(&x);
+}
+
+/* Would break: under load, a lost node is replaced at the lowest rate. */
+static void a_snapshot_is_urgent_while_a_voter_is_silent(void **state)
+{
+    struct members four = one_members(3, 1);
+    struct one x = {.standbys = 1};
+
+    (void)state;
+    one_start(&x, 3, 1, 19, 1);
+    one_elect(&x);
+    one_accept(&x, 3, 20);
+    flush(&x);
+    one_reject(&x, 4, 19, 3);
+    assert_int_equal(
+        group_snapshot_ready(x.g, x.now, 4, 20, 2, &four, 1, &x.fx), STATUS_OK);
+    for (unsigned ms = 100; ms <= 5000; ms += 100) {
+        one_accept(&x, 2, 20);
+        first_after(&x, 100);
+        assert_int_equal(group_snapshot_urgency(x.g), ms < 5000 ? 0 : 25);
+    }
+    one_accept(&x, 3, 20);
+    first_after(&x, 1);
+    assert_int_equal(group_snapshot_urgency(x.g), 0);
     one_release(&x);
 }
 
@@ -295,6 +321,7 @@ int main(void)
         cmocka_unit_test(a_follower_keeps_its_log_if_asked_for_more),
         cmocka_unit_test(a_new_leader_keeps_what_fits_for_a_silent_member),
         cmocka_unit_test(a_snapshot_speeds_up_long_before_it_is_outrun),
+        cmocka_unit_test(a_snapshot_is_urgent_while_a_voter_is_silent),
         cmocka_unit_test(the_receiver_learns_the_urgency),
         cmocka_unit_test(the_log_is_read_no_faster_than_it_is_acknowledged),
     };
