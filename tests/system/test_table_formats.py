@@ -11,9 +11,9 @@ KEYS = 30000  # enough for several partitions
 
 def formats(node):
     """For each large table: is it partitioned?"""
-    return {b"rocksdb.index.partitions" in path.read_bytes()
+    return {b"partitionedfilter." in path.read_bytes()
             for path in pathlib.Path(node.data, "groups", "1").rglob("*.sst")
-            if path.stat().st_size > 10 * KEYS}
+            if path.stat().st_size > KEYS}
 
 
 def batches(prefix):
@@ -53,7 +53,8 @@ def this_release_and_the_third_read_each_others_tables():
             change(c, holder, "coatcheckd")  # flushes the store
             write(c.nodes[holder], "new")
             change(c, holder, sender)
-            expect(formats(c.nodes[holder]) == {False, True}, "both formats")
+            found = formats(c.nodes[holder])
+            expect(found == {False, True}, f"both formats: {found}")
             has_all(c.nodes[holder])
             expect(c.cli("group", "replicas", "1", "3").code == 0, "replicas")
             others = [node for n, node in c.nodes.items() if n != holder]

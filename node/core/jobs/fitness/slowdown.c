@@ -106,16 +106,19 @@ void slowdown_charge(struct shard *s, struct replica *r, size_t bytes)
         set_debt(g, s->now, debt_us(g, s->now) + bytes * 1000000 / g->rate);
 }
 
-bool slowdown_blocks(const struct shard *s, uint32_t group,
-                     enum slowdown_wait wait)
+bool slowdown_blocks(struct shard *s, uint32_t group, enum slowdown_wait wait)
 {
     const struct slowdown *t = &s->jobs->slowdown;
-    const struct replica *r = t->active ? shard_find(s, group) : NULL;
+    struct replica *r = t->active ? shard_find(s, group) : NULL;
     uint64_t burst_ms = wait == SLOWDOWN_NEW ? NEW_BURST_MS : QUEUED_BURST_MS;
 
-    /* Rejecting a write is the last resort. */
-    if (wait == SLOWDOWN_OVERDUE && t->pressure < PRESSURE_MAX)
+    if (!r || r->role != GROUP_LEADER ||
+        debt_us(&r->jobs->slowdown, s->now) <= burst_ms * 1000)
         return false;
-    return r && r->role == GROUP_LEADER &&
-           debt_us(&r->jobs->slowdown, s->now) > burst_ms * 1000;
+    if (wait != SLOWDOWN_OVERDUE || t->pressure == PRESSURE_MAX)
+        return true;
+    /* Rejecting a write is the last resort. The excess is forgiven, or light
+     * clients would have to wait for it. */
+    set_debt(&r->jobs->slowdown, s->now, burst_ms * 1000);
+    return false;
 }

@@ -48,7 +48,6 @@ bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body);
 /* The leader has accepted `bytes` for its log. */
 void slowdown_charge(struct shard *s, struct replica *r, size_t bytes);
 /* Must a write to this group be held back? Ask again in SLOWDOWN_RETRY_MS. */
-bool slowdown_blocks(const struct shard *s, uint32_t group,
-                     enum slowdown_wait wait);
+bool slowdown_blocks(struct shard *s, uint32_t group, enum slowdown_wait wait);
 
 #endif

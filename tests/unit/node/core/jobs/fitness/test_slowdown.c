@@ -113,7 +113,8 @@ static void writes_are_rejected_only_at_full_pressure(void **state UNUSED)
     press(leader, PRESSURE_MAX - 1);
     assert_in_range(write_rate(10), 250, 320);
     press(leader, PRESSURE_MAX);
-    send_write();
+    for (unsigned i = 0; i < 10; i++)
+        send_write();
     assert_int_equal(asking_wait()->status, STATUS_BUSY);
     end();
 }
@@ -124,7 +125,7 @@ static void other_clients_pass_a_bulk_load(void **state UNUSED)
 
     start(1, 0);
     press(leader, 500);
-    for (unsigned i = 0; i < 50; i++)
+    for (unsigned i = 0; i < 100; i++)
         send_write();
     trial_run(&t, 100);
     began = t.c.now;
@@ -132,6 +133,10 @@ static void other_clients_pass_a_bulk_load(void **state UNUSED)
     (void)trial_answer(&t, leader, OP_GET, 0);
     assert_true(t.c.now - began < 100);
     assert_false(asking.answered);
+    assert_int_equal(asking_wait()->status, STATUS_OK); /* it was overdue */
+    began = t.c.now;
+    (void)trial_answer(&t, leader, OP_SET, 0);
+    assert_true(t.c.now - began < 100);
     end();
 }
 
