@@ -154,14 +154,16 @@ static void forget_removed(struct shard *s)
             f->reports[i] = f->reports[--f->n_reports];
 }
 
-/* Its log is up to date, so the leader would otherwise hand over to it. */
+/* Its log may be up to date long before its store, also after an absence. The
+ * leader would then hand over to it, and clients would wait. */
 static void report_stalled_stores(struct shard *s)
 {
     for (unsigned i = 0; i < s->n_replicas; i++) {
         const struct replica *r = s->replicas[i];
         struct peer *p;
         if (r->role != GROUP_FOLLOWER || !r->leader ||
-            !fitness_store_stalls(s, r, MS(STORE_STALL_MS)))
+            (r->seen.commit <= r->applied + VITALS_LAG_ENTRIES &&
+             !fitness_store_stalls(s, r, MS(STORE_STALL_MS))))
             continue;
         p = peers_with(s, shard_node_of(s, r->group, r->leader), r->group);
         if (p && p->level >= FITNESS_LEVEL)

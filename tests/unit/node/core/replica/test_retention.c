@@ -1,6 +1,7 @@
 /* test_retention.c - the limits of the retained log, and clusters with it. */
 #include "tests/unit/node/core/replica/left_behind.h"
 
+#include "node/core/jobs/fitness/fitness.h"
 #include "node/core/replica/retention.h"
 
 #define GIB (UINT64_C(1) << 30)
@@ -51,6 +52,7 @@ static struct sim_node *start(struct sim_node **absent)
     struct cluster_options o = flushing(100);
     struct sim_node *leader;
 
+    o.level = FEATURE_LEVEL;
     o.retention = (struct group_retention){
         .time = MS(60000), .bytes_max = 1 << 20, .announce = true};
     trial_start(&t, &o);
@@ -140,6 +142,24 @@ static void retained_entries_are_left_alone_until_space_is_short(void **state)
     finish(absent, true);
 }
 
+static void a_node_with_much_to_apply_is_not_offered_the_lead(void **state)
+{
+    struct sim_node *absent, *leader = start(&absent);
+    struct sim_node *n = t.c.nodes;
+
+    (void)state;
+    while (n == leader || n == absent)
+        n++;
+    assert_int_equal(fitness_of(loop_of(leader, 1)->shard, n->id),
+                     FITNESS_GOOD);
+    trial_replica(n, 1)->seen.commit += 1000;
+    fitness_report(loop_of(n, 1)->shard);
+    trial_run(&t, 500);
+    assert_int_equal(fitness_of(loop_of(leader, 1)->shard, n->id),
+                     FITNESS_SLOW);
+    finish(absent, false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +168,7 @@ int main(void)
         cmocka_unit_test(the_log_outlasts_restarts_of_both_other_nodes),
         cmocka_unit_test(a_long_absence_ends_in_a_snapshot),
         cmocka_unit_test(retained_entries_are_left_alone_until_space_is_short),
+        cmocka_unit_test(a_node_with_much_to_apply_is_not_offered_the_lead),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
