@@ -27,7 +27,7 @@ add_library(coat_cli STATIC
   cluster/node_operand.c cluster/recover_force.c cluster/recover_read.c
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/collection_rows_dump.c dump/collection_rows_load.c dump/hash_rows.c
-  dump/jsonl.c dump/keyspace_rows.c dump/library_rows.c
+  dump/hash_order.c dump/jsonl.c dump/keyspace_rows.c dump/library_rows.c
   dump/load_checkpoint.c dump/load_expiry.c dump/load_partial.c
   dump/rdb_check.c dump/rdb_input.c dump/rdb_load.c
   file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c

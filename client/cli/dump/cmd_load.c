@@ -323,8 +323,10 @@ static void collection_write(struct load *l, struct slot *s)
         buf_append(&l->begun, s->key.data, s->key.size);
     l->count++;
     rv = collection_row_run(&l->collection, &l->record, run, run_until, s);
-    if (rv)
-        row_failed(l, s, rv, "");
+    if (rv == COAT_CANCELLED)
+        load_partial_add(&l->partial, buf_slice(&s->key));
+    else if (rv)
+        row_failed(l, s, rv, rv == COAT_IO_ERROR ? HASH_ORDER_READ_ERROR : "");
     else if (!--s->out)
         row_done(l, s);
 }
@@ -614,6 +616,9 @@ static int client_open(struct load *l)
     l->client = coat_client_new(&l->loop, &o, error, sizeof error);
     if (!l->client)
         return cli_error(l->cli, EXIT_USAGE, "load: %s", error);
+    l->collection.client = l->client;
+    l->collection.loop = &l->loop;
+    l->collection.failed = &l->failed;
     if (!l->columns.one_keyspace) /* where it goes on */
         map_fetch_keyspace(l->client, l->keyspace);
     return l->whole.cluster[0] ? state_check_cluster(l) : EXIT_DONE;

@@ -20,6 +20,7 @@
 
 #include <stdio.h>
 
+#include "client/cli/dump/hash_order.h"
 #include "client/cli/file/columns.h"
 #include "client/coatcheck.h"
 
@@ -75,6 +76,12 @@ struct collection_load {
     struct buf texts;    /* its words: u32 size | bytes, each; UINT32_MAX ends
                             an element, or one less begins a field with a
                             deadline, which is three words */
+    /* With a client, large hashes and sets are reordered: most of their
+     * elements are then written with their last row. */
+    struct coat_client *client;
+    uv_loop_t *loop;
+    const enum coat_status *failed; /* of any earlier command */
+    struct hash_order order;
 };
 void collection_load_release(struct collection_load *l);
 
@@ -89,8 +96,11 @@ const char *collection_row_read(struct collection_load *l,
  * If `r` has a deadline, what adds elements goes by `run_until`, which gives
  * the key that deadline at the same moment: wherever the load ends, and however
  * late a row is, nothing outlives it. Where that is COAT_VALUE_TOO_LARGE they
- * are two commands. */
-enum coat_status collection_row_run(const struct collection_load *l,
+ * are two commands.
+ *
+ * COAT_IO_ERROR: HASH_ORDER_READ_ERROR. COAT_CANCELLED: the load has failed or
+ * was interrupted. */
+enum coat_status collection_row_run(struct collection_load *l,
                                     const struct record *r,
                                     collection_run *run,
                                     collection_run *run_until, void *arg);

@@ -8,6 +8,7 @@
 
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
+#include "client/cli/dump/load_partial.h"
 
 enum {
     COMMAND_BYTES = 200 << 10, /* of one that adds several elements */
@@ -22,6 +23,7 @@ void collection_load_release(struct collection_load *l)
 {
     buf_release(&l->key);
     buf_release(&l->texts);
+    hash_order_release(&l->order);
 }
 
 bool collection_row_is(const struct fields *f)
@@ -184,10 +186,11 @@ const char *collection_row_read(struct collection_load *l,
 /* ---- commands ---- */
 
 struct writing {
-    const struct collection_load *l;
+    struct collection_load *l;
     const struct record *r;
     collection_run *run, *run_until;
     void *arg;
+    enum coat_status status; /* of add_held() */
 };
 
 /* `command`: PEXPIRE or PEXPIREAT. */
@@ -241,12 +244,13 @@ static enum coat_status add_expiring(const struct writing *w, struct reader *in)
 }
 
 /* An element may be as large as a command: it joins others only if it fits. */
-static enum coat_status add_elements(const struct writing *w)
+static enum coat_status add_elements(const struct writing *w,
+                                     struct slice texts)
 {
     const struct collection_load *l = w->l;
     const struct coat_bytes head[2] = {word(types[l->type].adds),
                                        {l->key.data, l->key.size}};
-    struct reader in = reader_of(buf_slice(&l->texts));
+    struct reader in = reader_of(texts);
     enum coat_status rv = COAT_OK;
     struct buf words = {0};
     size_t bytes = 0;
@@ -274,6 +278,41 @@ static enum coat_status add_elements(const struct writing *w)
     return rv;
 }
 
+static bool add_held(void *arg, struct slice texts)
+{
+    struct writing *w = arg;
+
+    w->status = load_interrupted() || *w->l->failed ? COAT_CANCELLED
+                                                    : add_elements(w, texts);
+    return !w->status;
+}
+
+/* Hold the row back, until the collection ends or there is no more room. */
+static enum coat_status add_in_order(struct writing *w)
+{
+    struct collection_load *l = w->l;
+    struct reader in = reader_of(buf_slice(&l->texts));
+    bool has_room = true;
+
+    while (reader_left(&in)) {
+        const uint8_t *start = in.at;
+        uint32_t size = reader_u32(&in);
+        bool expires = size == FIELD_EXPIRES;
+        struct slice name = reader_bytes(&in, expires ? reader_u32(&in) : size);
+
+        if (l->type == HASH)
+            (void)reader_bytes(&in, reader_u32(&in));
+        size = reader_u32(&in); /* of the deadline, or ELEMENT_ENDS */
+        if (expires)
+            (void)reader_bytes(&in, size);
+        has_room &= hash_order_add(&l->order, name,
+                                   slice_of(start, (size_t)(in.at - start)));
+    }
+    if ((l->more && has_room) || hash_order_drain(&l->order, add_held, w))
+        return COAT_OK;
+    return w->status ? w->status : COAT_IO_ERROR;
+}
+
 /* It never creates the key, so it needs no deadline. */
 static enum coat_status import_state(const struct writing *w)
 {
@@ -295,12 +334,12 @@ static enum coat_status import_state(const struct writing *w)
     return rv;
 }
 
-enum coat_status collection_row_run(const struct collection_load *l,
+enum coat_status collection_row_run(struct collection_load *l,
                                     const struct record *r,
                                     collection_run *run,
                                     collection_run *run_until, void *arg)
 {
-    const struct writing to = {l, r, run, run_until, arg};
+    struct writing to = {l, r, run, run_until, arg, COAT_OK};
     struct coat_bytes w[7] = {word("DEL"), {l->key.data, l->key.size},
                               word("MAXLEN"), word("0"), word("0-1"),
                               word("-"), word("-")};
@@ -310,10 +349,18 @@ enum coat_status collection_row_run(const struct collection_load *l,
     if (!rv && l->type == STREAM && !l->elements &&
         (l->states ? l->state && l->states == 1 : !l->more))
         rv = add(&to, w, 7);
-    if (!rv && l->texts.size)
-        rv = l->state ? import_state(&to) : add_elements(&to);
+    if (!rv && hash_order_started(&l->order))
+        rv = add_in_order(&to);
+    else if (!rv && l->texts.size)
+        rv = l->state ? import_state(&to)
+                      : add_elements(&to, buf_slice(&l->texts));
     if (rv)
         return rv;
+    if (!l->more)
+        hash_order_release(&l->order);
+    else if (l->client && (l->type == HASH || l->type == SET))
+        hash_order_sent(&l->order, l->texts.size, buf_slice(&l->key), l->client,
+                        l->loop);
     if (r->deadline) /* what added something has seen to it */
         return l->texts.size ? COAT_OK : expire(&to, "PEXPIREAT", r->deadline);
     if (r->ttl && !l->more)

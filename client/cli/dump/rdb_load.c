@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "client/cli/dump/beside.h"
+#include "client/cli/dump/hash_order.h"
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/load_checkpoint.h"
 #include "client/cli/dump/load_expiry.h"
@@ -56,7 +57,8 @@ struct load {
     struct load_checkpoint done;
     uint64_t saved;    /* done.rows when it was saved */
     struct rdb_writer writer;
-    struct buf payload;
+    struct buf payload; /* scratch */
+    struct hash_order order;
     unsigned items;    /* of all slots */
     /* When the current key's elements will all have expired: those that were
      * read, and those that were sent. UINT64_MAX: never. */
@@ -265,7 +267,7 @@ static void send_part(struct load *l)
     l->sent_until = l->read_until;
 }
 
-static bool take_item(void *arg, const struct rdb_item *item)
+static bool send_item(void *arg, const struct rdb_item *item)
 {
     struct load *l = arg;
     struct rdb_writer *w = &l->writer;
@@ -286,6 +288,52 @@ static bool take_item(void *arg, const struct rdb_item *item)
                         ? MAX_OF(l->read_until, item->time)
                         : UINT64_MAX;
     return goes_on(l);
+}
+
+/* Each is u64 time | u32 size | name | u32 size | value. */
+static bool send_elements(void *arg, struct slice elements)
+{
+    struct reader in = reader_of(elements);
+
+    while (reader_left(&in)) {
+        struct rdb_item item = {.time = reader_u64(&in)};
+
+        item.name = reader_bytes(&in, reader_u32(&in));
+        item.value = reader_bytes(&in, reader_u32(&in));
+        if (in.failed || !send_item(arg, &item))
+            return false;
+    }
+    return true;
+}
+
+static bool send_held(struct load *l)
+{
+    if (hash_order_drain(&l->order, send_elements, l))
+        return true;
+    if (goes_on(l))
+        slot_fail(l->current, COAT_IO_ERROR, HASH_ORDER_READ_ERROR);
+    return false;
+}
+
+/* A sorted set keeps the file's order, which is that of its score tree. */
+static bool take_item(void *arg, const struct rdb_item *item)
+{
+    struct load *l = arg;
+    struct buf *b = &l->payload;
+
+    if (l->current->parts &&
+        (l->writer.type == RDB_HASH || l->writer.type == RDB_SET))
+        hash_order_sent(&l->order, item->name.size + item->value.size,
+                        buf_slice(&l->current->key), l->client, &l->loop);
+    if (!hash_order_started(&l->order))
+        return send_item(l, item);
+    buf_clear(b);
+    buf_u64(b, item->time);
+    buf_u32(b, (uint32_t)item->name.size);
+    buf_append(b, item->name.data, item->name.size);
+    buf_u32(b, (uint32_t)item->value.size);
+    buf_append(b, item->value.data, item->value.size);
+    return hash_order_add(&l->order, item->name, buf_slice(b)) || send_held(l);
 }
 
 /* ---- keyspaces ---- */
@@ -358,8 +406,10 @@ static bool write_key(struct load *l)
     buf_append(&s->key, f->text.data, f->text.size);
     rdb_writer_start(&l->writer, rdb_type_of(f->code));
     l->read_until = 0;
-    if (!rdb_input_value(&l->in, take_item, l))
+    if (!rdb_input_value(&l->in, take_item, l) ||
+        (!f->unsupported && !send_held(l)))
         return false;
+    hash_order_release(&l->order);
     if (f->unsupported) {
         l->skipped++;
         if (s->parts)
@@ -581,6 +631,7 @@ static int second_pass(struct load *l)
     free(l->ring);
     rdb_writer_release(&l->writer);
     buf_release(&l->payload);
+    hash_order_release(&l->order);
     return code;
 }
 

@@ -86,6 +86,7 @@ static void an_unmarked_entry_has_no_new_options(void **state)
          "-ERR Invalid stream ID specified as stream command argument");
     SAYS("BITOP DIFF d x", "-ERR syntax error");
     SAYS("BITOP ONE d x", "-ERR syntax error");
+    SAYS("OBJECT SEED s", "-ERR unknown subcommand 'SEED'. Try OBJECT HELP.");
 }
 
 int main(void)

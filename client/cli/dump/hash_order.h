@@ -1,0 +1,60 @@
+/* hash_order.h - reorders the elements of a large hash or set for loading.
+ *
+ * The cluster stores elements in the order of their names' hashes. In any other
+ * order, each element changes a different page, and every flush writes most of
+ * the key again. So after the first HASH_ORDER_AFTER_BYTES of a key, we ask for
+ * its hash seed (OBJECT SEED), distribute the remaining elements over buckets
+ * by hash, and hand them back bucket by bucket. Equal names keep their order.
+ *
+ * The order affects only the cost. Without a seed, nothing is held back. The
+ * buckets take about 32 MiB of memory and overflow into a temporary file; when
+ * that has no room, the caller drains them early. */
+#ifndef CLIENT_CLI_DUMP_HASH_ORDER_H
+#define CLIENT_CLI_DUMP_HASH_ORDER_H
+
+#include <uv.h>
+
+#include "client/coatcheck.h"
+#include "proto/base/bytes.h"
+
+enum { HASH_ORDER_AFTER_BYTES = 4 << 20, HASH_ORDER_BITS = 10 };
+
+#define HASH_ORDER_READ_ERROR "cannot read the temporary file back"
+
+/* The state of one key. Zero-initialised, it holds nothing back. */
+struct hash_order {
+    uint64_t sent; /* bytes before the seed was requested */
+    uint64_t seed;
+    struct hash_bucket *buckets; /* NULL: elements are not held back */
+    int fd;                      /* with buckets; -1: there is no file */
+    uint64_t file_bytes, file_bytes_max;
+};
+
+/* Drops what is held, and makes it ready for another key. */
+void hash_order_release(struct hash_order *o);
+
+/* `bytes` more of `key` were submitted to `client`. Once they are enough, this
+ * runs `loop` until all requests have ended, and asks for the seed. */
+void hash_order_sent(struct hash_order *o, size_t bytes, struct slice key,
+                     struct coat_client *client, uv_loop_t *loop);
+/* Start with a known seed. */
+void hash_order_start(struct hash_order *o, uint64_t seed);
+
+static inline bool hash_order_started(const struct hash_order *o)
+{
+    return o->buckets;
+}
+
+/* Copies the caller's encoding of an element. False: it is held, but there is
+ * no more room; drain soon. */
+MUST_CHECK bool hash_order_add(struct hash_order *o, struct slice name,
+                               struct slice element);
+
+/* Borrows one or more whole elements, concatenated. False: stop. */
+typedef bool hash_order_visit(void *arg, struct slice elements);
+/* Visit and forget all elements. False: the visitor stopped, or the file could
+ * not be read; only hash_order_release() may follow. */
+MUST_CHECK bool hash_order_drain(struct hash_order *o, hash_order_visit *visit,
+                                 void *arg);
+
+#endif
