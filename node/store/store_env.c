@@ -101,17 +101,11 @@ static void set_writes(rocksdb_options_t *o)
 
 static void set_levels(struct store_env *e, rocksdb_options_t *o)
 {
-    static const int compression[STORE_LEVELS] = {
-        /* L0 and the first level below it are rewritten soon and often. */
-        rocksdb_no_compression, rocksdb_no_compression,
-        rocksdb_lz4_compression, rocksdb_lz4_compression,
-        rocksdb_lz4_compression, rocksdb_lz4_compression,
-        rocksdb_lz4_compression,
-    };
     int stall = (int)e->options.stall_tables;
 
     rocksdb_options_set_num_levels(o, STORE_LEVELS);
-    rocksdb_options_set_compression_per_level(o, compression, STORE_LEVELS);
+    /* Also in flushes and upper levels, which make up most of the writes. */
+    rocksdb_options_set_compression(o, rocksdb_lz4_compression);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 1);
     rocksdb_options_set_level0_file_num_compaction_trigger(
         o, MIN_OF(STORE_COMPACT_TABLES, stall));
@@ -193,18 +187,6 @@ static rocksdb_options_t *make_options(struct store_env *e)
     return o;
 }
 
-/* Files that a flush writes go to L0, or, with bodies, to the last level, where
- * RocksDB writes each new file anew once no snapshot needs its sequence number:
- * rewritten soon, so not compressed. */
-static rocksdb_options_t *make_flush_options(struct store_env *e)
-{
-    rocksdb_options_t *o = rocksdb_options_create_copy(e->base);
-
-    rocksdb_options_set_compression_per_level(o, NULL, 0);
-    rocksdb_options_set_compression(o, rocksdb_no_compression);
-    return o;
-}
-
 /* A thread is like the one that makes it: RocksDB's compact. */
 static void set_threads(struct store_env *e)
 {
@@ -255,7 +237,6 @@ struct store_env *store_env_new(const struct store_env_options *options)
     e->write = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(e->write, 1);
     rocksdb_writeoptions_set_no_slowdown(e->write, 1);
-    e->flush = make_flush_options(e);
     e->files = rocksdb_envoptions_create();
     e->ingest = rocksdb_ingestexternalfileoptions_create();
     rocksdb_ingestexternalfileoptions_set_move_files(e->ingest, 1);
@@ -284,7 +265,6 @@ void store_env_free(struct store_env *e)
     rocksdb_writeoptions_destroy(e->write);
     rocksdb_readoptions_destroy(e->read_any);
     rocksdb_readoptions_destroy(e->read_cache);
-    rocksdb_options_destroy(e->flush);
     rocksdb_options_destroy(e->base);
     if (e->limiter)
         rocksdb_ratelimiter_destroy(e->limiter);
@@ -352,6 +332,15 @@ void store_env_remove(struct store_env *e, struct store *s)
     pthread_mutex_unlock(&e->mutex);
 }
 
+/* Records are written once, however early. Pages are likely to change again, so
+ * the records of other stores make room for them first. */
+static uint64_t flush_gain(const struct store *s, uint64_t active)
+{
+    uint64_t pages = atomic_load(&s->page_bytes);
+
+    return active - MIN_OF(active, pages) / 16 * 15;
+}
+
 /* The store that has to flush for the node's memory, or NULL: the largest that
  * is not flushing. `running`: count what is being flushed, too. Under the
  * mutex.
@@ -377,8 +366,8 @@ static struct store *next_to_flush(struct store_env *e, bool running)
             continue;
         }
         sum += active + (running ? flushing : 0);
-        if (state == FLUSH_NONE && active > most) {
-            most = active;
+        if (state == FLUSH_NONE && flush_gain(s, active) > most) {
+            most = flush_gain(s, active);
             largest = s;
         }
     }

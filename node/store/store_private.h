@@ -43,7 +43,6 @@ struct store_env {
     rocksdb_cache_t *cache;
     rocksdb_ratelimiter_t *limiter;   /* NULL: unlimited */
     rocksdb_options_t *base;          /* every store's, but for create_* */
-    rocksdb_options_t *flush;         /* of the files that flushes write */
 
     /* Never changed once made, so shared by all threads. */
     rocksdb_readoptions_t *read_any;

@@ -43,29 +43,51 @@ void store_base_unref(struct store_base *b)
     free(b);
 }
 
+/* Under the lock. `whole`: with the pages that only their cache has. */
+static struct store_view *view_new(struct store *s, bool whole)
+{
+    struct store_view *v = xcalloc(1, sizeof *v);
+
+    atomic_init(&v->refs, 1);
+    v->store = store_ref(s);
+    if (atomic_load(&s->active_bytes))
+        v->active =
+            table_view_take(whole ? store_table_whole(s) : store_table(s));
+    if (s->immutable)
+        v->immutable = table_view_ref(s->immutable_view);
+    v->number = ++s->views_taken;
+    v->base = store_base_ref(s->base);
+    atomic_fetch_add(&s->views, 1);
+    return v;
+}
+
 struct store_view *store_view_take(struct store *s)
 {
     struct store_view *v;
 
     pthread_mutex_lock(&s->lock);
-    v = s->view_now;
-    if (!v) {
-        v = xcalloc(1, sizeof *v);
-        atomic_init(&v->refs, 1);
-        v->store = store_ref(s);
-        if (atomic_load(&s->active_bytes))
-            v->active = table_view_take(store_table_whole(s));
-        if (s->immutable)
-            v->immutable = table_view_ref(s->immutable_view);
-        v->number = ++s->views_taken;
-        v->base = store_base_ref(s->base);
-        atomic_fetch_add(&s->views, 1);
-        /* store_apply and store_close forget it. */
-        s->view_now = v;
-    }
-    store_view_ref(v);
+    if (!s->view_now) /* store_apply and store_close forget it */
+        s->view_now = view_new(s, true);
+    v = store_view_ref(s->view_now);
     pthread_mutex_unlock(&s->lock);
     return v;
+}
+
+struct store_view *store_view_take_for(struct store *s,
+                                       const struct slice *keys, size_t n)
+{
+    struct store_view *v = NULL;
+    bool whole;
+
+    pthread_mutex_lock(&s->lock);
+    whole = !page_cache_dirty_bytes(s->pages);
+    for (size_t i = 0; i < n && !whole; i++)
+        whole = layout_is_page_key(keys[i]) &&
+                page_cache_is_dirty(s->pages, keys[i]);
+    if (!whole)
+        v = view_new(s, false);
+    pthread_mutex_unlock(&s->lock);
+    return v ? v : store_view_take(s);
 }
 
 struct store_view *store_view_ref(struct store_view *v)

@@ -19,6 +19,10 @@
  * only. Cheap when nothing was applied since the last call (the same view is
  * given again); otherwise about a microsecond. */
 struct store_view *store_view_take(struct store *s);
+/* A view that is good for reading ONLY these keys. A whole view keeps a version
+ * of every dirty page until the next flush, and so brings that flush closer. */
+struct store_view *store_view_take_for(struct store *s,
+                                       const struct slice *keys, size_t n);
 
 /* One more reference; gives `v` back. */
 struct store_view *store_view_ref(struct store_view *v);

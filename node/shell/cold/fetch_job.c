@@ -62,7 +62,10 @@ static void done(void *job)
 
 static void start_worker(struct fetch_job *j)
 {
-    j->job.view = view_job_view(j->job.l, j->group);
+    struct store *store = stores_find(j->job.l, j->group);
+
+    if (store)
+        j->job.view = store_view_take_for(store, j->got.keys, j->got.n);
     view_job_start(&j->job);
 }
 

@@ -515,6 +515,14 @@ uint64_t page_cache_covered_bytes(const struct page_cache *c)
                      : 0;
 }
 
+bool page_cache_is_dirty(const struct page_cache *c, struct slice key)
+{
+    struct name n = name_of(key);
+    const struct run *r = *place_of(c, n);
+
+    return r && r->dirty & bit(n.number % RUN_PAGES);
+}
+
 uint64_t page_cache_dirty_bytes(const struct page_cache *c)
 {
     return c->dirty_bytes;

@@ -64,6 +64,7 @@ void page_cache_remove_range(struct page_cache *c, struct slice begin,
 typedef void page_cache_visit(void *arg, struct slice key, struct blob *page);
 void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg);
 
+bool page_cache_is_dirty(const struct page_cache *c, struct slice key);
 uint64_t page_cache_dirty_bytes(const struct page_cache *c);
 /* Tables no longer share so many bytes of the pages that were drained. */
 void page_cache_flushed(struct page_cache *c, uint64_t bytes);

@@ -49,7 +49,7 @@ static void begin(struct sst_writer *f, int which)
 
     snprintf(x->path, sizeof x->path, "%s/%s", f->s->dir, names[which]);
     x->writer =
-        rocksdb_sstfilewriter_create(f->s->env->files, f->s->env->flush);
+        rocksdb_sstfilewriter_create(f->s->env->files, f->s->env->base);
     if (!paced_file_open(&x->to, x->path)) {
         note_errno(f);
         return;

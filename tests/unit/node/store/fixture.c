@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "proto/base/rng.h"
+
 void temp_root(char *out, size_t size)
 {
     const char *tmp = getenv("TMPDIR");
@@ -136,14 +138,24 @@ void put_record(struct store *s, uint64_t index)
     apply_and_release(s, &w);
 }
 
+void fill_value(const char *key, void *out, size_t size)
+{
+    struct rng rng = {0};
+
+    for (; *key; key++)
+        rng.state = rng_next(&rng) + (uint8_t)*key;
+    for (size_t i = 0; i < size; i++)
+        ((uint8_t *)out)[i] = (uint8_t)rng_next(&rng) | 1;
+}
+
 void put_many(struct store *s, const char *prefix, unsigned count)
 {
     struct write_set w = {0};
     char key[64], value[1024];
 
-    memset(value, 'v', sizeof value);
     for (unsigned i = 0; i < count; i++) {
         int n = snprintf(key, sizeof key, "%s%04u", prefix, i);
+        fill_value(key, value, sizeof value);
         write_set_put(&w, slice_of(key, (size_t)n),
                       slice_of(value, sizeof value));
     }

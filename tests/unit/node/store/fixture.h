@@ -61,7 +61,9 @@ void del_range(struct store *s, const char *begin, const char *end);
 /* Apply a group record with this applied index; must be OK. */
 void put_record(struct store *s, uint64_t index);
 
-/* Apply `count` puts of 1 KiB, keys "<prefix>0000".. */
+/* Bytes that depend on `key`, do not compress, and include no NUL. */
+void fill_value(const char *key, void *out, size_t size);
+/* Apply `count` puts of 1 KiB of those, keys "<prefix>0000".. */
 void put_many(struct store *s, const char *prefix, unsigned count);
 
 /* The value of `key` must be `value`; NULL: must not be there. */

@@ -74,7 +74,7 @@ static void a_held_value_is_pinned(void **state)
     struct store_env_stats stats;
     struct store_value held, v;
     struct fixture f;
-    char key[16];
+    char key[16], value[1024];
 
     (void)state;
     fixture_init(&f, &options);
@@ -92,8 +92,8 @@ static void a_held_value_is_pinned(void **state)
     store_env_stats(f.env, &stats);
     assert_true(stats.cache_pinned_bytes > 0);
     assert_int_equal(held.bytes.size, 1024);
-    for (size_t i = 0; i < held.bytes.size; i++)
-        assert_int_equal(held.bytes.data[i], 'v');
+    fill_value("k0000", value, sizeof value);
+    assert_memory_equal(held.bytes.data, value, sizeof value);
     store_value_release(&held);
     fixture_release(&f);
 }

@@ -235,6 +235,59 @@ static void unflushed_pages_use_half_of_the_cache(void **state UNUSED)
     assert_in_range(writes_until_flush(100, true), 3000, 4200);
 }
 
+/* Would break: each cold fetch stores another version of all hot pages. */
+static void a_view_for_some_keys_leaves_other_pages_dirty(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    struct write_set w = {0};
+
+    add_page(&w, 1, 1, 100, true);
+    apply(s, &w);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    add_page(&w, 2, 2, 100, false);
+    add_page(&w, 3, 3, 100, true);
+    apply(s, &w);
+    for (uint32_t page = 1; page <= 3; page++) {
+        struct slice k = key(page);
+        struct store_view *view = store_view_take_for(s, &k, 1);
+
+        assert_int_equal(page_cache_is_dirty(s->pages, key(3)), page < 3);
+        add_page(&w, page, 9, 100, true);
+        apply(s, &w);
+        assert_int_equal(mark_of(s, view, page), page);
+        store_view_unref(view);
+    }
+}
+
+/* Would break: idle groups keep the memory that a busy collection needs. */
+static void records_are_flushed_before_pages(void **state UNUSED)
+{
+    struct write_set w = {0};
+    struct store_stats stats;
+    struct fixture f, idle;
+    struct store_env *own;
+
+    fixture_init(&f, &(struct store_env_options){
+        .row_cache_bytes = 1, .node_flush_bytes = (uint64_t)4 * MIB});
+    fixture_init(&idle, NULL);
+    own = idle.env;
+    idle.env = f.env;
+    fixture_open(&f);
+    fixture_open(&idle);
+    for (uint32_t i = 0; i < 4200; i++) {
+        add_page(&w, i, i, KIB, i >= 1000);
+        apply(i < 1000 ? idle.store : f.store, &w);
+    }
+    assert_false(store_flush_wanted(f.store));
+    assert_true(store_flush_wanted(idle.store));
+    assert_int_equal(store_flush_wait(idle.store), STATUS_OK);
+    store_stats(idle.store, &stats);
+    assert_in_range(stats.table_bytes, 1, MIB / 4); /* it was compressed */
+    idle.env = own;
+    fixture_release(&idle);
+    fixture_release(&f);
+}
+
 /* A collection that goes would make all other keys slow. */
 static void a_range_of_pages_leaves_other_rows(void **state)
 {
@@ -259,6 +312,8 @@ int main(void)
         WITH_STORE(a_page_is_not_copied),
         cmocka_unit_test(pages_count_for_the_node_alone),
         cmocka_unit_test(unflushed_pages_use_half_of_the_cache),
+        WITH_STORE(a_view_for_some_keys_leaves_other_pages_dirty),
+        cmocka_unit_test(records_are_flushed_before_pages),
         WITH_STORE(a_range_of_pages_leaves_other_rows),
     };
 

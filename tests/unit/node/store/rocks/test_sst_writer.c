@@ -232,7 +232,7 @@ static void a_large_record_in_one_piece_is_read_and_parted(void **state)
     struct fixture *f = *state;
     const struct store_env *env = f->store->env;
     rocksdb_sstfilewriter_t *w =
-        rocksdb_sstfilewriter_create(env->files, env->flush);
+        rocksdb_sstfilewriter_create(env->files, env->base);
     char path[400], *err = NULL, *value = xmalloc(LARGE);
     const char *paths[1] = {path};
 

@@ -152,9 +152,9 @@ static void expect_many(struct store *s, unsigned n)
 {
     char key[32], value[1025] = "";
 
-    memset(value, 'v', sizeof value - 1);
     for (unsigned i = 0; i < RECORDS; i += EVERY) {
         snprintf(key, sizeof key, "k%02u.%04u", n, i);
+        fill_value(key, value, sizeof value - 1);
         expect(s, NULL, key, value);
     }
 }

@@ -96,7 +96,8 @@ static void so_do_large_values(void **state)
     fixture_open(&f);
     for (unsigned i = 0; i < VALUES; i++) {
         snprintf(key, sizeof key, "dlarge%02u", i);
-        memset(write_set_put_reserve(&w, slice_str(key), BYTES), 'v', BYTES);
+        fill_value(key, write_set_put_reserve(&w, slice_str(key), BYTES),
+                   BYTES);
     }
     assert_int_equal(store_apply(f.store, &w), STATUS_OK);
     write_set_release(&w);
@@ -290,7 +291,8 @@ static void nor_that_large_values_were(void **state)
     (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
-    memset(write_set_put_reserve(&w, slice_str("dlarge"), BYTES), 'v', BYTES);
+    fill_value("dlarge", write_set_put_reserve(&w, slice_str("dlarge"), BYTES),
+               BYTES);
     assert_int_equal(store_apply(f.store, &w), STATUS_OK);
     write_set_release(&w);
     flush(f.store);
