@@ -14,8 +14,10 @@ add_library(coat_store STATIC
   memory/page_cache.c memory/row_cache.c memory/table.c memory/table_iter.c
   memory/table_memory.c memory/table_node.c memory/table_ranges.c
   memory/table_read.c
-  rocks/checked_iter.c rocks/dead_runs.c rocks/deleted_keys.c rocks/key_gaps.c
-  rocks/key_ranges.c rocks/skipping_iter.c rocks/sst_check.c
+  rocks/checked_iter.c tombstones/dead_runs.c
+  tombstones/deleted_keys.c rocks/key_gaps.c
+  tombstones/key_ranges.c
+  tombstones/skipping_iter.c rocks/sst_check.c
   rocks/large_values.c rocks/paced_file.c rocks/patient.c
   rocks/rocks_error.c rocks/sst_bounds.c rocks/sst_writer.c
   rocks/store_compact.c rocks/store_flush.c rocks/store_ingest.c

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "node/store/rocks/large_values.h"
-#include "node/store/rocks/skipping_iter.h"
 #include "node/store/store_private.h"
+#include "node/store/tombstones/skipping_iter.h"
 
 enum { ACTIVE, IMMUTABLE, ROCKS, SOURCES };
 

@@ -10,11 +10,11 @@
 #include "node/store/memory/page_cache.h"
 #include "node/store/memory/row_cache.h"
 #include "node/store/memory/table.h"
-#include "node/store/rocks/deleted_keys.h"
 #include "node/store/rocks/rocks_error.h"
 #include "node/store/rocks/store_pool.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
+#include "node/store/tombstones/deleted_keys.h"
 
 /* Tables in L0 that call for a compaction. */
 #define STORE_COMPACT_TABLES 4

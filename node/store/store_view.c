@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/store/rocks/dead_runs.h"
 #include "node/store/rocks/key_gaps.h"
 #include "node/store/store_private.h"
+#include "node/store/tombstones/dead_runs.h"
 
 struct store_base *store_base_new(struct store *s)
 {

@@ -9,7 +9,8 @@ coat_unit_tests(
   rocks/checked_iter rocks/key_gaps rocks/large_values rocks/paced_file rocks/patient
   rocks/rocks_error rocks/sst_bounds rocks/sst_writer rocks/store_compact
   rocks/store_flush rocks/store_ingest rocks/store_pool rocks/store_reclaim
-  rocks/dead_runs rocks/deleted_keys rocks/key_ranges rocks/skipping_iter
+  tombstones/dead_runs
+  tombstones/deleted_keys tombstones/key_ranges tombstones/skipping_iter
   rocks/sst_check
   WITH fixture.c
   LIBS coat_store Threads::Threads)

@@ -9,10 +9,10 @@
  * are in the memtables, which scans still read.
  *
  * Keeps the DEAD_RUNS_MAX longest runs. Private to node/store. Thread-safe. */
-#ifndef NODE_STORE_ROCKS_DEAD_RUNS_H
-#define NODE_STORE_ROCKS_DEAD_RUNS_H
+#ifndef NODE_STORE_TOMBSTONES_DEAD_RUNS_H
+#define NODE_STORE_TOMBSTONES_DEAD_RUNS_H
 
-#include "node/store/rocks/key_ranges.h"
+#include "node/store/tombstones/key_ranges.h"
 
 enum { DEAD_RUNS_MAX = 64 };
 

@@ -1,7 +1,7 @@
 /* test_key_ranges.c - merging ranges, and the bound on their number. */
 #include "tests/unit/node/store/fixture.h"
 
-#include "node/store/rocks/key_ranges.h"
+#include "node/store/tombstones/key_ranges.h"
 
 static void ranges_that_touch_are_merged(void **state UNUSED)
 {

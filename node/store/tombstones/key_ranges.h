@@ -1,8 +1,8 @@
 /* key_ranges.h - weighted key ranges, and a bounded set of them.
  *
  * Pure. Zeroed structs are empty. Keys are copied. */
-#ifndef NODE_STORE_ROCKS_KEY_RANGES_H
-#define NODE_STORE_ROCKS_KEY_RANGES_H
+#ifndef NODE_STORE_TOMBSTONES_KEY_RANGES_H
+#define NODE_STORE_TOMBSTONES_KEY_RANGES_H
 
 #include "proto/base/bytes.h"
 

@@ -3,10 +3,10 @@
  * The range from the first to the last deleted key can be a whole store. So a
  * sample of the keys is kept, and only the ranges in which they lie close
  * together are compacted. Pure and bounded. A zeroed struct is empty. */
-#ifndef NODE_STORE_ROCKS_DELETED_KEYS_H
-#define NODE_STORE_ROCKS_DELETED_KEYS_H
+#ifndef NODE_STORE_TOMBSTONES_DELETED_KEYS_H
+#define NODE_STORE_TOMBSTONES_DELETED_KEYS_H
 
-#include "node/store/rocks/key_ranges.h"
+#include "node/store/tombstones/key_ranges.h"
 
 struct deleted_keys {
     struct key_range span; /* of all; its weight is their number */

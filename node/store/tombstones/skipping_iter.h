@@ -5,11 +5,11 @@
  * more deleted records than live ones for compaction (store_reclaim.c).
  *
  * Private to node/store. Threads and errors are those of checked_iter.h. */
-#ifndef NODE_STORE_ROCKS_SKIPPING_ITER_H
-#define NODE_STORE_ROCKS_SKIPPING_ITER_H
+#ifndef NODE_STORE_TOMBSTONES_SKIPPING_ITER_H
+#define NODE_STORE_TOMBSTONES_SKIPPING_ITER_H
 
 #include "node/store/rocks/checked_iter.h"
-#include "node/store/rocks/key_ranges.h"
+#include "node/store/tombstones/key_ranges.h"
 
 struct skipping_iter {
     struct checked_iter files; /* has the key, the value and the status */

@@ -1,5 +1,5 @@
 /* deleted_keys.c - see deleted_keys.h. */
-#include "node/store/rocks/deleted_keys.h"
+#include "node/store/tombstones/deleted_keys.h"
 
 #include <stdlib.h>
 

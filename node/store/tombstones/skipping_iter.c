@@ -1,8 +1,8 @@
 /* skipping_iter.c - see skipping_iter.h. */
-#include "node/store/rocks/skipping_iter.h"
+#include "node/store/tombstones/skipping_iter.h"
 
-#include "node/store/rocks/dead_runs.h"
 #include "node/store/store_private.h"
+#include "node/store/tombstones/dead_runs.h"
 
 enum {
     RUN_MIN = 32,       /* fewer steps cost about as much as a seek */

@@ -1,7 +1,7 @@
 /* test_dead_runs.c - which view may use a run, and which runs are kept. */
 #include "tests/unit/node/store/fixture.h"
 
-#include "node/store/rocks/dead_runs.h"
+#include "node/store/tombstones/dead_runs.h"
 
 static uint64_t next(struct dead_runs *d, uint64_t view, const char *key,
                      bool back)

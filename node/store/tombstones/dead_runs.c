@@ -1,5 +1,5 @@
 /* dead_runs.c - see dead_runs.h. */
-#include "node/store/rocks/dead_runs.h"
+#include "node/store/tombstones/dead_runs.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
 /* key_ranges.c - see key_ranges.h. */
-#include "node/store/rocks/key_ranges.h"
+#include "node/store/tombstones/key_ranges.h"
 
 #include <stdlib.h>
 

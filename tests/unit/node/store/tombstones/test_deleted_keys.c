@@ -1,7 +1,7 @@
 /* test_deleted_keys.c - what is compacted in a store of a billion keys. */
 #include "tests/unit/node/store/fixture.h"
 
-#include "node/store/rocks/deleted_keys.h"
+#include "node/store/tombstones/deleted_keys.h"
 
 enum { KEYS = 1000000000, RECORD_BYTES = 100 };
 
