@@ -192,7 +192,7 @@ static enum status damaged(struct store *s, const char *what)
 
 /* `v` has the head of a large record: get its body in its place. */
 static enum status get_body(struct store *s, const struct store_view *view,
-                            struct slice key, enum store_tier tier,
+                            struct slice key, enum store_tier tier, size_t want,
                             struct slice begin, struct store_value *v)
 {
     const size_t fixed = WRITE_PATCH_BYTES_MAX;
@@ -223,7 +223,7 @@ static enum status get_body(struct store *s, const struct store_view *view,
                    begin.size - fixed) != 0)
             status = damaged(s, "a large value does not match its record");
         else if (memcmp(v->bytes.data, begin.data, fixed) != 0)
-            begin_anew(v, begin, SIZE_MAX);
+            begin_anew(v, begin, want);
     }
     store_value_release(&head);
     if (status != STATUS_OK)
@@ -255,7 +255,7 @@ static enum status complete(struct store *s, const struct store_view *view,
             v->bytes = begin;
             begin_anew(v, begin, want);
         } else {
-            status = get_body(s, view, key, tier, begin, v);
+            status = get_body(s, view, key, tier, want, begin, v);
         }
     }
     if (status == STATUS_OK && v->size < ROW_BYTES_MAX &&
