@@ -100,20 +100,29 @@ static void replicas_count_the_same(void **state)
     assert_string_equal(rig_says(cold, "ZREM k a101 c b6100"), "0");
 }
 
+static void set_flat(struct rig *r, const char *key, size_t size)
+{
+    struct operation o = rig_op(OP_SET, key, "", 0);
+    void *zeroes = xcalloc(1, size);
+
+    o.value = slice_of(zeroes, size);
+    assert_int_equal(rig_do(r, r->clock, o)->status, STATUS_OK);
+    free(zeroes);
+}
+
 /* A transaction that holds about 124 MiB + `more` bytes, and then removes from
  * a copy of k. Another command follows in its entry. */
 static enum status remove_after(struct rig *r, uint64_t more)
 {
-    static const char rewrite[] = "SETRANGE s 4194303 x;";
+    static const char rewrite[] = "COPY s d REPLACE;";
+    static const char last[] = "BITOP NOT t t;ZREMRANGEBYRANK c 0 11999";
     struct buf calls = {0};
-    char last[64];
 
     says("COPY k c REPLACE", "1");
-    rig_do(r, r->clock, rig_op(OP_SET, "t", "", 0));
-    for (unsigned i = 0; i < 30; i++)
+    set_flat(r, "s", 4 << 20);
+    set_flat(r, "t", more / 2 + 1);
+    for (unsigned i = 0; i < 29; i++)
         buf_append(&calls, rewrite, strlen(rewrite));
-    snprintf(last, sizeof last, "SETRANGE t %u x;ZREMRANGEBYRANK c 0 11999",
-             (unsigned)(more / 2));
     buf_append(&calls, last, strlen(last) + 1);
     rig_exec(r, (struct exec){0}, (const char *)calls.data);
     buf_release(&calls);

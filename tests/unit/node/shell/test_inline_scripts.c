@@ -71,7 +71,7 @@ static void what_may_take_long_is_left_to_a_thread(void **state UNUSED)
         "redis.pcall('keys', '{a}*')",
         "redis.pcall('lcs', 'a', 'b')",
         "redis.pcall('sort', 'a', 'by', ('x'):rep(200) .. '*')",
-        "redis.pcall('setrange', 'a', 2e6, 'x')",
+        "redis.pcall('setrange', 'a', 2e6, 'x') redis.pcall('pfcount', 'a')",
         "local x = ('x'):rep(4e4) redis.pcall('exists', x, x)",
         "local x = ('x'):rep(4e4) return {x, x}",
         "local x = ('x'):rep(7e4)",

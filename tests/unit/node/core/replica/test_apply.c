@@ -6,6 +6,7 @@
 
 #include "proto/op/watch.h"
 #include "tests/sim/trial.h"
+#include "tests/unit/proto/typed_call.h"
 
 enum { NOBODY = 3000, LARGE_KEYS = 40 /* more than a step may read */ };
 
@@ -203,6 +204,21 @@ static void write_to_all(struct sim_node *n, enum op op, uint64_t argument)
     }
 }
 
+/* A step fetches a flat value with its key, but not a paged one. */
+static void flatten_all(struct sim_node *n)
+{
+    struct buf room = {0};
+    struct operation o;
+    char line[40];
+
+    for (unsigned i = 0; i < LARGE_KEYS; i++) {
+        snprintf(line, sizeof line, "bitop not k%u k%u", i, i);
+        o = typed_call(line, &room);
+        write_alone(n, &o);
+    }
+    buf_release(&room);
+}
+
 static void watch_previous(struct sim_node *n)
 {
     struct watch_request m = {.group = 1, .kind = WATCH_PREFIX,
@@ -234,6 +250,7 @@ static void a_step_that_reads_too_much_is_halved(void **state)
     trial_run(&t, 5000); /* leadership is where the map wants it */
     leader = trial_elect(&t, 1);
     write_to_all(leader, OP_SET_RANGE, 1000000);
+    flatten_all(leader);
     watch_previous(leader);
     steps.from = trial_replica(leader, 1)->applied;
     steps.of = trial_other(&t, leader);

@@ -346,6 +346,8 @@ static void a_long_answer_stays_while_it_is_read(void **state UNUSED)
 static void set_large(const char *key, size_t size)
 {
     text_of(ask(leader_of(X), 1, multi("setrange %s %zu x", key, size), 0));
+    /* Holes would not be fetched. */
+    text_of(ask(leader_of(X), 1, multi("bitop not %s %s", key, key), 0));
 }
 
 /* Would break: other clients' large replies abort every round. */
@@ -381,7 +383,7 @@ static void rounds_fetch_only_for_members_that_fit(void **state UNUSED)
     for (unsigned i = 0; i < N; i++)
         ask(n, i, multi("get {%s}%u", Y, i), 0);
     for (unsigned i = 0; i < N; i++)
-        assert_int_equal(text_of(&told[N + i])[0], '[');
+        assert_int_equal(text_of(&told[n_asked - N + i])[0], '[');
     assert_in_range(p->lock_bytes, size * N, size * N * 3);
     p->full = false;
     rounds = coordinating()->counts.rounds;
