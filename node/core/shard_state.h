@@ -85,6 +85,7 @@ struct shard {
     bool gossip_now;
     bool disk_hangs, nearly_full, log_full;
     bool short_of_space;       /* no data is copied here in the background */
+    unsigned store_pressure;   /* of this node: jobs/fitness/slowdown.h */
     bool stopping, stopped;
     instant stop_at_most;
     uint64_t next_token;

@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "node/core/jobs/jobs.h"
 #include "node/core/replica/prefetch.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
@@ -533,8 +532,7 @@ static bool is_flooded(const struct shard *s, const struct replica *r)
     for (unsigned i = 0; i < r->machine.locks.n; i++)
         if (r->machine.locks.v[i].chunk)
             return true;
-    return s->jobs->slowdown.pressure ||
-           !instant_reached(s->now, r->staging_until);
+    return s->store_pressure || !instant_reached(s->now, r->staging_until);
 }
 
 /* A leader whose store has refused for longer than an election timeout gives

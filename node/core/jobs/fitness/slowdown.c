@@ -3,9 +3,9 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
-#include "node/store/rocks/pressure.h"
 
 enum {
+    PRESSURE_MAX = 1000, /* as in the store */
     RATE_MAX = 64 << 20,
     HALVING = PRESSURE_MAX / 10, /* so much more pressure halves the rate */
     /* 1 MiB/s. A follower that cannot even take that falls behind instead. */
@@ -38,7 +38,7 @@ static unsigned group_pressure(struct shard *s, const struct replica *r)
             worst = MAX_OF(worst, p->pressure);
     }
     worst = MIN_OF(worst, (unsigned)FOLLOWER_PRESSURE_MAX);
-    return MAX_OF(worst, s->jobs->slowdown.pressure);
+    return MAX_OF(worst, s->store_pressure);
 }
 
 static uint64_t debt_us(const struct group_slowdown *g, instant now)
@@ -73,9 +73,10 @@ void slowdown_on_disk(struct shard *s, unsigned pressure)
 {
     struct slowdown *t = &s->jobs->slowdown;
 
-    if ((pressure || t->pressure) && !s->o.shard && s->map->level >= SINCE_7)
+    if ((pressure || s->store_pressure) && !s->o.shard &&
+        s->map->level >= SINCE_7)
         report(s, pressure);
-    t->pressure = pressure;
+    s->store_pressure = pressure;
     if (!pressure && !t->active && instant_reached(s->now, t->reported_until))
         return;
     t->active = false;
@@ -115,7 +116,7 @@ bool slowdown_blocks(struct shard *s, uint32_t group, enum slowdown_wait wait)
     if (!r || r->role != GROUP_LEADER ||
         debt_us(&r->jobs->slowdown, s->now) <= burst_ms * 1000)
         return false;
-    if (wait != SLOWDOWN_OVERDUE || t->pressure == PRESSURE_MAX)
+    if (wait != SLOWDOWN_OVERDUE || s->store_pressure == PRESSURE_MAX)
         return true;
     /* Rejecting a write is the last resort. The excess is forgiven, or light
      * clients would have to wait for it. */

@@ -24,7 +24,6 @@ struct shard;
 enum { SLOWDOWN_RETRY_MS = 10 };
 
 struct slowdown {
-    unsigned pressure;      /* of this node */
     instant reported_until; /* some peer has pressure */
     bool active;            /* some group has a limit */
 };
