@@ -532,7 +532,7 @@ static uint64_t release(const struct replica *r, enum log_keep keep,
                         struct effects *fx)
 {
     struct effect *out = effects_add(fx, EFFECT_RELEASE, r->group);
-    uint64_t index = group_first(r->raft) - 1;
+    uint64_t index = retention_releasable(r);
 
     if (keep == KEEP_SNAPSHOTS)
         index = MAX_OF(index, MIN_OF(group_spare(r->raft), r->flushed));

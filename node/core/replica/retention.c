@@ -50,6 +50,11 @@ struct group_retention retention_of(const struct shard *s,
     return retention_limits(s->map, r->store_bytes, s->free_bytes);
 }
 
+uint64_t retention_releasable(const struct replica *r)
+{
+    return MIN_OF(group_first(r->raft) - 1, r->flushed);
+}
+
 void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct group_retention limits = retention_of(s, r);
@@ -63,5 +68,5 @@ void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
         replica_carry(s, r, fx);
     if (r->raft && group_first(r->raft) > first)
         effects_add(fx, EFFECT_RELEASE, r->group)->release.index =
-            group_first(r->raft) - 1;
+            retention_releasable(r);
 }

@@ -27,6 +27,9 @@ enum log_keep retention_keep(uint64_t excess_bytes, uint64_t free_bytes);
 
 struct group_retention retention_of(const struct shard *s,
                                     const struct replica *r);
+/* The last entry that the wal may drop. A group that was restarted on an open
+ * store begins at the applied index, which may not have been flushed. */
+uint64_t retention_releasable(const struct replica *r);
 /* Call regularly: renews the limits and releases what is no longer retained. */
 void retention_tick(struct shard *s, struct replica *r, struct effects *fx);
 
