@@ -52,7 +52,7 @@ static struct operation any_operation(void)
             o.value = slice_str(any_key());
         if (o.op == OP_SET_BIT || o.op == OP_SET_RANGE)
             o.argument =
-                rng_below(&rng, LENGTH_MAX * (o.op == OP_SET_BIT ? 16 : 1));
+                rng_below(&rng, LENGTH_MAX << (o.op == OP_SET_BIT ? 4 : 0));
         if (o.flags & OPERATION_TTL)
             o.expire = rng_below(&rng, 4);
         if (o.flags & OPERATION_IF_VALUE)
@@ -197,7 +197,7 @@ static void a_small_change_writes_one_page_and_assembles_nothing(void **state)
     rig_says(r, "setrange k 1000000 x");
     for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
         assert_int_equal(rig_do(r, 1000, ops[i])->expire_at, 1050);
-        assert_true(write_set_bytes(&r->step.set) < 2 * STRING_PAGE_BYTES);
+        assert_true(write_set_bytes(&r->step.set) / STRING_PAGE_BYTES < 2);
         assert_int_equal(r->step.assembly.bytes, 0);
     }
     assert_int_equal(rig_next_due(r), 1050);
