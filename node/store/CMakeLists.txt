@@ -14,14 +14,13 @@ add_library(coat_store STATIC
   memory/page_cache.c memory/row_cache.c memory/table.c memory/table_iter.c
   memory/table_memory.c memory/table_node.c memory/table_ranges.c
   memory/table_read.c
-  rocks/checked_iter.c tombstones/dead_runs.c
-  tombstones/deleted_keys.c rocks/key_gaps.c
-  tombstones/key_ranges.c
-  tombstones/skipping_iter.c rocks/sst_check.c
+  rocks/checked_iter.c rocks/key_gaps.c rocks/sst_check.c
   rocks/large_values.c rocks/paced_file.c rocks/patient.c
   rocks/rocks_error.c rocks/sst_bounds.c rocks/sst_writer.c
   rocks/store_compact.c rocks/store_flush.c rocks/store_ingest.c
   rocks/store_pool.c
-  rocks/pressure.c rocks/store_load.c rocks/store_reclaim.c)
+  rocks/pressure.c rocks/store_load.c rocks/store_reclaim.c
+  tombstones/dead_runs.c tombstones/deleted_keys.c tombstones/key_ranges.c
+  tombstones/skipping_iter.c)
 target_link_libraries(coat_store PUBLIC coat_proto
   PRIVATE ${rocksdb} PkgConfig::LZ4 Threads::Threads)

@@ -1,6 +1,7 @@
 /* test_skipping_iter.c - scans over many tombstones: results and steps. */
 #include "tests/unit/node/store/fixture.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -11,8 +12,8 @@
 /* Valid until the third call after this one. */
 static const char *name(char kind, unsigned i)
 {
-    static char keys[3][16];
-    static unsigned turn;
+    static _Thread_local char keys[3][16];
+    static _Thread_local unsigned turn;
 
     snprintf(keys[++turn % 3], sizeof keys[0], "%c%07u", kind, i);
     return keys[turn % 3];
@@ -178,6 +179,44 @@ static void skipping_changes_no_result(void **state)
         store_view_unref(held[i].view);
 }
 
+static void *scan_and_release(void *arg)
+{
+    const struct model *m = arg;
+    struct rng r;
+
+    rng_init(&r, m->view->number);
+    for (unsigned i = 0; i < 4; i++)
+        compare(m, &r);
+    store_view_unref(m->view);
+    return NULL;
+}
+
+/* The same with workers that share marks and runs while the owner writes. */
+static void concurrent_scans_miss_no_key(void **state)
+{
+    enum { WORKERS = 4, ROUNDS = 120 };
+    struct store *s = ((struct fixture *)*state)->store;
+    static struct model now, held[WORKERS];
+    pthread_t threads[WORKERS];
+    struct rng r;
+
+    rng_init(&r, 2);
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        const unsigned i = round % WORKERS;
+        if (round % 20 == 19 && !store_flush_busy(s))
+            assert_int_equal(store_flush_begin(s), STATUS_OK);
+        change(s, &now, &r);
+        if (round >= WORKERS)
+            pthread_join(threads[i], NULL);
+        held[i] = now;
+        held[i].view = store_view_take(s);
+        assert_int_equal(
+            pthread_create(&threads[i], NULL, scan_and_release, &held[i]), 0);
+    }
+    for (unsigned i = 0; i < WORKERS; i++)
+        pthread_join(threads[i], NULL);
+}
+
 enum { MANY = 34000 };
 
 static void delete_many(struct store *s, char kind)
@@ -197,10 +236,12 @@ static void must_reclaim(struct fixture *f, char kind)
 
     atomic_store(&s->reclaim.ended_ms, store_now_ms());
     usleep(2000);
-    if (store_reclaim_look(s)) {
+    if (store_reclaim_look(s))
         flush(s);
-        assert_false(store_reclaim_look(s));
-    }
+    /* A flush releases the earlier state only after it has reported its end. */
+    while (store_property(s, "rocksdb.num-snapshots") > 1)
+        usleep(1000);
+    assert_false(store_reclaim_look(s));
     assert_true(s->reclaim.thread_made);
     while (atomic_load(&s->reclaim.works))
         usleep(1000);
@@ -266,6 +307,7 @@ int main(void)
         T(a_queue_is_consumed_at_a_flat_cost),
         cmocka_unit_test(a_memtable_skips_whole_nodes),
         T(skipping_changes_no_result),
+        T(concurrent_scans_miss_no_key),
         T(a_slow_scan_has_its_range_compacted),
         cmocka_unit_test(a_mass_delete_ends_the_rest),
         T(it_ignores_later_readers_and_hurries_for_scans),
