@@ -309,8 +309,8 @@ struct event {
             unsigned n_files;
             bool halted; /* it has failed, as will all until the store is opened
                             anew */
-            bool served; /* no answer, but later: it is CORRUPT after all, as a
-                            piece is damaged or cannot be read */
+            bool served; /* no answer, but later: a piece is CORRUPT, or cannot
+                            be verified by itself (WRONG_VERSION) */
         } checkpoint;
         struct {
             uint32_t group;

@@ -258,6 +258,34 @@ def a_damaged_block_is_not_copied_to_a_new_replica():
         wait_on(c, damaged, "store_damaged", "group 1 has a damaged block")
 
 
+@test(full=True)
+def a_table_in_another_format_is_verified_by_rocksdb_and_sent():
+    """Breaks if an intact table that only RocksDB can parse counts as damage,
+    or is never sent."""
+    with Cluster(groups=1) as c:
+        hammer = Hammer(c, keys=3000)
+        hammer.wait()
+        c.wait_healthy()
+        leader = c.nodes[c.wait_home(1)]
+        new = next(n for n in c.nodes.values() if n is not leader)
+        expect(leader.stop() == 0, "the leader stops")
+        tables = glob.glob(os.path.join(leader.data, "groups/1/store-*/*.sst"))
+        with open(max(tables, key=os.path.getsize), "r+b") as f:
+            f.seek(-12, os.SEEK_END)
+            f.write(b"\4")  # RocksDB reads versions 4 and 5 alike
+        leader.start().wait_ready()
+        expect(c.wait_home(1) == leader.number, "it leads again")
+        expect(new.stop() == 0, "a follower stops")
+        for store in glob.glob(os.path.join(new.data, "groups/1/store-*")):
+            shutil.rmtree(store)
+        new.start().wait_ready()
+        wait_until(lambda: "snapshot_installed group=1" in new.said(), 90,
+                   "the snapshot is installed")
+        expect("snapshot_needs_full_check" in leader.said(), "it falls back")
+        expect("store_damaged" not in leader.said(), "no damage is reported")
+        hammer.verify()
+
+
 @test
 def a_node_whose_data_was_deleted_never_becomes_an_empty_voter():
     """Breaks if a blank node under a known address counts for a majority: it

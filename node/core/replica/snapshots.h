@@ -38,7 +38,7 @@ struct replica;
 struct shard;
 
 enum {
-    SNAPSHOT_FILES_MAX = 4096,
+    SNAPSHOT_FILES_MAX = 1 << 17,     /* the manifest must fit in a frame */
     SNAPSHOT_PIECE = 256 * 1024,      /* at most ... */
     SNAPSHOT_PIECE_MIN = 64 * 1024,   /* ... and so small with many groups */
     SNAPSHOT_WINDOW = 16,             /* pieces of one group under way */
@@ -59,6 +59,7 @@ struct snapshot_send {
     unsigned n_files;
     bool unread;             /* it was not to be read through */
     bool verify;             /* false: known damage is sent */
+    bool scrub_next;         /* it has a table that only RocksDB can verify */
     bool listed;             /* its receiver has asked for this manifest */
     instant asked_at;        /* its receiver was heard of last */
 };

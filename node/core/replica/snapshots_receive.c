@@ -194,6 +194,9 @@ static const char no_space[] = "the disk is short of space";
 static bool on_manifest(struct shard *s, struct replica *r,
                         struct slice bytes, struct effects *fx)
 {
+    enum { ENTRY_BYTES_MIN = 10 }; /* name length, name, file size */
+    const unsigned most = (unsigned)MIN_OF(bytes.size / ENTRY_BYTES_MIN + 1,
+                                           (size_t)SNAPSHOT_FILES_MAX);
     struct snapshot_receive *in = &r->receive;
     struct slice members;
     uint64_t index, term, members_index;
@@ -203,9 +206,9 @@ static bool on_manifest(struct shard *s, struct replica *r,
         give_up(s, r, no_space, fx);
         return false;
     }
-    in->files = xcalloc(SNAPSHOT_FILES_MAX, sizeof *in->files);
+    in->files = xcalloc(most, sizeof *in->files);
     if (!manifest_decode(bytes, &index, &term, &members_index, &members,
-                         in->files, SNAPSHOT_FILES_MAX, &in->n_files) ||
+                         in->files, most, &in->n_files) ||
         index != in->index || term != in->term) {
         give_up(s, r, "the manifest is invalid", fx);
         return false;

@@ -12,6 +12,10 @@ enum {
     TURN_MS = 3000,        /* each lasts so much longer than the one before */
 };
 
+_Static_assert(SNAPSHOT_FILES_MAX * sizeof(struct snapshot_file) <
+                   FRAME_PAYLOAD_MAX,
+               "a manifest is sent in one frame");
+
 static bool is_quiet(const struct shard *s, const struct snapshot_send *send)
 {
     uint64_t ms = send->listed ? RECEIVER_SLOW_MS : RECEIVER_QUIET_MS;
@@ -102,7 +106,8 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
         .asked_at = s->now,
         .wanted = index,
         .manifest = send->manifest,
-        .unread = r->damage.to || !r->bad_block.in_checkpoint.ms,
+        .unread = r->damage.to ||
+                  !(r->bad_block.in_checkpoint.ms || send->scrub_next),
         .verify = !r->damage.to,
     };
     log_info("snapshot_wanted", "group=%u to_node=%u index=%lu", r->group,
@@ -172,8 +177,10 @@ void snapshots_found_damage(const struct shard *s, struct replica *r)
 /* What the last checkpoint has shown of the store, even if it comes late. */
 static void learn(const struct shard *s, struct replica *r, enum status st)
 {
-    const struct snapshot_send *send = &r->send;
+    struct snapshot_send *send = &r->send;
 
+    if (st == STATUS_WRONG_VERSION)
+        send->scrub_next = true;
     if (st == STATUS_OK && !send->unread)
         r->bad_block.in_checkpoint = (instant){0};
     if (st != STATUS_CORRUPT || r->damage.to)
@@ -181,6 +188,16 @@ static void learn(const struct shard *s, struct replica *r, enum status st)
     snapshots_found_damage(s, r);
     r->damage = (struct snapshot_damage){.to = send->to,
                                          .wanted = send->wanted};
+}
+
+static enum status check_file_count(const struct replica *r, unsigned files)
+{
+    if (files <= SNAPSHOT_FILES_MAX)
+        return STATUS_OK;
+    log_error("snapshot_too_large", "group=%u files=%u limit=%d why=\"the "
+              "store has too many files; add groups to divide it\"", r->group,
+              files, SNAPSHOT_FILES_MAX);
+    return STATUS_TOO_LARGE;
 }
 
 void snapshots_on_checkpoint(struct shard *s, const struct event *e,
@@ -205,6 +222,8 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
         snapshots_drop_checkpoint(e, fx);
         return;
     }
+    if (st == STATUS_OK)
+        st = check_file_count(r, e->checkpoint.n_files);
     if (st == STATUS_OK)
         st = members_decode(e->checkpoint.members, &members);
     send->asked_at = s->now; /* nobody could ask before */

@@ -40,6 +40,7 @@ struct checkpoint {
     struct snapshot_file *files;
     unsigned n_files;
     struct sst_check *check;
+    bool scrubbed; /* RocksDB has verified all of it */
     unsigned refs; /* its maker or the list, and each piece being served */
 };
 
@@ -322,7 +323,8 @@ void checkpoints_make(struct loop *l, const struct effect *e)
     j->store = store_ref(store);
     j->oneshot.run = read_work;
     j->oneshot.done = read_done;
-    if (!e->checkpoint.as_it_is)
+    j->made->scrubbed = !e->checkpoint.as_it_is;
+    if (j->made->scrubbed)
         j->scrub = store_scrub_new(l->node->env, j->made->dir);
     if (uv_queue_work(l->uv, &j->work, make_work, make_done))
         node_die("worker", "cannot queue");
@@ -357,7 +359,7 @@ struct serve_job {
     uint32_t size;
     uint64_t token;
     struct checkpoint *verify; /* a reference; NULL: the piece is not checked */
-    bool damaged;
+    enum status finding;       /* for the shard, unless OK */
     struct buf items;
 };
 
@@ -377,6 +379,23 @@ static void answer(struct serve_job *j, enum status st, struct slice bytes)
     snapshot_chunk_encode(&j->items, &c);
 }
 
+static enum status verify_piece(struct serve_job *j, int fd, struct slice piece)
+{
+    enum status st = sst_check_piece(j->verify->check, j->ask.file, fd,
+                                     j->ask.offset, piece);
+
+    if (st == STATUS_WRONG_VERSION && j->verify->scrubbed)
+        return STATUS_OK;
+    if (st == STATUS_WRONG_VERSION)
+        log_info("snapshot_needs_full_check", "path=%s", j->path);
+    if (st == STATUS_CORRUPT)
+        log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
+                  " error=\"a block is damaged\"", j->path, j->ask.offset);
+    if (st != STATUS_BUSY)
+        j->finding = st;
+    return st;
+}
+
 static void serve_work(struct oneshot *e)
 {
     struct serve_job *j = CONTAINER_OF(e, struct serve_job, oneshot);
@@ -387,13 +406,7 @@ static void serve_work(struct oneshot *e)
     enum status st = got == (ssize_t)j->size ? STATUS_OK : STATUS_IO_ERROR;
 
     if (st == STATUS_OK && j->verify)
-        st = sst_check_piece(j->verify->check, j->ask.file, fd, j->ask.offset,
-                             slice_of(bytes, j->size));
-    if (st == STATUS_CORRUPT) {
-        log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
-                  " error=\"a block is damaged\"", j->path, j->ask.offset);
-        j->damaged = true;
-    }
+        st = verify_piece(j, fd, slice_of(bytes, j->size));
     if (fd >= 0)
         close(fd);
     if (st == STATUS_OK)
@@ -404,7 +417,7 @@ static void serve_work(struct oneshot *e)
         log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
                   " error=\"%s\"", j->path, j->ask.offset,
                   uv_strerror(uv_translate_sys_error(cause)));
-        j->damaged = !file_shortage(cause);
+        j->finding = file_shortage(cause) ? STATUS_OK : STATUS_CORRUPT;
     }
     free(bytes);
 }
@@ -415,11 +428,11 @@ static void serve_done(struct oneshot *e)
 
     links_send(j->l, j->node, j->shard, CHANNEL_BULK, 0,
                buf_slice(&j->items));
-    if (j->damaged) {
+    if (j->finding != STATUS_OK) {
         struct event found = {.type = EVENT_CHECKPOINT, .now = node_now()};
         found.checkpoint.group = j->ask.group;
         found.checkpoint.token = j->token;
-        found.checkpoint.status = STATUS_CORRUPT;
+        found.checkpoint.status = j->finding;
         found.checkpoint.served = true;
         loop_step(j->l, &found);
     }

@@ -23,6 +23,7 @@ enum {
     FORMAT_VERSION = 5,
     CHECKSUM_XXH3 = 4,
     COMPRESSION_LZ4 = 4,
+    LZ4_RATIO_MAX = 255,
     INDEX_PARTITIONED = 2,
     BLOCK_BYTES_MAX = 1 << 30,
 };
@@ -42,7 +43,7 @@ struct blocks {
 
 struct sst_check {
     pthread_mutex_t lock;
-    bool loaded;
+    bool loaded, parsed;
     uint32_t file;
     uint64_t file_size;
     struct blocks data; /* in file order */
@@ -90,12 +91,17 @@ static struct block handle(struct reader *r)
     return (struct block){offset, (uint32_t)size + TRAILER_BYTES, false};
 }
 
+static bool is_in_file(const struct sst_check *c, struct block b)
+{
+    return b.size >= TRAILER_BYTES && b.offset <= c->file_size &&
+           b.size <= c->file_size - b.offset;
+}
+
 static bool read_raw(struct sst_check *c, struct block b, struct buf *out)
 {
     ssize_t got;
 
-    if (b.size < TRAILER_BYTES || b.offset > c->file_size ||
-        b.size > c->file_size - b.offset)
+    if (!is_in_file(c, b))
         return false;
     buf_clear(out);
     got = pread(c->fd, buf_grow(out, b.size), b.size, (off_t)b.offset);
@@ -125,6 +131,7 @@ static bool decompress(struct buf *contents)
     struct slice packed = reader_bytes(&r, reader_left(&r));
     struct buf plain = {0};
     bool ok = !r.failed && size && size <= BLOCK_BYTES_MAX &&
+              size <= LZ4_RATIO_MAX * packed.size &&
               LZ4_decompress_safe((const char *)packed.data,
                                   (char *)buf_grow(&plain, size),
                                   (int)packed.size, (int)size) == (int)size;
@@ -181,6 +188,20 @@ static struct slice lookup(struct slice contents, const char *name)
 
 /* ---- the list of data blocks ---- */
 
+/* The blocks of an index are adjacent. Otherwise we have misread it. */
+static bool append(struct blocks *list, struct block b)
+{
+    if (list->n &&
+        b.offset != list->v[list->n - 1].offset + list->v[list->n - 1].size)
+        return false;
+    if (list->n == list->cap) {
+        list->cap = 2 * list->cap + 64;
+        list->v = xrealloc(list->v, list->cap * sizeof *list->v);
+    }
+    list->v[list->n++] = b;
+    return true;
+}
+
 /* Append the blocks that an index block points to. With RocksDB's default
  * restart interval of 1, every entry has a whole key and a whole handle. */
 static bool read_index(struct sst_check *c, struct block b, struct blocks *out)
@@ -191,14 +212,12 @@ static bool read_index(struct sst_check *c, struct block b, struct blocks *out)
     if (read_contents(c, b, &contents))
         r = entries_of(buf_slice(&contents));
     while (!r.failed && reader_left(&r)) {
-        if (varint(&r))
-            r.failed = true;
+        const uint64_t shared = varint(&r);
+        struct block next;
         (void)reader_bytes(&r, varint(&r));
-        if (out->n == out->cap) {
-            out->cap = 2 * out->cap + 64;
-            out->v = xrealloc(out->v, out->cap * sizeof *out->v);
-        }
-        out->v[out->n++] = handle(&r);
+        next = handle(&r);
+        if (shared || !is_in_file(c, next) || !append(out, next))
+            r.failed = true;
     }
     buf_release(&contents);
     return !r.failed;
@@ -337,10 +356,14 @@ enum status sst_check_piece(struct sst_check *c, uint32_t file, int fd,
     pthread_mutex_lock(&c->lock);
     c->fd = fd;
     c->error = 0;
-    if (!c->loaded || c->file != file)
-        c->loaded = load(c);
-    c->file = file;
-    if (!c->loaded || !verify(c, offset, piece))
+    if (!c->loaded || c->file != file) {
+        c->parsed = load(c);
+        c->loaded = !c->error;
+        c->file = file;
+    }
+    if (c->loaded && !c->parsed)
+        st = STATUS_WRONG_VERSION;
+    else if (!c->loaded || !verify(c, offset, piece))
         st = c->error == ENOMEM ? STATUS_BUSY : STATUS_CORRUPT;
     pthread_mutex_unlock(&c->lock);
     return st;

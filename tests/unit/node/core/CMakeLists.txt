@@ -15,6 +15,7 @@ coat_unit_tests(
   peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin peer/route/router
   jobs/fitness/fitness jobs/fitness/slowness jobs/fitness/slowdown
   replica/apply replica/damaged_sender replica/inspect replica/replica
+  replica/snapshot_limit
   replica/retention replica/snapshots replica/switch
   request/blocked request/large_write request/propose request/readpath
   request/replies request/requests request/script_queue request/slot_hints

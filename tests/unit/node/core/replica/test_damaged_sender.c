@@ -207,6 +207,27 @@ static void who_cannot_read_a_piece_hands_over(void **state)
     trial_release(&t);
 }
 
+/* Broken: a table in an unknown format counts as damage, or is not verified. */
+static void an_unknown_format_is_left_to_a_full_check(void **state UNUSED)
+{
+    struct cluster_options o = flushing(2000000);
+    struct sim_node *leader = sender_to(left_behind(&o), 5000);
+    const struct replica *r = trial_replica(leader, 1);
+    struct event e = {.type = EVENT_CHECKPOINT};
+
+    e.checkpoint.group = 1;
+    e.checkpoint.token = r->send.token;
+    e.checkpoint.status = STATUS_WRONG_VERSION;
+    e.checkpoint.served = true;
+    loop_step(&t.c, loop_of(leader, 1), &e);
+    assert_int_equal(bad_blocks(leader), 0);
+    trial_run(&t, 30000);
+    assert_int_equal(t.c.count.installs, 1);
+    assert_true(r->send.token > e.checkpoint.token);
+    assert_false(r->send.unread);
+    trial_release(&t);
+}
+
 static void must_catch_up(struct sim_node *lost)
 {
     trial_run(&t, 10000);
@@ -259,6 +280,7 @@ int main(void)
         cmocka_unit_test(leadership_stays_while_its_snapshot_is_fetched),
         cmocka_unit_test(a_leader_that_is_leaving_sends_its_snapshot_first),
         cmocka_unit_test(who_cannot_read_a_piece_hands_over),
+        cmocka_unit_test(an_unknown_format_is_left_to_a_full_check),
         cmocka_unit_test(where_all_are_damaged_a_store_goes_as_it_is),
         cmocka_unit_test(where_the_sound_one_is_down_a_store_goes_as_it_is),
     };

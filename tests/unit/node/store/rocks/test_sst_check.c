@@ -13,6 +13,8 @@
 
 enum { PIECE = 10000, WHOLE = -1, KEYS = 600 };
 
+static enum status verdict; /* on the last piece that send_file() checked */
+
 /* The offset of the first piece that is refused, or WHOLE. */
 static off_t send_file(const char *path)
 {
@@ -22,10 +24,13 @@ static off_t send_file(const char *path)
     off_t at = 0;
     ssize_t n;
 
-    while ((n = pread(fd, piece, PIECE, at)) > 0 &&
-           sst_check_piece(c, 1, fd, (uint64_t)at,
-                           slice_of(piece, (size_t)n)) == STATUS_OK)
+    while ((n = pread(fd, piece, PIECE, at)) > 0) {
+        verdict =
+            sst_check_piece(c, 1, fd, (uint64_t)at, slice_of(piece, (size_t)n));
+        if (verdict != STATUS_OK)
+            break;
         at += n;
+    }
     close(fd);
     sst_check_free(c);
     return n ? at : WHOLE;
@@ -49,12 +54,12 @@ static bool is_withheld(const char *path, off_t at)
     return refused != WHOLE && refused <= at;
 }
 
-/* Takes the options. Returns the number of damaged bytes that were sent. */
-static off_t unchecked_bytes(struct fixture *f, rocksdb_options_t *o)
+/* Takes the options. Returns the path. */
+static const char *write_table(struct fixture *f, rocksdb_options_t *o)
 {
     rocksdb_sstfilewriter_t *w = rocksdb_sstfilewriter_create(f->env->files, o);
-    char path[400], key[64], value[200] = {0}, *err = NULL;
-    off_t missed = 0, size;
+    char key[64], value[200] = {0}, *err = NULL;
+    static char path[400];
 
     snprintf(path, sizeof path, "%s/table", f->root);
     rocksdb_sstfilewriter_open(w, path, &err);
@@ -68,6 +73,17 @@ static off_t unchecked_bytes(struct fixture *f, rocksdb_options_t *o)
     assert_null(err);
     rocksdb_sstfilewriter_destroy(w);
     rocksdb_options_destroy(o);
+    return path;
+}
+
+/* Takes the options. Returns the number of damaged bytes that were sent. */
+static off_t unchecked_bytes(struct fixture *f, rocksdb_options_t *o)
+{
+    const char *path = write_table(f, o);
+    off_t missed = 0, size;
+
+    assert_true(is_withheld(path, 0));
+    assert_int_equal(verdict, STATUS_CORRUPT);
     assert_int_equal(send_file(path), WHOLE);
     size = size_of(path);
     for (off_t at = 0; at < size; at += 7)
@@ -94,6 +110,29 @@ static void damage_is_found_before_its_piece_is_sent(void **state)
                                               "{format_version=5}")),
         0, 56);
     rocksdb_options_destroy(released);
+}
+
+/* Would break: an intact store raises the alarm store_damaged. */
+static void another_format_is_not_called_damage(void **state)
+{
+    static const char *const formats[] = {
+        "compression=kZlibCompression",
+        "block_based_table_factory={format_version=3}",
+        "block_based_table_factory={format_version=5;checksum=kCRC32c}",
+        "block_based_table_factory={format_version=5;"
+        "index_block_restart_interval=4}",
+        "block_based_table_factory={format_version=5;"
+        "index_type=kBinarySearchWithFirstKey}",
+    };
+    rocksdb_options_t *base = rocksdb_options_create();
+
+    rocksdb_options_set_compression(base, rocksdb_lz4_compression);
+    for (unsigned i = 0; i < ARRAY_LEN(formats); i++) {
+        rocksdb_options_t *o = store_options_with(base, formats[i]);
+        assert_int_equal(send_file(write_table(*state, o)), 0);
+        assert_int_equal(verdict, STATUS_WRONG_VERSION);
+    }
+    rocksdb_options_destroy(base);
 }
 
 static void check_tables(const struct fixture *f)
@@ -141,6 +180,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             damage_is_found_before_its_piece_is_sent, fixture_setup,
             fixture_teardown),
+        cmocka_unit_test_setup_teardown(another_format_is_not_called_damage,
+                                        fixture_setup, fixture_teardown),
         cmocka_unit_test(every_kind_of_flushed_table_is_understood),
     };
 
