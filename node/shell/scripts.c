@@ -33,6 +33,7 @@ struct job {
     struct store_view *view;
     unsigned kills;              /* there had been when it came */
     struct store_reader reader;
+    struct scratch_host *draft;  /* while a command runs */
     bool prefetches;             /* script_prefetch.h */
     bool blocked;                /* a read has waited for the disk */
     instant begun;
@@ -109,8 +110,34 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size)
 {
     struct job *j = arg;
+    struct read_rounds *rounds = j->reader.rounds;
 
+    /* Writes that are taken back would still count as the script's memory. */
+    if (!j->draft || scratch_host_wrote(j->draft))
+        rounds->in_order = true;
     return store_reader_read(&j->reader, key, want, record, size);
+}
+
+/* A command that misses a record stops, and is taken back. */
+static enum status run_command(void *arg, struct script_context *c,
+                               const struct call_words *w, uint32_t chance,
+                               struct buf *answer)
+{
+    struct job *j = arg;
+    struct read_rounds *rounds = j->reader.rounds;
+    unsigned kept = 0; /* records that the host need not read again */
+    enum status st;
+
+    read_rounds_reset(rounds);
+    j->draft = c->draft;
+    do {
+        rounds->run.before = kept;
+        st = scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
+        kept = rounds->run.before;
+    } while (st != STATUS_OK && st != STATUS_NOT_MET &&
+             read_rounds_next(rounds, j->view));
+    j->draft = NULL;
+    return rounds->run.missed ? STATUS_UNAVAILABLE : st;
 }
 
 static enum status walk(void *arg, struct slice lower, struct slice upper,
@@ -152,9 +179,10 @@ static void work(struct job *j, struct interpreter *lua)
                                          .spent_ms = spent_ms,
                                          .killed = killed,
                                          .query = query,
+                                         .run_command = run_command,
                                          .lua_max = memory->lua,
                                          .scratch_max = memory->scratch};
-    struct read_rounds rounds = {.in_order = true};
+    struct read_rounds rounds = {0};
 
     interpreter_lend(lua, &tools);
     interpreter_use_libraries(lua, j->libraries);
@@ -167,6 +195,7 @@ static void work(struct job *j, struct interpreter *lua)
         script_run_run(j->script_run, &tools);
     j->blocked = rounds.cold;
     j->reader.rounds = NULL;
+    read_rounds_release(&rounds);
     store_reader_release(&j->reader);
     store_view_unref(j->view);
 }

@@ -11,6 +11,12 @@ from resp import Error, Resp
 DEPTH, N, ELEMENTS = 16, 64, 1000
 WANTED, PEAK = 0, 1  # in read_depth.c's file
 SOME = range(0, ELEMENTS, 15)
+LIBRARY = """#!lua name=cold
+redis.register_function('all', function(keys)
+    local own = '{' .. keys[1] .. '}'
+    return {redis.call('incr', own), redis.call('hgetall', keys[1]),
+            redis.call('getdel', own)}
+end)"""
 
 
 def value(i, size=400):
@@ -57,6 +63,8 @@ def reads():
                                     for x in keys("k")]
     yield "scripts on pages", pairs("HSET", "l"), [
         script("'hget', KEYS[1], ARGV[1]", 1, "l", i) for i in SOME]
+    yield "function", [*pairs("HSET", "n"), ("FUNCTION", "LOAD", LIBRARY)], [
+        ("FCALL", "all", 1, "n")]
 
 
 def restart_cold(node):
@@ -133,6 +141,19 @@ def a_follower_has_16_cold_reads_in_flight():
         c.wait_homes()
         leader = c.wait_leader(1)
         check_depths(c, list(writes()), cold=leader % 3 + 1, through=leader)
+
+
+@test(full=True)
+def the_expiry_sweep_has_16_cold_reads_in_flight():
+    """Would break: keys expire faster than a cold sweep removes them."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        for ttl in (2, 8, 25):  # a slow restart may miss the first
+            run(node, [("MULTI",), *((*x, "EX", ttl) for x in strings(ttl)),
+                       ("EXEC",)])
+        counts = restart_cold(node)
+        counts[WANTED] = DEPTH
+        wait_until(lambda: counts[PEAK] >= DEPTH, 30, "concurrent reads")
 
 
 @test(full=True)

@@ -175,8 +175,10 @@ static enum status run_and_keep(struct script_context *c,
     if (c->tools->on_loop &&
         (bytes > SCRIPT_CONTEXT_LOOP_BYTES || may_be_long(c, w)))
         return STATUS_INCOMPLETE;
-    st = bytes > VALUE_BYTES_MAX
-             ? STATUS_TOO_LARGE
+    if (bytes > VALUE_BYTES_MAX)
+        return STATUS_TOO_LARGE;
+    st = c->tools->run_command
+             ? c->tools->run_command(c->tools->arg, c, w, chance, answer)
              : scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
     if (st == STATUS_OK && scratch_host_wrote(c->draft))
         keep(c, w, chance);

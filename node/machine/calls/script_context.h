@@ -35,6 +35,11 @@ struct script_context_tools {
      * unless the context stops. It may wait. NULL: there is no node to ask. */
     void (*query)(void *arg, struct script_context *c,
                   const struct slice *words, uint32_t n, struct buf *answer);
+    /* Stands in for scratch_host_run() on the context's `draft`, with the same
+     * result, so that a command can read concurrently. May be NULL. */
+    enum status (*run_command)(void *arg, struct script_context *c,
+                               const struct call_words *w, uint32_t chance,
+                               struct buf *answer);
     /* Bytes for a slow script on this node. Only its effects are logged, so
      * nodes may differ. 0: SCRIPT_CONTEXT_SLOW_MEMORY, SCRIPT_RUN_SLOW_BYTES */
     size_t lua_max, scratch_max;

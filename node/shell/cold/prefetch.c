@@ -2,6 +2,9 @@
 #include "node/shell/cold/prefetch.h"
 
 #include <pthread.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "node/core/budget.h"
 #include "node/shell/loop.h"
@@ -108,14 +111,35 @@ static void on_done(struct read_task *t)
     p->done(p->arg);
 }
 
-void prefetch_start(struct prefetch *p, struct store *store,
-                    void (*done)(void *arg), void *arg)
+static void submit(struct prefetch *p, struct store *store, enum read_lane lane,
+                   void (*done)(void *arg), void *arg)
 {
     p->task = (struct read_task){p->count, read_item, on_done};
     p->store = store_ref(store);
     p->done = done;
     p->arg = arg;
-    read_pool_submit(p->has_pages ? READ_LANE_PAGES : READ_LANE_KEYS, &p->task);
+    read_pool_submit(lane, &p->task);
+}
+
+static enum read_lane lane_of(const struct prefetch *p)
+{
+    return p->has_pages ? READ_LANE_PAGES : READ_LANE_KEYS;
+}
+
+void prefetch_start(struct prefetch *p, struct store *store,
+                    void (*done)(void *arg), void *arg)
+{
+    submit(p, store, lane_of(p), done, arg);
+}
+
+/* Of this thread, compared with the main thread. */
+static bool has_low_priority(void)
+{
+    pid_t first = getpid();
+
+    return sched_getscheduler(0) != sched_getscheduler(first) ||
+           getpriority(PRIO_PROCESS, 0) >
+               getpriority(PRIO_PROCESS, (id_t)first);
 }
 
 static void wake(void *semaphore)
@@ -131,7 +155,8 @@ void prefetch_wait(struct prefetch *p, struct store *store)
         p->store = store;
         read_item(&p->task, 0);
     } else if (p->count && !uv_sem_init(&finished, 0)) {
-        prefetch_start(p, store, wake, &finished);
+        submit(p, store, has_low_priority() ? READ_LANE_LOW : lane_of(p), wake,
+               &finished);
         uv_sem_wait(&finished);
         uv_sem_destroy(&finished);
     }

@@ -36,7 +36,7 @@ struct lane {
     [i] = {PTHREAD_MUTEX_INITIALIZER, STAILQ_HEAD_INITIALIZER(lanes[i].queue)}
 static struct lane lanes[READ_LANES] = {
     LANE(READ_LANE_KEYS), LANE(READ_LANE_PAGES), LANE(READ_LANE_CALLS),
-    LANE(READ_LANE_BULK), LANE(READ_LANE_APPLY)};
+    LANE(READ_LANE_BULK), LANE(READ_LANE_APPLY), LANE(READ_LANE_LOW)};
 
 static unsigned workers = READ_POOL_WORKERS;
 static atomic_uint pending;
@@ -156,7 +156,7 @@ static void *serve(void *lane)
         l->waking = false;
         while (!STAILQ_EMPTY(&l->queue)) {
             run_item(l);
-            if (l < &lanes[READ_LANE_CALLS] && !(++items % SAMPLE_ITEMS))
+            if (l <= &lanes[READ_LANE_KEYS] && !(++items % SAMPLE_ITEMS))
                 count_device_reads(l, &blocks);
         }
     } while (await_work(l));

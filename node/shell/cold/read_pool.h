@@ -17,6 +17,7 @@ enum read_lane {
     READ_LANE_NONE,
     READ_LANE_PAGES,
     READ_LANE_KEYS,
+    READ_LANE_LOW,   /* for threads of low priority: new threads inherit it */
     READ_LANE_CALLS, /* see read_pool_enter() */
     READ_LANE_BULK,  /* scans and large values */
     READ_LANE_APPLY,
@@ -24,7 +25,7 @@ enum read_lane {
 };
 
 enum {
-    READ_POOL_DEPTH = 32,  /* threads for each of KEYS, PAGES and CALLS */
+    READ_POOL_DEPTH = 32,  /* threads for each lane up to CALLS */
     READ_POOL_WORKERS = 4, /* per event loop, for each of the others */
 };
 

@@ -125,6 +125,13 @@ bool read_rounds_next(struct read_rounds *r, const struct store_view *view)
     return true;
 }
 
+void read_rounds_reset(struct read_rounds *r)
+{
+    if (r->missed)
+        read_rounds_release(r);
+    *r = (struct read_rounds){.cold = r->cold, .timer = r->timer};
+}
+
 void read_rounds_release(struct read_rounds *r)
 {
     prefetch_release(&r->batch);

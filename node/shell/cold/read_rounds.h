@@ -49,6 +49,9 @@ MUST_CHECK enum status read_rounds_get(struct read_rounds *r,
 /* End a round: prefetch its misses. WAITS. False: there were none. */
 bool read_rounds_next(struct read_rounds *r, const struct store_view *view);
 
+/* Prepare for another call. What is known about the disk stays. */
+void read_rounds_reset(struct read_rounds *r);
+
 void read_rounds_release(struct read_rounds *r);
 
 #endif

@@ -14,7 +14,9 @@
 #include <stdlib.h>
 
 #include "node/machine/state/expiry.h"
+#include "node/shell/cold/prefetch.h"
 #include "node/shell/loop.h"
+#include "node/shell/store/inline_reads.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/memory/row_cache.h"
@@ -135,9 +137,21 @@ static size_t read_some(struct look_job *j, unsigned first, unsigned n)
     return bytes;
 }
 
+static void prefetch_from(const struct look_job *j, unsigned first)
+{
+    struct prefetch batch = {0};
+
+    for (unsigned i = first; i < j->n_records; i++)
+        prefetch_add(&batch, j->key[i], LAYOUT_EXPIRY_BYTES);
+    prefetch_wait(&batch, store_view_store(j->job.view));
+}
+
+/* Once a read has blocked, the other records are prefetched. */
 static void read_records(struct look_job *j)
 {
+    struct inline_reads timer = {0};
     unsigned n = READ_FIRST;
+    bool prefetched = false;
 
     j->held = xcalloc(j->n, sizeof *j->held);
     j->key = xcalloc(j->n, sizeof *j->key);
@@ -146,8 +160,13 @@ static void read_records(struct look_job *j)
     list_records(j);
     for (unsigned i = 0; i < j->n_records;) {
         unsigned now = MIN_OF(n, j->n_records - i);
+        uint64_t began = inline_reads_begin(&timer);
         n = read_some(j, i, now) > READ_BYTES ? 1 : MIN_OF(n * 2, READ_MAX);
         i += now;
+        if (inline_reads_end(&timer, began) && !prefetched && n > 1) {
+            prefetch_from(j, i);
+            prefetched = true;
+        }
     }
 }
 

@@ -103,7 +103,7 @@ struct look_job {
     struct call_piece piece;
     struct looker looker;
     struct read_rounds rounds;
-    size_t delivered; /* looks->delivered when it was queued */
+    size_t delivered; /* looks->delivered when this round was queued */
     size_t produced;
 };
 
@@ -165,6 +165,8 @@ static enum status look_work(void *job)
 
     do {
         j->piece = piece;
+        if (j->rounds.round) /* a wait for the disk is not a burst */
+            j->delivered = j->looks->delivered;
         read_pool_enter();
         st = look_once(j);
         read_pool_leave();

@@ -45,8 +45,8 @@ struct read_calls {
     struct page_prefetch prefetch;
     struct pinned_views bookmarks;
     struct rng rng;
-    atomic_size_t produced; /* bytes of all replies that workers have made */
-    size_t delivered;       /* ... and of those that the loop has taken */
+    atomic_size_t produced;  /* bytes of all replies that workers have made */
+    atomic_size_t delivered; /* ... and of those that the loop has taken */
 };
 
 void read_calls_init(struct read_calls *k);
