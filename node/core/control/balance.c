@@ -246,6 +246,19 @@ static bool suits_zones(const struct balance *p, const struct map_group *g,
            MAX_OF(zone_share(p, g), in_zone(p, g, p->zone[from], NULL));
 }
 
+/* Such a group is not rebalanced: the copy would not restore its redundancy,
+ * and replacing the absent replica would often copy it back. */
+static bool has_absent_replica(const struct balance *p,
+                               const struct map_group *g)
+{
+    for (unsigned k = 0; k < g->n_replicas; k++) {
+        unsigned at = place_of(p, g->replicas[k].node);
+        if (p->map->nodes[at].state == NODE_SERVING && !balance_well(p, at))
+            return true;
+    }
+    return false;
+}
+
 double balance_better(const struct balance *p, const struct map_group *g,
                       const struct map_replica **out, uint32_t *heir)
 {
@@ -267,7 +280,7 @@ double balance_better(const struct balance *p, const struct map_group *g,
             break;
         }
     }
-    return best;
+    return best > 0 && !has_absent_replica(p, g) ? best : 0;
 }
 
 bool balance_better_zone(const struct balance *p, const struct map_group *g,
@@ -328,7 +341,7 @@ bool balance_better_bytes(const struct balance *p, const struct map_group *g,
             *heir = p->map->nodes[at].id;
         }
     }
-    return best > 0;
+    return best > 0 && !has_absent_replica(p, g);
 }
 
 const struct map_replica *balance_leader(const struct balance *p,

@@ -78,6 +78,24 @@ static void a_heavier_node_gets_more(void **state)
     map_free(s.map);
 }
 
+/* Would break: a node that is added to replace a dead one first takes over the
+ * replicas of the healthy nodes. */
+static void a_group_with_an_absent_replica_is_not_rebalanced(void **state)
+{
+    struct context s;
+    const struct map_group *g;
+    const struct map_replica *r;
+    uint32_t heir;
+
+    (void)state;
+    begin(&s, 4, 4);
+    g = map_group_find(s.map, 1);
+    assert_true(balance_better(&s.places, g, &r, &heir) > 0);
+    s.nodes[1].heard_ms = NOW - FACTS_OLD_MS - 1;
+    assert_false(balance_better(&s.places, g, &r, &heir) > 0);
+    map_free(s.map);
+}
+
 static void who_leads_too_much_gives_some_away(void **state)
 {
     struct context s;
@@ -122,6 +140,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_heir_answers_serves_and_has_room),
         cmocka_unit_test(a_heavier_node_gets_more),
+        cmocka_unit_test(a_group_with_an_absent_replica_is_not_rebalanced),
         cmocka_unit_test(who_leads_too_much_gives_some_away),
         cmocka_unit_test(who_does_not_answer_is_missed_least),
     };
