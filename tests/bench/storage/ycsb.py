@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -43,6 +44,7 @@ class Run:
     def __init__(self, o: Namespace, nodes: LimitedCluster) -> None:
         self.o, self.nodes, self.c = o, nodes, nodes.c
         self.failures: list[str] = []
+        self.deaths = 0
         self.backup_path = str(nodes.folder / "backup")
 
     def fail(self, text: str) -> None:
@@ -58,6 +60,7 @@ class Run:
             self.fail(f"{title}: {e}")
         for n, node in self.c.nodes.items():
             if not node.running():
+                self.deaths += 1
                 self.fail(f"{title}: node {n} ended with {node.process.poll()}")
         self.nodes.start_stopped()
 
@@ -132,14 +135,16 @@ class Run:
         end = time.monotonic() + self.o.minutes * 60
 
         def run_steady(seconds: float, suffix: str) -> None:
-            def load() -> None:
+            def workload() -> None:
                 time.sleep(max(seconds / len(steady) - 1, 0))
             for name in steady:
-                self.phase(PHASES[name][0] + suffix, name, load)
+                self.phase(PHASES[name][0] + suffix, name, workload)
 
         run_steady(self.o.minutes * 30, "")
         for name in self.o.only:
-            if name not in steady:
+            if name == "replace" and self.deaths:
+                self.fail("replace: skipped, because nodes have died")
+            elif name not in steady:
                 self.phase(*PHASES[name], getattr(self, name))
         if end > time.monotonic():
             run_steady(end - time.monotonic(), ", again")
@@ -189,6 +194,7 @@ def options() -> Namespace:
 def main() -> int:
     o = options()
     sys.stdout.reconfigure(line_buffering=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # clean up
     common.begin(o)
     folder = o.data or Path(tempfile.mkdtemp(prefix="coatcheck-ycsb-",
                                              dir=cluster.data_folder()))

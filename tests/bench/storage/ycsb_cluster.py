@@ -102,14 +102,15 @@ class LimitedCluster:
         alive = old.running()
         old.kill()
         shutil.rmtree(old.data)
-        survivors = self.day
+        survivors = self.c.endpoints
         new = self._add(number, old.prefix)
-        new.extra = ["--join", survivors.endpoints]
+        new.extra = ["--join", survivors]
         new.start().wait_ready()
         self._save()
-        wait_until(lambda: number in survivors.listed(), 60, "the node joins")
-        self.command("node", "replace", str(old.number), "--with", str(number),
-                     "--wait")
+        replace = ("node", "replace", str(old.number), "--with", str(number))
+        wait_until(lambda: self.c.cli(*replace).code == 0, 15,
+                   "the new node joins and is accepted as a replacement")
+        self.command(*replace, "--wait")
         self.day.settle(PATIENCE)
         expect(self.day.listed()[number]["replicas"] == self.c.groups + 1,
                "the new node lacks replicas")
