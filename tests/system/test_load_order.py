@@ -5,8 +5,9 @@ import random
 from cluster import Cluster, expect
 from harness import test
 from resp import Resp
+from test_mixed_releases import THIRD, build_release, change
 from test_rdb import FAR, file_of, load, record, run
-from test_users import done
+from test_users import add, done, guarded, log_in, redis_as
 
 
 def bytes_written(node):
@@ -24,6 +25,13 @@ def scan(r, command, key):
 
 def set_record(key, members):
     return b"\2" + record(key, members)[1:]
+
+
+def set_rows(members):
+    return "".join(
+        '{"key":"s","type":"set","from":%d,"more":%s,"elements":["%s"]}\n' %
+        (i, "true" if i + 1000 < len(members) else "false",
+         '","'.join(members[i:i + 1000])) for i in range(0, len(members), 1000))
 
 
 def texts(n):
@@ -60,10 +68,7 @@ def reordered_collections_arrive_whole():
 def a_set_larger_than_memory_is_written_few_times():
     """Breaks if load and the cluster disagree on the order of the pages."""
     members = texts(300000)
-    dump = "".join(
-        '{"key":"s","type":"set","from":%d,"more":%s,"elements":["%s"]}\n' %
-        (i, "true" if i + 1000 < len(members) else "false",
-         '","'.join(members[i:i + 1000])) for i in range(0, len(members), 1000))
+    dump = set_rows(members)
     for is_rdb in True, False:
         with Cluster(1, 1, options=("--memory-mib", "64")) as c:
             before = bytes_written(c.nodes[1])
@@ -76,3 +81,40 @@ def a_set_larger_than_memory_is_written_few_times():
             expect(times < 6, f"written {times:.1f} times")
             expect(Resp(c.nodes[1].redis_port).ask("SCARD", "s") ==
                    len(members), "all members")
+
+
+def load_both_formats(c, r, members):
+    load(c, "-", stdin=set_rows(members).encode())
+    load(c, file_of(c, set_record("t", members)))
+    for key in "st":
+        expect({*scan(r, "SSCAN", key)} == {*members}, f"the members of {key}")
+
+
+@test(full=True)
+def a_load_needs_no_seed():
+    """Breaks if the refusal of OBJECT SEED ends or stalls a load."""
+    members = texts(25000)
+    build_release(3)
+    with Cluster(1, 1, start=False) as c:
+        c.nodes[1].daemon = THIRD
+        c.start()
+        load_both_formats(c, Resp(c.nodes[1].redis_port), members)
+        change(c, 1, "coatcheckd")  # still at level 6
+        load_both_formats(c, Resp(c.nodes[1].redis_port), members[1:])
+    with guarded(nodes=1) as c:
+        done(c, "role", "add", "blind", "--write", "default")
+        add(c, "loader", "blind")
+        log_in(c, "loader")
+        load_both_formats(c, redis_as(c.nodes[1], "root"), members)
+
+
+@test(full=True)
+def a_load_needs_no_temporary_file():
+    """Breaks if it fails in a container with a read-only root."""
+    members = [text * 20 for text in texts(3000)]  # they overflow some buckets
+    with Cluster(1, 1) as c:
+        for prefix in (["env", f"TMPDIR={c.folder}/absent"],
+                       ["prlimit", "--fsize=100000"]):
+            c.prefix = prefix
+            members.pop()
+            load_both_formats(c, Resp(c.nodes[1].redis_port), members)

@@ -113,6 +113,39 @@ static void random_histories_agree_with_an_array(void **state)
     store_view_unref(view);
 }
 
+/* A worker that fetched a stale page would make its replica diverge. */
+static void views_for_some_keys_agree_with_an_array(void **state)
+{
+    struct fixture *f = *state;
+    uint32_t now[PAGES] = {0}, mark = 0;
+    struct rng rng;
+
+    rng_init(&rng, 4);
+    for (unsigned round = 1; round <= 4000; round++) {
+        uint32_t page = (uint32_t)rng_below(&rng, PAGES - 1);
+        const uint32_t seen[] = {now[page], now[page + 1]};
+        const struct slice keys[] = {key(page), key(page + 1)};
+        struct store_view *view = store_view_take_for(f->store, keys, 2);
+        struct write_set w = {0};
+
+        if (round % 50 == 0) { /* the same state, but all of it */
+            struct store_view *whole = store_view_take(f->store);
+            assert_all(f->store, whole, now);
+            store_view_unref(whole);
+        }
+        for (uint64_t n = rng_below(&rng, 8); n; n--)
+            add_random(&w, &rng, now, ++mark);
+        apply(f->store, &w);
+        if (round % 700 == 0 && !store_flush_busy(f->store))
+            assert_int_equal(store_flush_begin(f->store), STATUS_OK);
+        assert_int_equal(mark_of(f->store, view, page), seen[0]);
+        assert_int_equal(mark_of(f->store, view, page + 1), seen[1]);
+        store_view_unref(view);
+    }
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    assert_all(f->store, NULL, now);
+}
+
 /* Broken: the scout is shown nothing, or another page; or it reads files. */
 static void a_glimpse_shows_what_the_caches_have(void **state)
 {
@@ -309,6 +342,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_STORE(random_histories_agree_with_an_array),
         WITH_STORE(a_glimpse_shows_what_the_caches_have),
+        WITH_STORE(views_for_some_keys_agree_with_an_array),
         WITH_STORE(a_page_is_not_copied),
         cmocka_unit_test(pages_count_for_the_node_alone),
         cmocka_unit_test(unflushed_pages_use_half_of_the_cache),

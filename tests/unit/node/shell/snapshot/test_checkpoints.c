@@ -12,6 +12,7 @@
 
 #include "node/shell/datadir/replica_id.h"
 #include "node/shell/node.h"
+#include "proto/base/rng.h"
 #include "proto/op/scan.h"
 
 /* A store is flushed, and its log cut, after 32 MiB; of these 8 stay. */
@@ -57,15 +58,16 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Of one write round: different bytes for each key and round. */
+/* Different for each key and round. The tests need tables that take a while to
+ * send, so it does not compress. */
 static const char *value_of(struct fixture *f, unsigned i, unsigned round)
 {
-    enum { PERIOD = 26 * 251 }; /* of the formula */
+    const uint64_t no_nul = UINT64_C(0x0101010101010101);
+    struct rng rng;
 
-    for (unsigned k = 0; k < PERIOD; k++)
-        f->value[k] = (char)('a' + (k * 7 + k / 251 + i * 31 + round) % 26);
-    for (unsigned k = PERIOD; k < VALUE; k += PERIOD)
-        memcpy(f->value + k, f->value, MIN_OF((unsigned)PERIOD, VALUE - k));
+    rng_init(&rng, (uint64_t)round << 32 | i);
+    for (unsigned k = 0; k < VALUE; k += 8)
+        put_u64((uint8_t *)f->value + k, rng_next(&rng) | no_nul);
     return f->value;
 }
 

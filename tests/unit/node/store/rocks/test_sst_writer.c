@@ -10,11 +10,13 @@
 
 enum { LARGE = 1 << 20 };
 
+/* `with` selects the bytes. They do not compress, so file sizes show them. */
 static void put_sized(struct store *s, const char *key, char with, size_t size)
 {
     struct write_set w = {0};
 
-    memset(write_set_put_reserve(&w, slice_str(key), size), with, size);
+    fill_value((char[]){with, 0},
+               write_set_put_reserve(&w, slice_str(key), size), size);
     assert_int_equal(store_apply(s, &w), STATUS_OK);
     write_set_release(&w);
 }
@@ -33,14 +35,17 @@ static void expect_sized(struct store *s, const char *key, const char *begin,
 {
     struct store_value v;
     size_t n = strlen(begin);
+    uint8_t *want = xmalloc(size);
 
+    fill_value((char[]){with, 0}, want, size);
     assert_int_equal(store_get(s, NULL, slice_str(key), STORE_ANY, &v),
                      STATUS_OK);
     assert_int_equal(v.bytes.size, size);
     assert_memory_equal(v.bytes.data, begin, n);
     for (size_t i = n; i < size; i++)
-        if (v.bytes.data[i] != (uint8_t)with)
+        if (v.bytes.data[i] != want[i])
             fail_msg("byte %zu of %s", i, key);
+    free(want);
     store_value_release(&v);
 }
 
@@ -237,7 +242,7 @@ static void a_large_record_in_one_piece_is_read_and_parted(void **state)
     const char *paths[1] = {path};
 
     snprintf(path, sizeof path, "%s/old.sst", f->root);
-    memset(value, 'o', LARGE);
+    fill_value("o", value, LARGE);
     rocksdb_sstfilewriter_open(w, path, &err);
     rocksdb_sstfilewriter_put(w, "d1", 2, value, LARGE, &err);
     rocksdb_sstfilewriter_put(w, "d2", 2, value, LARGE, &err);
