@@ -164,7 +164,8 @@ static void every_kind_of_flushed_table_is_understood(void **state UNUSED)
     fixture_init(&f, &(struct store_env_options){.no_compaction = true});
     fixture_open(&f);
     put_many(f.store, "dkey", 4000);
-    memset(write_set_put_reserve(&w, slice_str("dlarge"), LARGE), 'v', LARGE);
+    fill_value("dlarge", write_set_put_reserve(&w, slice_str("dlarge"), LARGE),
+               LARGE);
     assert_int_equal(store_apply(f.store, &w), STATUS_OK);
     write_set_release(&w);
     assert_int_equal(store_flush_wait(f.store), STATUS_OK);
