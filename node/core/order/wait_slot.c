@@ -10,25 +10,82 @@
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
+#include "proto/base/hash_table.h"
 #include "proto/base/planted.h"
 
 enum {
     WAITING_MAX = 16384,
     WAITING_BYTES_MAX = 4 << 20,
     WAITING_MS = 1000,  /* frozen slots are given up before: mover.c */
-    LANES = 1024,       /* connections, hashed */
     HOPS_MAX = 4,       /* from group to group here; there are one or two */
 };
 
 /* What becomes of those behind one of the same lane, in one look. */
-enum lane { LANE_FREE, LANE_WAITS, LANE_REFUSED };
+enum lane_state { LANE_FREE, LANE_WAITS, LANE_REFUSED };
+
+/* A connection that has requests in the queue. Not by slot: a transaction is
+ * known by only one of its keys. */
+struct lane {
+    struct hash_table_item item; /* first */
+    struct origin from;
+    unsigned n;
+    enum lane_state state; /* while looking */
+};
+
+struct held {
+    struct deferred_request request; /* first */
+    struct lane *lane;
+    bool pipelined; /* its lane was not empty when it arrived */
+};
 
 struct wait_slot {
     struct deferred_queue queue, spent;
-    uint16_t in_lane[LANES];
-    uint8_t lanes[LANES]; /* enum lane, while looking */
+    struct hash_table lanes;
     instant next;
 };
+
+static uint64_t hash_of(struct origin from)
+{
+    return (from.conn * 31 + origin_sender(from)) * 0x9e3779b97f4a7c15u >> 32;
+}
+
+static struct lane *lane_find(const struct wait_slot *w, struct origin from)
+{
+    for (struct hash_table_item *i = hash_table_first(&w->lanes, hash_of(from));
+         i; i = hash_table_next(i)) {
+        struct lane *l = (struct lane *)i;
+        if (l->from.conn == from.conn &&
+            origin_sender(l->from) == origin_sender(from))
+            return l;
+    }
+    return NULL;
+}
+
+static struct lane *lane_join(struct wait_slot *w, struct origin from)
+{
+    struct lane *l = lane_find(w, from);
+
+    if (!l) {
+        l = xcalloc(1, sizeof *l);
+        l->from = from;
+        hash_table_add(&w->lanes, &l->item, hash_of(from));
+    }
+    l->n++;
+    return l;
+}
+
+static void lane_leave(struct wait_slot *w, struct lane *l)
+{
+    if (--l->n)
+        return;
+    hash_table_remove(&w->lanes, &l->item);
+    free(l);
+}
+
+static struct held *held_of(struct deferred_request *x)
+{
+    return (struct held *)x;
+}
 
 struct wait_slot *wait_slot_new(void)
 {
@@ -40,18 +97,11 @@ struct wait_slot *wait_slot_new(void)
 
 void wait_slot_free(struct wait_slot *w)
 {
+    for (struct deferred_request *x = w->queue.head; x; x = x->next)
+        lane_leave(w, held_of(x)->lane);
     deferred_clear(&w->queue);
     deferred_clear(&w->spent);
     free(w);
-}
-
-/* Not by slot: a transaction is known by only one of its keys. */
-static unsigned lane_of(const struct routed *q)
-{
-    uint64_t h =
-        (q->from.conn * 31 + origin_sender(q->from)) * 0x9e3779b97f4a7c15u;
-
-    return (unsigned)(h >> 32) % LANES;
 }
 
 /* ---- who has to ---- */
@@ -137,11 +187,13 @@ static bool find_group(struct shard *s, struct routed *q)
 static void add(struct shard *s, const struct routed *q)
 {
     struct wait_slot *w = s->waiting;
-    struct deferred_request *x = deferred_new(q);
+    struct held *h = deferred_new_in(sizeof *h, q);
+    struct deferred_request *x = &h->request;
 
+    h->lane = lane_join(w, q->from);
+    h->pipelined = h->lane->n > 1;
     x->until = instant_min(q->deadline, instant_add(s->now, MS(WAITING_MS)));
     deferred_push(&w->queue, x);
-    w->in_lane[lane_of(q)]++;
     shard_wake_by(&w->next, x->until);
 }
 
@@ -151,8 +203,8 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 
     if (!is_join(q) && !is_bound(q))
         return false;
-    if (find_group(s, q) && !w->in_lane[lane_of(q)] && !is_locked(s, q) &&
-        !is_throttled(s, q, SLOWDOWN_NEW))
+    if (find_group(s, q) && !(w->queue.n && lane_find(w, q->from)) &&
+        !is_locked(s, q) && !is_throttled(s, q, SLOWDOWN_NEW))
         return false;
     if (w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX)
         add(s, q);
@@ -178,12 +230,18 @@ void wait_slot_look(struct shard *s)
         shard_wake_by(&s->waiting->next, s->now);
 }
 
-/* What becomes of it now? */
-static enum lane decide(struct shard *s, struct deferred_request *x)
+static enum slowdown_wait wait_of(const struct held *h, instant now)
 {
-    enum lane before = s->waiting->lanes[lane_of(&x->q)];
-    bool overdue = instant_reached(s->now, x->until) &&
-                   !instant_reached(s->now, x->q.deadline);
+    if (instant_reached(now, h->request.until) &&
+        !instant_reached(now, h->request.q.deadline))
+        return SLOWDOWN_OVERDUE;
+    return h->pipelined ? SLOWDOWN_QUEUED : SLOWDOWN_NEW;
+}
+
+/* What becomes of it now? */
+static enum lane_state decide(struct shard *s, struct deferred_request *x)
+{
+    enum lane_state before = held_of(x)->lane->state;
 
     if (before != LANE_FREE)
         return before;
@@ -192,7 +250,7 @@ static enum lane decide(struct shard *s, struct deferred_request *x)
     if (!is_join(&x->q))
         x->q.group = slot_hints_group(s, x->q.slot);
     if (find_group(s, &x->q) && !is_locked(s, &x->q) &&
-        !is_throttled(s, &x->q, overdue ? SLOWDOWN_OVERDUE : SLOWDOWN_QUEUED))
+        !is_throttled(s, &x->q, wait_of(held_of(x), s->now)))
         return LANE_FREE;
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }
@@ -205,22 +263,22 @@ void wait_slot_turn(struct shard *s, struct effects *fx)
     if (!instant_reached(s->now, w->next))
         return;
     w->next = INSTANT_NEVER;
-    memset(w->lanes, LANE_FREE, sizeof w->lanes);
+    for (struct deferred_request *x = w->queue.head; x; x = x->next)
+        held_of(x)->lane->state = LANE_FREE;
     for (unsigned left = w->queue.n; left; left--) {
         struct deferred_request *x = deferred_pop(&w->queue);
-        enum lane lane = decide(s, x);
-        if (!deferred_is_disconnected(s, x)) /* others may share its lane */
-            w->lanes[lane_of(&x->q)] = (uint8_t)lane;
-        if (lane == LANE_WAITS) {
+        enum lane_state state = decide(s, x);
+        held_of(x)->lane->state = state;
+        if (state == LANE_WAITS) {
             deferred_push(&w->queue, x);
             /* One that is late goes with those before it. */
             if (!instant_reached(s->now, x->until))
                 shard_wake_by(&w->next, x->until);
             continue;
         }
-        w->in_lane[lane_of(&x->q)]--;
+        lane_leave(w, held_of(x)->lane);
         deferred_push(&w->spent, x);
-        if (lane == LANE_FREE)
+        if (state == LANE_FREE)
             requests_go(s, &x->q, fx);
         else
             replies_refuse(s, x->q.from, routed_op(&x->q), x->q.group,

@@ -140,6 +140,55 @@ static void other_clients_pass_a_bulk_load(void **state UNUSED)
     end();
 }
 
+enum { WRITERS = 200, READERS = 100 };
+
+static unsigned reads_answered;
+
+static void count_read(void *arg UNUSED, struct sim_node *n UNUSED,
+                       const struct effect *e)
+{
+    reads_answered += e->reply.to.id >= WRITERS;
+}
+
+/* Would break: connections that hash alike wait for each other. */
+static void readers_pass_many_throttled_writers(void **state UNUSED)
+{
+    static const uint8_t value[4096];
+
+    start(1, 0);
+    press(leader, 900);
+    t.c.judge.replied = count_read;
+    for (uint64_t i = 0; i < WRITERS + READERS; i++) {
+        struct request q = {
+            .from = {.conn = (i * i + 1) << 32 | i, .id = i},
+            .keyspace = slice_str(""),
+            .operation = {.op = i < WRITERS ? OP_SET : OP_GET,
+                          .key = slice_str("bulk"),
+                          .value = {value, i < WRITERS ? sizeof value : 0}},
+            .deadline = {t.c.now + 2000}};
+        loop_request(&t.c, &leader->loops[0], &q);
+    }
+    trial_run(&t, 200);
+    assert_int_equal(reads_answered, READERS);
+    end();
+}
+
+/* One bulk write takes 125 ms of this rate, more than any burst allows. */
+static void a_held_light_write_passes_a_pipeline(void **state UNUSED)
+{
+    uint64_t began;
+
+    start(1, 0);
+    press(leader, 800);
+    for (unsigned i = 0; i < 20; i++)
+        send_write();
+    trial_run(&t, 10);
+    began = t.c.now;
+    (void)trial_answer(&t, leader, OP_SET, 0);
+    assert_in_range(t.c.now - began, 50, 250);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -149,6 +198,8 @@ int main(void)
         cmocka_unit_test(below_level_7_only_the_leader_counts),
         cmocka_unit_test(writes_are_rejected_only_at_full_pressure),
         cmocka_unit_test(other_clients_pass_a_bulk_load),
+        cmocka_unit_test(readers_pass_many_throttled_writers),
+        cmocka_unit_test(a_held_light_write_passes_a_pipeline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
