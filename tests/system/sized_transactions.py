@@ -83,8 +83,11 @@ class Transaction:
         self.values = [b"v" * size for size in shape.values]
         self.writer = connect(c.nodes[node], 0, seconds=240)
         self.reader = connect(c.nodes[node % len(c.nodes) + 1], 0, seconds=240)
-        same(self.reader.ask("SETRANGE", self.source, shape.reply - 1, "x"),
-             shape.reply)
+        # No zeroes, which a paged string would not store. Half are paged.
+        value = b"x" * shape.reply
+        same(self.reader.ask("SET", self.source, value), "OK")
+        if number % 2:
+            same(self.reader.ask("SETRANGE", self.source, 0, "x"), shape.reply)
 
     def commands(self):
         s = self.shape
@@ -149,7 +152,7 @@ class Transaction:
         expect(all(n.running() for n in self.c.nodes.values()), what)
         if executed:
             expect(s.fits(framed=False), f"not refused: {what}")
-            expect(reply == "OK" or reply[0] == b"x".rjust(s.reply, b"\0"),
+            expect(reply == "OK" or reply[0] == b"x" * s.reply,
                    f"a wrong reply: {what}")
         else:
             expect(not s.fits(framed=True), f"refused: {what}")

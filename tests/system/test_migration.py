@@ -126,7 +126,8 @@ def every_key_goes_back_to_every_server():
         fill(ours)
         run(ours, [["XADD", "stream 2500", "*", "f", "t" * 16378],
                    ["XADD", "stream 2097146", "*", "f", "t" * 2097146],
-                   ["SETRANGE", "string", (16 << 20) - 1, "x"]])
+                   ["SET", "string", "x" * (16 << 20)],
+                   ["SETRANGE", "sparse", (16 << 20) - 1, "x"]])
         for i in range(2):
             text = str(i) * (9 << 20)
             for command in (["RPUSH", "l"], ["SADD", "e"], ["HSET", "h", i],
