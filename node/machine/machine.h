@@ -100,6 +100,8 @@ struct machine {
     uint64_t trees;                   /* the number of its last tree */
     struct expiry expiry;             /* These two are this replica's own */
     struct written written;           /* ... knowledge, no state */
+    /* Per bit of a REMEMBER's mask: until when it holds. Not stored either. */
+    uint64_t bucket_until[64];
     uint64_t buried, blind;           /* So are these: the last entries that
                                          wrote a 'z', and that may have left a
                                          tree without one (reclaim.h) */
@@ -119,10 +121,10 @@ struct made_change {
     uint32_t expired_fields; /* for statistics */
 };
 
-/* Should this PUT of a paged string of `size` bytes list the value? Replicas
- * may answer differently. `remembers`: a REMEMBER is in effect. */
-typedef bool machine_wants_value(void *arg, const struct made_change *c,
-                                 size_t size, bool remembers);
+/* Should a change of `key` list a paged string of `size` bytes, as its new or
+ * old value? Replicas may answer differently. */
+typedef bool machine_wants_value(void *arg, uint32_t keyspace, struct slice key,
+                                 size_t size);
 
 /* A step's whole values of paged strings: see ops/machine_assemble.h. */
 struct assembly {

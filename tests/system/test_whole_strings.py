@@ -110,12 +110,12 @@ def watches_get_every_value_of_a_paged_string():
     history, or if a value that nobody listed is skipped silently."""
     with Cluster(3, 1) as c:
         r = door(c)
-        for key, size in ("small", 20000), ("large", 300000):
+        for key, size in ("small", 20000), ("huge", 5 << 20), ("large", 300000):
             value = paged(r, key, size)
             version = json.loads(ask(c, "-o", "json", "get", key))["version"]
             all_done(r, [["APPEND", key, "1"]])
             done = c.cli("watch", key, "-n", "1", "--after", str(version))
-            expect(value + b"1" in done.out if key == "small" else
+            expect(value + b"1" in done.out if key != "huge" else
                    done.code and "too large for the history" in done.err,
                    done.err)
         text = paged(r, "huge", 5 << 20).decode()

@@ -6,15 +6,17 @@
  * group that nobody asks any more looks at old values for REMEMBER_MS at most,
  * and a watch that is resumed within REMEMBER_MS - RENEW_MS misses nothing.
  *
- * Listing the new value of a paged string costs its whole size. The leader does
- * it for keys that are watched, and then asks for a REMEMBER, under which all
- * replicas do. For a watch that starts in the past, they also list smaller
- * strings without being asked, within a fixed allowance. */
+ * Listing a paged string costs its whole size. The leader does it for keys that
+ * are watched, and names their hash buckets in a REMEMBER, so that all replicas
+ * do. For a watch that resumes or starts in the past, they also list other keys
+ * within two allowances: one per second for small strings, and a reserve as
+ * large as the history, which is refilled each minute and by an election. */
 #include "node/core/watch/remember.h"
 
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/watches.h"
+#include "proto/base/crc.h"
 
 enum {
     REMEMBER_MS = 300000,
@@ -23,6 +25,7 @@ enum {
     RETRY_MS = 200,    /* it was refused */
     SPARE_VALUE_MAX = RECENT_BYTES_MIN / 4,
     SPARE_BYTES_PER_SECOND = 4 << 20,
+    RESERVE_MS = 60000,
 };
 
 /* How long it still holds, for entries stamped from now on: the group clock
@@ -47,17 +50,25 @@ void remember_want(struct shard *s)
     shard_wake_by(&s->watches->next_remember, s->now);
 }
 
-static bool take_allowance(const struct replica *r, size_t size)
+static unsigned bucket_of(const struct replica *r, uint32_t keyspace,
+                          struct slice key)
 {
-    struct watched *d = r->watched;
-    const uint64_t second = r->apply.steps[r->apply.step].clock_ms / 1000;
+    return crc32c(keyspace, key.data, key.size) %
+           ARRAY_LEN(r->machine.bucket_until);
+}
 
-    if (second != d->spare_second)
-        d->spare_bytes = 0;
-    d->spare_second = second;
-    if (size > SPARE_VALUE_MAX || d->spare_bytes >= SPARE_BYTES_PER_SECOND)
+void remember_want_key(struct replica *r, uint32_t keyspace, struct slice key)
+{
+    r->watched->wanted_buckets |= UINT64_C(1) << bucket_of(r, keyspace, key);
+}
+
+static bool take(struct allowance *a, uint64_t period, size_t max, size_t size)
+{
+    if (period != a->period)
+        *a = (struct allowance){.period = period};
+    if (a->used >= max)
         return false;
-    d->spare_bytes += size;
+    a->used += size;
     return true;
 }
 
@@ -66,40 +77,65 @@ static void note_watched(void *arg, struct watch_range *range UNUSED)
     *(bool *)arg = true;
 }
 
-bool remember_wants_value(void *arg, const struct made_change *c, size_t size,
-                          bool remembers)
+bool remember_wants_value(void *arg, uint32_t keyspace, struct slice key,
+                          size_t size)
 {
-    const struct replica *r = arg;
+    struct replica *r = arg;
     struct watched *d = r->watched;
-    const bool fits_history = size < RECENT_BYTES_MAX / 4;
-    bool watched = false;
+    const uint64_t now = r->apply.steps[r->apply.step].clock_ms;
+    const size_t history = d->history_max ? d->history_max : RECENT_BYTES_MAX;
+    bool wanted = false;
 
-    if (take_allowance(r, size))
+    if (size <= SPARE_VALUE_MAX &&
+        take(&d->spare, now / 1000, SPARE_BYTES_PER_SECOND, size))
         return true;
-    watch_index_find(&d->index, c->keyspace, c->key, note_watched, &watched);
-    d->wants_values |= watched && fits_history;
-    if (watched || (remembers && fits_history))
-        return true;
-    d->skipped_value = true;
-    return false;
+    watch_index_find(&d->index, keyspace, key, note_watched, &wanted);
+    if (wanted && size < RECENT_BYTES_MAX / 4) /* another history may hold it */
+        remember_want_key(r, keyspace, key);
+    if (!wanted && size < history / 4)
+        wanted = r->machine.bucket_until[bucket_of(r, keyspace, key)] > now ||
+                 take(&d->reserve, r->term + now / RESERVE_MS, history, size);
+    d->skipped_value |= !wanted;
+    return wanted;
+}
+
+/* The wanted buckets that no recent REMEMBER has named. */
+static uint64_t due_buckets(const struct replica *r)
+{
+    const uint64_t fresh = r->applied_clock_ms + REMEMBER_MS - RENEW_MS;
+    uint64_t mask = r->role == GROUP_LEADER ? r->watched->wanted_buckets : 0;
+
+    for (unsigned i = 0; mask && i < ARRAY_LEN(r->machine.bucket_until); i++)
+        if (r->machine.bucket_until[i] > fresh)
+            mask &= ~(UINT64_C(1) << i);
+    return mask;
+}
+
+static bool propose(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct operation o = {.op = OP_REMEMBER, .argument = REMEMBER_MS};
+    uint8_t mask[8];
+
+    put_u64(mask, r->watched->wanted_buckets);
+    if (s->map && s->map->level >= SINCE_7)
+        o.value = slice_of(mask, sizeof mask);
+    return propose_own(s, r, &o, fx);
 }
 
 static void renew(struct shard *s, struct replica *r, struct effects *fx)
 {
-    const struct operation o = {.op = OP_REMEMBER, .argument = REMEMBER_MS};
     struct watched *d = r->watched;
     uint64_t again = LOOK_MS;
 
-    if (d->wants_values &&
-        (r->role != GROUP_LEADER || left(s, r) > REMEMBER_MS - RENEW_MS))
-        d->wants_values = false;
-    if (!d->wants_previous && !d->wants_values)
+    d->wanted_buckets = due_buckets(r);
+    if (!d->wants_previous && !d->wanted_buckets)
         return;
     if (d->waiting && remember_stands(s, r))
         watches_listed(s, r); /* no clock told so before */
     /* One at a time: it may not be applied, or not even stamped, for long. */
-    if (!d->remembering && left(s, r) <= REMEMBER_MS - RENEW_MS) {
-        d->remembering = propose_own(s, r, &o, fx);
+    if (!d->remembering &&
+        (d->wanted_buckets || left(s, r) <= REMEMBER_MS - RENEW_MS)) {
+        d->remembering = propose(s, r, fx);
         if (!d->remembering)
             again = RETRY_MS;
     }

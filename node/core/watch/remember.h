@@ -16,7 +16,9 @@ struct shard;
 
 /* A watch of a group that is led here asks what was before. */
 void remember_want(struct shard *s);
-/* Is that listed for all that is applied from now on? */
+/* The next REMEMBER should cover the values of this paged string. */
+void remember_want_key(struct replica *r, uint32_t keyspace, struct slice key);
+/* Are old values listed for all that is applied from now on? */
 bool remember_stands(struct shard *s, const struct replica *r);
 /* A REMEMBER that was proposed here was applied, or came to nothing. */
 void remember_decided(struct shard *s, uint32_t group);

@@ -394,7 +394,8 @@ void watches_changed(struct shard *s, struct replica *r,
         d->owned = watch_owned(r->slots);
     d->listed_until = r->machine.remember_until;
     d->skipped_value = false;
-    if (d->wants_values)
+    d->history_max = bytes_max;
+    if (d->wanted_buckets)
         remember_want(s);
     if (d->waiting)
         watches_listed(s, r);
@@ -471,7 +472,7 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
             continue;
         w->untold = watch_filter_untold(w, kind, &e);
         if (e.type == LAYOUT_TYPE_PAGED) { /* for its client's next attempt */
-            w->replica->watched->wants_values = true;
+            remember_want_key(w->replica, keyspace, e.key);
             remember_want(s);
         }
         if (w->untold) {

@@ -106,10 +106,13 @@ struct watched {
     uint64_t listed_until;
     bool remembering;         /* a REMEMBER of ours is not decided yet */
     /* Values of paged strings: see remember.c. */
-    bool wants_values;        /* a watch needs a REMEMBER for them */
+    uint64_t wanted_buckets;  /* a watch needs a REMEMBER for these keys */
     bool skipped_value;       /* the step being applied lacks one */
-    uint64_t spare_second;    /* of the group clock */
-    size_t spare_bytes;       /* listed in it without being asked for */
+    size_t history_max;       /* of `recent`, in bytes; 0: not known yet */
+    struct allowance {        /* for values that nobody has asked for */
+        uint64_t period;
+        size_t used;
+    } spare, reserve;
     uint32_t owned;           /* watch_owned() of the replica's slots */
 };
 

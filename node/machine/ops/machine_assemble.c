@@ -16,7 +16,7 @@ struct source {
 /* What a key held before the running call. */
 struct old_value {
     const struct overlay_row *row;
-    struct piece value;
+    struct piece value; /* PIECE_NONE: it was not wanted */
 };
 
 static size_t free_last(struct assembly *a)
@@ -151,6 +151,14 @@ void machine_assemble_take_back(struct assembly *a)
 
 /* ---- changes ---- */
 
+static bool is_wanted(const struct source *from, struct slice key, size_t size)
+{
+    const struct machine_step *s = from->step;
+
+    return s->wants_value &&
+           s->wants_value(s->wants_arg, from->keyspace, key, size);
+}
+
 /* One string at a time waits for its pages, which bounds a fetch. */
 static bool list(struct source *from, const struct paged_string *string,
                  struct piece *out)
@@ -214,14 +222,15 @@ static bool save_key(void *arg, uint32_t place, unsigned use)
     const struct slice key = x->call->words[place];
     struct paged_string string;
     struct overlay_row *row;
-    struct piece value;
+    struct piece value = {0};
 
     if (!(use & USE_WRITE) || !key.size || key.size > KEY_BYTES_MAX)
         return true;
     row = row_of(&x->from, key);
-    if (find(&x->from, row, &string) == STATUS_OK &&
+    if (find(&x->from, row, &string) == STATUS_OK && !x->from.waits &&
         string.size <= WATCH_PREVIOUS_BYTES_MAX && !old_value_of(a, row) &&
-        list(&x->from, &string, &value))
+        (!is_wanted(&x->from, key, string.size) ||
+         list(&x->from, &string, &value)))
         buf_append(&a->old_values, &(struct old_value){row, value},
                    sizeof(struct old_value));
     return true;
@@ -243,20 +252,18 @@ static void list_old_value(const struct source *from, struct made_change *c)
 
     if (!old)
         return;
-    c->flags = WATCH_HAD_PREVIOUS;
+    c->flags = old->value.where == PIECE_NONE ? 0 : WATCH_HAD_PREVIOUS;
     c->previous = old->value;
     old->row = NULL; /* only for the key's first change */
 }
 
 static void list_new_value(struct source *from, struct made_change *c)
 {
-    const struct machine_step *s = from->step;
     struct paged_string string;
 
     if (find(from, row_of(from, c->key), &string) != STATUS_OK)
         return;
-    if (!c->wanted && s->wants_value)
-        c->wanted = s->wants_value(s->wants_arg, c, string.size, s->previous);
+    c->wanted = c->wanted || is_wanted(from, c->key, string.size);
     if (c->wanted && list(from, &string, &c->value))
         c->type = LAYOUT_TYPE_BYTES;
 }

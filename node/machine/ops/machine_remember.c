@@ -2,6 +2,10 @@
  * before, for watches that ask (proto/op/watch.h, PREVIOUS). See
  * machine_state.h.
  *
+ * From level 7 on, its `value` is a u64 mask of the key buckets whose paged
+ * strings are wanted (node/core/watch/remember.c). Without one, all are. The
+ * mask is only a hint, and a replica that loads its state assumes all.
+ *
  * Its record: u8 format | 7 x 0 | u64 until, on the group clock. */
 #include "node/machine/machine_state.h"
 
@@ -26,6 +30,13 @@ enum status machine_remember_next(struct machine *m, struct machine_step *s,
     return STATUS_OK;
 }
 
+static void extend_buckets(struct machine *m, uint64_t mask, uint64_t until)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(m->bucket_until); i++)
+        if (mask >> i & 1)
+            m->bucket_until[i] = MAX_OF(m->bucket_until[i], until);
+}
+
 void machine_remember(struct doing *d, const struct operation *o,
                       struct result *r)
 {
@@ -33,6 +44,8 @@ void machine_remember(struct doing *d, const struct operation *o,
     uint8_t *at;
 
     (void)r;
+    extend_buckets(
+        d->m, o->value.size == 8 ? get_u64(o->value.data) : UINT64_MAX, until);
     if (until <= d->m->remember_until)
         return;
     d->m->remember_until = until;
@@ -52,6 +65,7 @@ enum status machine_remember_load(struct machine *m, struct slice value)
     if (value.size != RECORD_BYTES)
         return STATUS_CORRUPT;
     m->remember_until = get_u64(value.data + 8);
+    extend_buckets(m, UINT64_MAX, m->remember_until);
     return STATUS_OK;
 }
 

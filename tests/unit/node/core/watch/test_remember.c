@@ -44,10 +44,8 @@ static void stop(void)
     trial_release(&t);
 }
 
-static void ask(struct sim_node *n, uint64_t id, unsigned flags)
+static void send_watch(struct sim_node *n, uint64_t id, struct watch_request m)
 {
-    struct watch_request m = {.group = 1, .kind = WATCH_PREFIX,
-                              .flags = WATCH_FROM_NOW | flags};
     struct request q = {.operation = {.op = OP_WATCH}};
     struct buf body = {0};
 
@@ -57,6 +55,12 @@ static void ask(struct sim_node *n, uint64_t id, unsigned flags)
     q.deadline = (instant){t.c.now + 1000};
     loop_request(&t.c, loop_of(n, 1), &q);
     buf_release(&body);
+}
+
+static void ask(struct sim_node *n, uint64_t id, unsigned flags)
+{
+    send_watch(n, id, (struct watch_request){.group = 1, .kind = WATCH_PREFIX,
+                                             .flags = WATCH_FROM_NOW | flags});
 }
 
 static void watch(struct sim_node *n, uint64_t id, unsigned flags)
@@ -281,20 +285,67 @@ static void change_paged(struct sim_node *n, uint64_t offset)
     loop_request(&t.c, loop_of(n, 1), &q);
 }
 
+static void use_up_reserves(struct sim_node *leader)
+{
+    for (unsigned i = 0; i < RECENT_BYTES_MAX / 1000000 + 1; i++)
+        change_paged(leader, 1000000);
+    trial_run(&t, 500);
+}
+
+/* Of the values that a further change adds to the history of `n`. */
+static size_t bytes_listed(struct sim_node *leader, struct sim_node *n)
+{
+    const struct recent *h = &trial_replica(n, 1)->watched->recent;
+    const uint64_t after = h->through;
+    struct recent_place at;
+    struct watch_event e = {0};
+    uint32_t keyspace;
+
+    change_paged(leader, 0);
+    trial_run(&t, 500);
+    assert_true(recent_find(h, after, &at));
+    while (e.version <= after)
+        assert_int_not_equal(recent_next(h, &at, &keyspace, &e), RECENT_END);
+    return e.value.size + e.previous.size;
+}
+
 /* Broken: every SETBIT would copy its bitmap into the history. */
-static void unwatched_strings_are_listed_within_an_allowance(void **state)
+static void only_watched_strings_are_listed_beyond_the_reserve(void **state)
 {
     struct sim_node *leader;
 
     (void)state;
     start();
     leader = trial_elect(&t, 1);
-    for (unsigned i = 0; i < 100; i++)
-        change_paged(leader, 200000);
-    trial_run(&t, 500);
-    assert_in_range(trial_replica(leader, 1)->watched->recent.bytes, 4 << 20,
-                    9 << 20);
+    use_up_reserves(leader);
     assert_int_equal(left(leader), 0);
+    send_watch(leader, 1, (struct watch_request){
+        .group = 1, .kind = WATCH_PREFIX, .begin = slice_str("other"),
+        .flags = WATCH_FROM_NOW | WATCH_PREVIOUS});
+    trial_run(&t, 500);
+    assert_true(left(leader) > 0);
+    assert_int_equal(bytes_listed(leader, leader), 0);
+    assert_int_equal(bytes_listed(leader, trial_other(&t, leader)), 0);
+    watch(leader, 2, WATCH_PREVIOUS);
+    assert_int_equal(bytes_listed(leader, leader), 2000002);
+    assert_int_equal(bytes_listed(leader, trial_other(&t, leader)), 2000002);
+    stop();
+}
+
+/* Broken: a watch ends if its key changes before it finds the new leader. */
+static void a_new_leader_lists_values_for_watches_that_resume(void **state)
+{
+    struct sim_node *old, *leader;
+
+    (void)state;
+    start();
+    old = trial_elect(&t, 1);
+    use_up_reserves(old);
+    trial_isolate(&t, old, true);
+    trial_run(&t, 5000);
+    leader = trial_elect(&t, 1);
+    assert_int_equal(bytes_listed(leader, leader), 1000001);
+    trial_isolate(&t, old, false);
     stop();
 }
 
@@ -309,6 +360,9 @@ static void a_watch_gets_the_values_of_a_busy_paged_string(void **state)
         start();
         trial_run(&t, 5000);
         leader = trial_elect(&t, 1);
+        change_paged(leader, 270000);
+        trial_run(&t, 500);
+        trial_replica(leader, 1)->watched->reserve.used = RECENT_BYTES_MAX;
         t.c.store_max = 10;
         for (unsigned i = 0; i < 50; i++) {
             if (i == begin)
@@ -333,7 +387,8 @@ int main(void)
         cmocka_unit_test(the_next_watch_renews_it),
         cmocka_unit_test(who_begins_meanwhile_waits_for_it),
         cmocka_unit_test(it_is_proposed_once_until_it_is_decided),
-        cmocka_unit_test(unwatched_strings_are_listed_within_an_allowance),
+        cmocka_unit_test(only_watched_strings_are_listed_beyond_the_reserve),
+        cmocka_unit_test(a_new_leader_lists_values_for_watches_that_resume),
         cmocka_unit_test(a_watch_gets_the_values_of_a_busy_paged_string),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,16 +8,24 @@
 enum { LENGTH_MAX = 3 * STRING_FLAT_MAX };
 
 /* FLAT is below level 7. COLD fetches every page and lists values. WARM has
- * everything in memory and lists none. */
-enum { FLAT, COLD, WARM, RIGS };
+ * everything in memory and lists none. MIXED decides both at random, and
+ * applies several entries per step. */
+enum { FLAT, COLD, WARM, MIXED, RIGS };
 
 static struct rig rigs[RIGS];
 static struct rng rng;
 
-static bool wants_all(void *arg UNUSED, const struct made_change *c UNUSED,
-                      size_t size UNUSED, bool remembers UNUSED)
+static bool wants(void *rig, uint32_t keyspace UNUSED, struct slice key UNUSED,
+                  size_t size UNUSED)
 {
-    return true;
+    return rig == &rigs[COLD] || (rig == &rigs[MIXED] && rng_below(&rng, 2));
+}
+
+static void peek_some(void *arg, uint32_t group, struct slice key,
+                      uint32_t want, peek_found *found, void *with)
+{
+    if (rng_below(&rng, 2))
+        peek_all(arg, group, key, want, found, with);
 }
 
 static const char *any_key(void)
@@ -80,6 +88,19 @@ static struct operation any_transaction(struct buf *room)
         .op = OP_TRANSACT, .key = key, .value = buf_slice(room)};
 }
 
+/* Sessions store the results, so equal stores imply equal results. */
+static void add_to_all(const struct operation *o)
+{
+    static uint64_t sequence = 100;
+    const struct command c = {
+        .slot = slot_of(o->key), .operation = *o,
+        .session = {{1}, sequence, sequence - 40, SESSION_AHEAD_MAX_MS}};
+
+    sequence++;
+    for (unsigned i = 0; i < RIGS; i++)
+        assert_true(entry_writer_add(&rigs[i].entry, &c));
+}
+
 static void add_command(void)
 {
     static const char *const calls[] = {
@@ -96,8 +117,7 @@ static void add_command(void)
                        calls[rng_below(&rng, ARRAY_LEN(calls))], &room);
     if (operation_check(&o, NULL) != STATUS_OK)
         o = any_operation();
-    for (unsigned i = 0; i < RIGS; i++)
-        rig_add(&rigs[i], &o);
+    add_to_all(&o);
     buf_release(&room);
 }
 
@@ -140,21 +160,46 @@ static void assert_same_stores(const struct mem_table *a,
             slice_equal(blob_slice(a->v[i].bytes), blob_slice(b->v[i].bytes)));
 }
 
-static void compare_forms(bool counted)
+static void assert_same_index(uint8_t kind)
 {
-    enum { STEPS = 1500, COMMANDS = 4 };
-    const struct operation remember = {.op = OP_REMEMBER, .argument = STEPS};
+    const struct mem_table *flat = &rigs[FLAT].store;
 
-    rng_init(&rng, 1);
+    assert_int_equal(rig_rows(&rigs[COLD], kind), rig_rows(&rigs[FLAT], kind));
+    for (unsigned i = 0; i < flat->n; i++) {
+        const struct slice key = mem_row_key(&flat->v[i]);
+        const struct mem_row *row = mem_table_get(&rigs[COLD].store, key);
+
+        if (key.data[0] == kind)
+            assert_true(row && slice_equal(mem_row_value(row),
+                                           mem_row_value(&flat->v[i])));
+    }
+}
+
+static void init_rigs(const struct keyspace_limits *limits, size_t bytes_max)
+{
     for (unsigned i = 0; i < RIGS; i++) {
         rig_init(&rigs[i], i);
         rigs[i].level = i == FLAT ? 0 : 7;
-        if (counted)
-            keyspaces_limit(&rigs[i].m.keyspaces,
-                            &(struct keyspace_limits){.changed = 1});
+        rigs[i].step.bytes_max = bytes_max;
+        rigs[i].step.wants_value = wants;
+        rigs[i].step.wants_arg = &rigs[i];
+        if (limits)
+            keyspaces_limit(&rigs[i].m.keyspaces, limits);
     }
-    rigs[COLD].step.wants_value = wants_all;
     rigs[WARM].step.peek = (struct peek){peek_all, &rigs[WARM]};
+    rigs[MIXED].step.peek = (struct peek){peek_some, &rigs[MIXED]};
+}
+
+/* With little room the two forms are BUSY at different times, but the replicas
+ * of one form still agree. Gives the number of BUSY commands. */
+static unsigned compare(const struct keyspace_limits *limits, size_t bytes_max)
+{
+    enum { STEPS = 600, COMMANDS = 4 };
+    const struct operation remember = {.op = OP_REMEMBER, .argument = STEPS};
+    const bool is_tight = bytes_max < VIEW_BYTES_MAX;
+    unsigned busy = 0;
+
+    init_rigs(limits, bytes_max);
     for (unsigned step = 1; step <= STEPS; step++) {
         for (unsigned k = 0; k < COMMANDS; k++)
             add_command();
@@ -162,27 +207,47 @@ static void compare_forms(bool counted)
             if (step == STEPS / 2)
                 rig_add(&rigs[i], &remember);
             rig_close(&rigs[i], step);
-            rig_apply(&rigs[i]);
-            for (unsigned k = 0; k < COMMANDS; k++)
+            if (i == MIXED && !is_tight && step % 3)
+                continue;
+            rig_apply_within(&rigs[i], bytes_max);
+            for (unsigned k = 0; k < COMMANDS && !is_tight; k++)
                 assert_same_result(&rigs[i], k);
+            if (i > COLD && step % 6 == 0)
+                assert_same_stores(&rigs[COLD].store, &rigs[i].store);
         }
+        busy += rigs[COLD].results[COMMANDS - 1].status == STATUS_BUSY;
+        if (is_tight)
+            continue;
         assert_same_changes();
-        if (counted)
-            assert_int_equal(
-                keyspaces_counted(&rigs[COLD].m.keyspaces, 0)->bytes,
-                keyspaces_counted(&rigs[FLAT].m.keyspaces, 0)->bytes);
+        assert_same_index(LAYOUT_DEADLINE);
+        assert_same_index(LAYOUT_EVICTION);
+        assert_same_index(LAYOUT_KEYSPACE);
     }
     assert_int_equal(rig_rows(&rigs[FLAT], LAYOUT_PAGE), 0);
     assert_true(rig_rows(&rigs[COLD], LAYOUT_OWNER) > STEPS / 10);
-    assert_same_stores(&rigs[COLD].store, &rigs[WARM].store);
     for (unsigned i = 0; i < RIGS; i++)
         rig_release(&rigs[i]);
+    return busy;
 }
 
 static void random_commands_do_the_same_to_both_forms(void **state UNUSED)
 {
-    compare_forms(false);
-    compare_forms(true);
+    static const struct keyspace_limits limits[] = {
+        {.changed = 1, .bytes_max = 80000},
+        {.changed = 1, .bytes_max = 40000, .evict = EVICT_OLDEST},
+        {.changed = 1, .bytes_max = 80000, .evict = EVICT_TTL,
+         .default_ttl_ms = 3}};
+
+    rng_init(&rng, 1);
+    compare(NULL, VIEW_BYTES_MAX);
+    for (unsigned i = 0; i < ARRAY_LEN(limits); i++)
+        compare(&limits[i], VIEW_BYTES_MAX);
+}
+
+static void listing_values_counts_towards_no_limit(void **state UNUSED)
+{
+    rng_init(&rng, 2);
+    assert_true(compare(NULL, 20000) > 10);
 }
 
 static void a_small_change_writes_one_page_and_assembles_nothing(void **state)
@@ -194,6 +259,7 @@ static void a_small_change_writes_one_page_and_assembles_nothing(void **state)
 
     r->level = 7;
     ops[0].expire = 50;
+    rig_do(r, 1000, (struct operation){.op = OP_REMEMBER, .argument = 99});
     rig_says(r, "setrange k 1000000 x");
     for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
         assert_int_equal(rig_do(r, 1000, ops[i])->expire_at, 1050);
@@ -231,6 +297,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(random_commands_do_the_same_to_both_forms),
+        cmocka_unit_test(listing_values_counts_towards_no_limit),
         RIG_TEST(a_small_change_writes_one_page_and_assembles_nothing),
         RIG_TEST(an_entry_assembles_a_bounded_amount),
     };
