@@ -105,7 +105,8 @@ static struct model_step any_step(struct asker *x, const struct model *m,
         s.verb = MODEL_REMOVE;
         s.n = MODEL_NAMES;
     }
-    if (!m->present && s.salt % 5 == 0)
+    /* With a reduced view, no entry has room to rewrite a bitmap. */
+    if (!m->present && s.salt % 5 == 0 && !x->of->c->o.view_bytes)
         s.type = MODEL_BITMAP;
     if (s.type == MODEL_BITMAP)
         s.n = MIN_OF(s.n, (unsigned)MODEL_STEP_MAX);
