@@ -520,6 +520,52 @@ static void ranges_outside_of_the_files_say_nothing(void **state)
 #define TEST(f)                                                        \
     cmocka_unit_test_setup_teardown(f, story_setup, story_teardown)
 
+/* A page cache that holds only the segments prepared last, and the newest. */
+enum { LONG_LOG = 8, CACHED = 2 };
+struct cache {
+    struct disk pages;
+    unsigned loads[DISK_FILES_MAX];
+};
+
+static void load(void *arg, uint64_t id)
+{
+    struct cache *c = arg;
+
+    c->loads[id]++;
+    memcpy(disk_bytes(&c->pages, id), disk_bytes(&disk, id),
+           options.segment_bytes);
+    if (id > CACHED)
+        memset(disk_bytes(&c->pages, id - CACHED), 0, options.segment_bytes);
+}
+
+static void each_segment_is_prepared_once_just_before_use(void **state)
+{
+    struct wal_recovery *r = wal_recovery_new(&options);
+    struct wal_recovered *found;
+    struct cache c = {0};
+
+    (void)state;
+    story_create(1);
+    story_fill_to(1, LONG_LOG);
+    story_seal();
+    disk_copy(&c.pages, &disk);
+    for (unsigned i = 0; i < c.pages.files; i++) {
+        const struct disk_file *f = &c.pages.file[i];
+        memset(f->bytes + WAL_BLOCK, 0, f->size - WAL_BLOCK);
+        assert_int_equal(
+            wal_recovery_segment(r, f->id, slice_of(f->bytes, f->size)),
+            STATUS_OK);
+    }
+    wal_recovery_on_use(r, load, &c);
+    found = wal_recovery_finish(r);
+    assert_int_equal(found->n_damage, 0);
+    assert_int_equal(recovered_group(found, 1)->last, wal_last(wal, 1));
+    for (unsigned id = 1; id <= LONG_LOG; id++)
+        assert_int_equal(c.loads[id], 1);
+    wal_recovered_free(found);
+    disk_release(&c.pages);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -541,6 +587,7 @@ int main(void)
         TEST(unreadable_blank_files_are_made_anew),
         TEST(a_worn_segment_is_never_written_again),
         TEST(ranges_outside_of_the_files_say_nothing),
+        TEST(each_segment_is_prepared_once_just_before_use),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
