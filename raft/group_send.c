@@ -236,6 +236,11 @@ static bool cut_probe(struct group *g, struct peer *p, uint64_t prev,
 static bool reads_on(struct group *g, struct peer *p, uint64_t prev,
                      uint64_t end, struct group_effects *fx)
 {
+    /* The log was cut, so no heartbeat could draw the awaited answer. */
+    if (p->read_paused && !can_anchor(g, p->read_next - 1)) {
+        p->read_token = 0;
+        return false;
+    }
     if (!guard_probes(&g->r, p->replica)) {
         p->reads_probe = false;
         if (prev <= p->read_end)

@@ -282,31 +282,83 @@ static uint64_t answer_read(struct one *x, struct blob *payload)
     return last;
 }
 
+/* Member 3 has 31 entries of 70, and those up to 39 fill its window. Returns
+ * the payload of each. */
+static struct blob *fill_window(struct one *x)
+{
+    static const uint8_t bytes[256 << 10];
+    static struct tail_budget no_cache;
+    struct blob *payload = blob_copy(slice_of(bytes, sizeof bytes));
+
+    *x = (struct one){.options.budget = &no_cache, .options.trailing = 31,
+                      .options.inflight_bytes_max = 8 * sizeof bytes};
+    no_cache.trailing_bytes_max = 1;
+    lead(x);
+    x->options.retention.bytes_max = UINT64_MAX;
+    first_after(x, 0);
+    for (unsigned i = 0; i < 40; i++)
+        write_more(x, 1, sizeof bytes);
+    one_accept(x, 3, 30);
+    one_reject(x, 3, 70, 30);
+    assert_int_equal(answer_read(x, payload), 31); /* the probe */
+    one_accept(x, 3, 31);
+    assert_int_equal(answer_read(x, payload), 39);
+    return payload;
+}
+
 /* Otherwise a full connection drops most entries, and they are read again. */
 static void the_log_is_read_no_faster_than_it_is_acknowledged(void **state)
 {
-    static const uint8_t bytes[256 << 10];
-    struct blob *payload = blob_copy(slice_of(bytes, sizeof bytes));
-    struct tail_budget no_cache = {0};
-    struct one x = {.options.budget = &no_cache,
-                    .options.inflight_bytes_max = 8 * sizeof bytes};
+    struct one x;
+    struct blob *payload = fill_window(&x);
 
     (void)state;
-    lead(&x);
-    x.options.retention.bytes_max = UINT64_MAX;
-    first_after(&x, 0);
-    for (unsigned i = 0; i < 40; i++)
-        write_more(&x, 1, sizeof bytes);
-    one_accept(&x, 3, 30);
-    one_reject(&x, 3, 70, 30);
-    assert_int_equal(answer_read(&x, payload), 31); /* the probe */
-    one_accept(&x, 3, 31);
-    assert_int_equal(answer_read(&x, payload), 39);
     assert_int_equal(one_count(&x, GROUP_LOG_READ), 0);
     one_accept(&x, 3, 34);
     assert_int_equal(answer_read(&x, payload), 42);
     one_release(&x);
     blob_unref(payload);
+}
+
+/* Returns the index that the next heartbeat asks member 3 about. */
+static uint64_t heartbeat(struct one *x)
+{
+    const struct message *m;
+
+    one_clear(x);
+    x->now = group_deadline(x->g);
+    group_timeout(x->g, x->now, &x->fx);
+    for (unsigned i = 0; (m = one_sent(x, MESSAGE_APPEND, i)); i++)
+        if (m->to == 3)
+            return m->append.prev_index;
+    return 0;
+}
+
+static void catching_up_resumes_after_a_loss(void **state)
+{
+    struct one x;
+    struct blob *payload = fill_window(&x);
+
+    (void)state;
+    one_accept(&x, 3, heartbeat(&x)); /* the acknowledgements were lost */
+    assert_int_equal(answer_read(&x, payload), 47);
+    one_reject(&x, 3, heartbeat(&x), 39); /* the entries were lost */
+    assert_int_equal(answer_read(&x, payload), 40);
+    one_release(&x);
+    blob_unref(payload);
+}
+
+static void heartbeats_go_on_if_the_log_is_cut_meanwhile(void **state)
+{
+    struct one x;
+
+    (void)state;
+    blob_unref(fill_window(&x));
+    x.options.budget->trailing_bytes_max = 0;
+    group_abandon(x.g, 39);
+    assert_int_equal(first_after(&x, 0), 40);
+    assert_int_not_equal(heartbeat(&x), 0);
+    one_release(&x);
 }
 
 int main(void)
@@ -324,6 +376,8 @@ int main(void)
         cmocka_unit_test(a_snapshot_is_urgent_while_a_voter_is_silent),
         cmocka_unit_test(the_receiver_learns_the_urgency),
         cmocka_unit_test(the_log_is_read_no_faster_than_it_is_acknowledged),
+        cmocka_unit_test(catching_up_resumes_after_a_loss),
+        cmocka_unit_test(heartbeats_go_on_if_the_log_is_cut_meanwhile),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
