@@ -531,15 +531,14 @@ bool replica_flush_due(struct shard *s, struct effects *fx)
 static uint64_t release(const struct replica *r, enum log_keep keep,
                         struct effects *fx)
 {
-    struct effect *out = effects_add(fx, EFFECT_RELEASE, r->group);
-    uint64_t index = retention_releasable(r);
+    uint64_t index = group_first(r->raft) - 1;
 
     if (keep == KEEP_SNAPSHOTS)
-        index = MAX_OF(index, MIN_OF(group_spare(r->raft), r->flushed));
+        index = MAX_OF(index, group_spare(r->raft));
     if (keep == KEEP_NOTHING)
-        index = MAX_OF(index, r->flushed);
+        index = r->flushed;
+    index = retention_release(r, index, fx);
     group_abandon(r->raft, index);
-    out->release.index = index;
     return index;
 }
 
@@ -567,7 +566,7 @@ static void resting_lets_go(struct shard *s, struct replica *r,
     if (!e->flush_wanted.pinned || r->flushing)
         return;
     if (r->flushed)
-        effects_add(fx, EFFECT_RELEASE, r->group)->release.index = r->flushed;
+        retention_release(r, r->flushed, fx);
     if (index <= r->flushed && r->flushed)
         return;
     if (e->flush_wanted.unreadable)
@@ -590,15 +589,19 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
         resting_lets_go(s, r, e, fx);
         return;
     }
+    /* An idle group retains its last entry without a time limit. */
+    if (keep == KEEP_TRAILING && runs && retention_is_large(s, r) &&
+        group_first(r->raft) == group_last(r->raft))
+        keep = KEEP_SNAPSHOTS;
     /* Without waiting for another flush, if one was enough. */
     if (e->flush_wanted.pinned && keep != KEEP_TRAILING && runs &&
         r->mode == REPLICA_SERVING &&
         release(r, keep, fx) >= e->flush_wanted.index)
         return;
     /* A flush frees no retained entry, and there are too many to rewrite. */
-    if (e->flush_wanted.pinned && runs && group_retained_bytes(r->raft) &&
+    if (e->flush_wanted.pinned && runs && retention_is_large(s, r) &&
         e->flush_wanted.index >= group_first(r->raft) &&
-        e->flush_wanted.index <= r->flushed && retention_of(s, r).time.ms)
+        e->flush_wanted.index <= r->flushed)
         return;
     /* What is flushed or cannot be, or belongs to a replica that does nothing
      * more here, is not going to move by itself. */

@@ -11,6 +11,7 @@ enum {
     MEMORY_SHARE = 8,
     /* In the group's tail and in the log's index; both may be half empty. */
     ENTRY_MEMORY_BYTES = 128,
+    REWRITE_ENTRIES_MAX = 8192,
 };
 
 struct group_retention retention_limits(const struct cluster_map *map,
@@ -18,11 +19,12 @@ struct group_retention retention_limits(const struct cluster_map *map,
                                         uint64_t free_bytes)
 {
     uint64_t worthwhile = MAX_OF(store_bytes, (uint64_t)BYTES_MIN);
+    uint64_t snapshot = MIN_OF(SNAPSHOT_STORES * store_bytes, free_bytes);
 
     return (struct group_retention){
         .time = MS(map->replace_after_ms),
         .bytes_max = MIN_OF(worthwhile, free_bytes / 3),
-        .snapshot_bytes_max = MIN_OF(SNAPSHOT_STORES * store_bytes, free_bytes),
+        .snapshot_bytes_max = MAX_OF(snapshot, (uint64_t)SNAPSHOT_BYTES_MIN),
         .announce = map->level >= ANNOUNCE_LEVEL,
     };
 }
@@ -50,9 +52,22 @@ struct group_retention retention_of(const struct shard *s,
     return retention_limits(s->map, r->store_bytes, s->free_bytes);
 }
 
-uint64_t retention_releasable(const struct replica *r)
+bool retention_is_large(const struct shard *s, const struct replica *r)
 {
-    return MIN_OF(group_first(r->raft) - 1, r->flushed);
+    uint64_t bytes = group_retained_bytes(r->raft);
+
+    return bytes && retention_of(s, r).time.ms &&
+           (bytes > s->o.group_flush_bytes / 4 ||
+            bytes * s->map->n_groups > s->o.node_flush_bytes ||
+            r->flushed > group_first(r->raft) + REWRITE_ENTRIES_MAX);
+}
+
+uint64_t retention_release(const struct replica *r, uint64_t index,
+                           struct effects *fx)
+{
+    index = MIN_OF(index, r->flushed);
+    effects_add(fx, EFFECT_RELEASE, r->group)->release.index = index;
+    return index;
 }
 
 void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
@@ -67,6 +82,5 @@ void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
     if (s->raft_fx.n)
         replica_carry(s, r, fx);
     if (r->raft && group_first(r->raft) > first)
-        effects_add(fx, EFFECT_RELEASE, r->group)->release.index =
-            retention_releasable(r);
+        retention_release(r, group_first(r->raft) - 1, fx);
 }

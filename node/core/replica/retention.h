@@ -27,9 +27,13 @@ enum log_keep retention_keep(uint64_t excess_bytes, uint64_t free_bytes);
 
 struct group_retention retention_of(const struct shard *s,
                                     const struct replica *r);
-/* The last entry that the wal may drop. A group that was restarted on an open
- * store begins at the applied index, which may not have been flushed. */
-uint64_t retention_releasable(const struct replica *r);
+/* Whether `r` retains too much to rewrite it into the newest segment. */
+bool retention_is_large(const struct shard *s, const struct replica *r);
+/* Let the wal drop the entries up to `index`, but never an unflushed one: a
+ * group that was restarted on an open store takes all that is applied for
+ * flushed. Returns the last entry dropped. */
+uint64_t retention_release(const struct replica *r, uint64_t index,
+                           struct effects *fx);
 /* Call regularly: renews the limits and releases what is no longer retained. */
 void retention_tick(struct shard *s, struct replica *r, struct effects *fx);
 

@@ -12,7 +12,7 @@
  * are tried again for a while: an error of the disk may pass.
  *
  * Entries that are retained for a member that is behind stay where they are,
- * until the log takes too much of the free disk (retention.h).
+ * unless they are few or the log takes too much of the disk (retention.h).
  *
  * One finished segment at a time is read back and its checksums are checked;
  * damage is told in the status and made to go by flushing everything, while the

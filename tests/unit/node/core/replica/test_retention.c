@@ -23,6 +23,7 @@ static void limits_follow_the_store_the_disk_and_the_map(void **state)
     assert_true(r.announce);
     assert_int_equal(retention_limits(&map, 0, GIB).bytes_max, 64 << 20);
     assert_int_equal(retention_limits(&map, GIB, 0).bytes_max, 0);
+    assert_int_equal(retention_limits(&map, 0, 0).snapshot_bytes_max, GIB);
 }
 
 static void snapshots_get_more_of_the_disk_than_absent_members(void **state)
@@ -160,6 +161,39 @@ static void a_node_with_much_to_apply_is_not_offered_the_lead(void **state)
     finish(absent, false);
 }
 
+/* Would break: a nearly idle group keeps the segments of all busy ones. */
+static void a_small_retained_log_is_rewritten(void **state)
+{
+    struct sim_node *absent, *leader = start(&absent);
+    struct shard_options *o = &loop_of(leader, 1)->shard->o;
+
+    (void)state;
+    o->group_flush_bytes = 1;
+    trial_run(&t, 500);
+    o->group_flush_bytes = o->node_flush_bytes = 1 << 20;
+    assert_int_equal(want_room(leader, KEEP_TRAILING), 2); /* and released */
+    finish(absent, false);
+}
+
+/* Would break: it keeps all later segments, although no member is away. */
+static void an_idle_group_gives_up_a_large_last_entry(void **state)
+{
+    struct sim_node *absent, *leader = start(&absent);
+    struct shard *s = loop_of(leader, 1)->shard;
+
+    (void)state;
+    s->o.group_flush_bytes = s->tail_budget.trailing_bytes_max = 1;
+    start_node(&t.c, absent);
+    trial_run(&t, 8000);
+    assert_true(retained(leader) > 0);
+    assert_int_equal(want_room(leader, KEEP_TRAILING), 1);
+    trial_run(&t, 500);
+    assert_int_equal(retained(leader), 0);
+    write_many(leader);
+    assert_int_equal(t.c.count.installs, 0);
+    trial_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +203,8 @@ int main(void)
         cmocka_unit_test(a_long_absence_ends_in_a_snapshot),
         cmocka_unit_test(retained_entries_are_left_alone_until_space_is_short),
         cmocka_unit_test(a_node_with_much_to_apply_is_not_offered_the_lead),
+        cmocka_unit_test(a_small_retained_log_is_rewritten),
+        cmocka_unit_test(an_idle_group_gives_up_a_large_last_entry),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
