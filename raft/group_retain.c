@@ -10,13 +10,13 @@
  * a follower, too, takes its leader's index only as a lower bound.
  *
  * None of this affects safety: every entry in question is in the store. */
+#include "raft/group_retain.h"
+
 #include "raft/group_impl.h"
 
 enum {
     TRAILING_BYTES = 8 << 20,
     RECORD_BYTES = 256, /* an estimate of what an entry adds to its payload */
-    /* Of one group. Growing a larger index would stall the event loop. */
-    ENTRIES_MAX = 4000000,
     /* A snapshot is most urgent when it has used a quarter of a limit. */
     URGENCY_SLOPE = 4,
     /* Restoring a lost copy matters more than the latency of writes. */
@@ -69,16 +69,18 @@ static uint64_t entries_max(const struct group *g)
     uint64_t left, share;
 
     if (!b || !b->held_max)
-        return ENTRIES_MAX;
+        return GROUP_RETAINED_ENTRIES_MAX;
     left = b->held_max - MIN_OF(b->held - g->held, b->held_max);
     share = b->held_max / (b->holders + !g->held);
     share = MAX_OF(left, share);
-    return MIN_OF(share, (uint64_t)ENTRIES_MAX);
+    return MIN_OF(share, (uint64_t)GROUP_RETAINED_ENTRIES_MAX);
 }
 
 static uint64_t snapshot_bytes_max(const struct group *g)
 {
-    return MAX_OF(g->o.hold_bytes_max, g->o.retention.snapshot_bytes_max);
+    uint64_t bytes = g->o.retention.snapshot_bytes_max;
+
+    return bytes ? bytes : g->o.hold_bytes_max;
 }
 
 bool group_snapshot_outrun(const struct group *g, uint64_t from, uint64_t to)
@@ -211,6 +213,41 @@ uint64_t group_retained_bytes(const struct group *g)
     return g->held > group_trailing(g, g->flushed)
                ? tail_bytes(&g->tail, g->tail.first, g->flushed)
                : 0;
+}
+
+static uint64_t lacks(const struct group *g, const struct log_need *n,
+                      duration patience)
+{
+    return n->index >= g->tail.first && n->index > g->abandoned &&
+                   instant_since(g->now, n->since).ms < patience.ms
+               ? count(n->index + 1, g->tail.last)
+               : 0;
+}
+
+struct group_backlog group_backlog(const struct group *g, duration patience)
+{
+    struct group_backlog b = {0};
+    uint64_t from = UINT64_MAX, permille;
+
+    patience.ms = MIN_OF(patience.ms, g->o.retention.time.ms);
+    if (g->role != GROUP_LEADER) {
+        b.entries = lacks(g, &g->need, patience);
+        return b;
+    }
+    for (const struct peer *p = g->peers; p < g->peers + g->n_peers; p++) {
+        if (p->snapshot == PEER_SNAPSHOT_SENDING)
+            from = MIN_OF(from, p->sending_index + 1);
+        else if (p->catching_up)
+            from = MIN_OF(from, p->catching_match + 1);
+        else
+            b.entries = MAX_OF(b.entries, lacks(g, &p->need, patience));
+    }
+    b.snapshot = from != UINT64_MAX;
+    from = MAX_OF(from, g->tail.first);
+    b.entries = MAX_OF(b.entries, count(from, g->tail.last));
+    permille = 1000 * cost(g, from, g->tail.last) / snapshot_bytes_max(g);
+    b.permille = (unsigned)MIN_OF(permille, UINT64_C(1000));
+    return b;
 }
 
 unsigned group_snapshot_urgency(const struct group *g)

@@ -17,6 +17,7 @@ add_library(coat_core STATIC
   order/proposed_writes.c order/wait_script.c order/wait_slot.c
   peer/detector.c peer/discovery.c peer/discovery_message.c peer/failover.c
   jobs/fitness/fitness.c jobs/fitness/slowness.c jobs/fitness/slowdown.c
+  jobs/fitness/log_pacing.c
   peer/hello.c peer/inbox.c peer/lineage.c peer/peer_item.c peer/peers.c
   peer/lease.c peer/quiesce.c peer/rejoin.c peer/route/router.c peer/trust.c
   replica/apply.c replica/clock.c replica/inspect.c replica/journal.c

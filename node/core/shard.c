@@ -302,6 +302,7 @@ static void chores(struct shard *s, struct effects *fx)
         snapshots_send_tick(s, s->replicas[i], fx);
         snapshots_receive_tick(s, s->replicas[i], fx);
         retention_tick(s, s->replicas[i], fx);
+        log_pacing_watch(s, s->replicas[i]);
         replica_restart_if_due(s, s->replicas[i], fx);
         recover_turn(s, s->replicas[i], fx);
         readpath_run(s, s->replicas[i], fx);
@@ -395,6 +396,7 @@ static void turn(struct shard *s, struct effects *fx)
     script_queue_turn(s, fx);
     participant_turn(s, fx);
     coordinator_turn(s, fx); /* behind all that has waited for its locks */
+    log_pacing_turn(s);
     prefetch_submits(s);
     while (s->dirty) {
         struct replica *r = s->dirty;

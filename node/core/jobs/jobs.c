@@ -23,6 +23,7 @@ struct jobs *jobs_new(void)
     j->verify.next = INSTANT_NEVER;
     j->mover.next = INSTANT_NEVER;
     j->users.next = INSTANT_NEVER;
+    j->pacing.next = INSTANT_NEVER;
     j->fitness = fitness_new();
     return j;
 }
@@ -104,5 +105,6 @@ instant jobs_wake_at(const struct shard *s)
     t = instant_min(t, j->verify.next);
     t = instant_min(t, j->mover.next);
     t = instant_min(t, j->users.next);
+    t = instant_min(t, j->pacing.next);
     return instant_min(t, j->leaving.next);
 }

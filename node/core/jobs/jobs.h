@@ -8,6 +8,7 @@
 
 #include "node/core/control/controller.h"
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/jobs/fitness/log_pacing.h"
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/members.h"
@@ -33,6 +34,7 @@ struct jobs {
     struct mover mover;
     struct users_job users;
     struct slowdown slowdown;
+    struct log_pacing pacing;
     struct fitness_state *fitness; /* fitness.h */
     duration write_age;            /* at the last leader_transfer_on_disk() */
 };
@@ -49,6 +51,7 @@ struct group_jobs {
     struct group_verify verify;
     struct group_mover mover;
     struct group_slowdown slowdown;
+    struct group_log_pacing pacing;
     instant recover_again; /* OP_RECOVER is not proposed before */
     struct buf restore;    /* an answer */
 };

@@ -3,6 +3,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/control/admit.h"
+#include "node/core/jobs/fitness/log_pacing.h"
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
@@ -55,7 +56,8 @@ static void submit(struct shard *s, struct replica *r, unsigned limit,
     enum status st;
 
     if (proposals_open_empty(p) || script_queue_hold(s, r, urgent) ||
-        !may_submit(s, r, limit, proposals_open_bytes(p), &offset))
+        !may_submit(s, r, limit, proposals_open_bytes(p), &offset) ||
+        (!urgent && log_pacing_holds(s, r)))
         return;
     payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
     entry_mark_level(payload->data, s->map->level);

@@ -28,7 +28,7 @@ uint32_t slowdown_rate(unsigned pressure)
 static unsigned group_pressure(struct shard *s, const struct replica *r)
 {
     const struct members *m = group_members(r->raft);
-    unsigned worst = 0;
+    unsigned worst = r->jobs->pacing.pressure;
 
     for (unsigned i = 0; i < m->n; i++) {
         const struct peer *p =
@@ -77,7 +77,8 @@ void slowdown_on_disk(struct shard *s, unsigned pressure)
         s->map->level >= SINCE_7)
         report(s, pressure);
     s->store_pressure = pressure;
-    if (!pressure && !t->active && instant_reached(s->now, t->reported_until))
+    if (!log_pacing_review(s) && !pressure && !t->active &&
+        instant_reached(s->now, t->reported_until))
         return;
     t->active = false;
     for (unsigned i = 0; i < s->n_replicas; i++) {

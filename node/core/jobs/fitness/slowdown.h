@@ -4,7 +4,8 @@
  * A leader limits the bytes per second that clients add to its log, by the
  * highest pressure among the group's voters. Writes above that rate wait in
  * order/wait_slot.h. Heartbeats, applying and the meta group are never delayed,
- * and safety does not depend on any of this.
+ * and safety does not depend on any of this. A long snapshot counts like a
+ * follower under pressure (log_pacing.h).
  *
  * PRESSURE: u32 pressure. From feature level 7, a node's first shard sends it
  * to all shards on every tick while it is not 0, and once when it ends. */

@@ -14,6 +14,7 @@ coat_unit_tests(
   peer/detector peer/failover
   peer/inbox peer/lease peer/peers peer/quiesce peer/rejoin peer/route/router
   jobs/fitness/fitness jobs/fitness/slowness jobs/fitness/slowdown
+  jobs/fitness/log_pacing
   replica/apply replica/damaged_sender replica/inspect replica/replica
   replica/snapshot_limit
   replica/retention replica/snapshots replica/switch
