@@ -354,10 +354,13 @@ static bool take_half(struct shard *s, struct replica *r,
 }
 
 /* The time that a page was on its way counts for the rate, up to CREDIT_MS. */
-static void pace(const struct shard *s, struct group_mover *g, size_t bytes)
+static void pace(const struct shard *s, struct replica *r, size_t bytes)
 {
+    struct group_mover *g = &r->jobs->mover;
     uint64_t rate = MAX_OF(s->map->move_rate, MOVE_RATE_MIN);
 
+    if (r->jobs->slowdown.rate)
+        rate = MIN_OF(rate, (uint64_t)r->jobs->slowdown.rate);
     if (instant_since(s->now, g->page_at).ms > CREDIT_MS)
         g->page_at.ms = s->now.ms - CREDIT_MS;
     g->unpaced += bytes * 1000;
@@ -416,7 +419,7 @@ static bool take_page(struct shard *s, struct replica *r,
     mover_look(s, s->now);
     if (!fits)
         return true; /* the one before it was refused meanwhile */
-    pace(s, g, m->body.size);
+    pace(s, r, m->body.size);
     g->skewed = clocks_differ(s, r, head.clock);
     if (g->skewed) {
         rest(s, g, g->source.phase == MOVE_FROZEN ? AGAIN_MS : PAGE_AGAIN_MS);

@@ -18,7 +18,8 @@
  * leader has them looked for and discarded.
  *
  * Pages are small, so that what clients write goes between them, and a target
- * takes at most the map's `move_rate` bytes a second. */
+ * takes at most the map's `move_rate` bytes a second, and no more than its
+ * clients may write (jobs/fitness/slowdown.h). */
 #ifndef NODE_CORE_MOVE_MOVER_H
 #define NODE_CORE_MOVE_MOVER_H
 

@@ -145,7 +145,7 @@ static enum status add_here(struct shard *s, struct replica *r,
     if (!seq)
         return STATUS_STALE_REQUEST;
     s->pending_bytes += proposals_open_bytes(&r->proposals) - before;
-    if (w->op != OP_MOVE) /* its pages would use up the clients' rate */
+    if (w->op != OP_IMPORT) /* a move has its own allowance: mover.c */
         slowdown_charge(s, r, bytes);
     note_begin(&r->proposals.open, w, s->now);
     if (!operation_is(w->op, KIND_UNORDERED))

@@ -34,7 +34,8 @@ struct group_slowdown {
     uint64_t paid_until_us; /* when the rate will have covered past writes */
 };
 
-/* How long a write has waited. */
+/* NEW: nothing of its connection was waiting when the write arrived. QUEUED:
+ * something was. OVERDUE: either, after the longest wait. */
 enum slowdown_wait { SLOWDOWN_NEW, SLOWDOWN_QUEUED, SLOWDOWN_OVERDUE };
 
 /* Bytes per second for one group, from 64 MiB down to 64 KiB; 0: no limit. */

@@ -2,7 +2,8 @@
 #include "node/core/jobs/fitness/slowdown.h"
 
 #include "node/store/rocks/pressure.h"
-#include "tests/unit/node/core/asking.h"
+#include "proto/slot.h"
+#include "tests/unit/node/core/slot_moves.h"
 
 enum { VALUE_KIB = 32 };
 
@@ -189,6 +190,45 @@ static void a_held_light_write_passes_a_pipeline(void **state UNUSED)
     end();
 }
 
+static enum status set_in_group(uint32_t group, size_t size)
+{
+    static const uint8_t value[VALUE_KIB << 10];
+    static uint8_t key[4];
+    const struct operation set = {.op = OP_SET, .key = {key, sizeof key},
+                                  .value = {value, size}};
+
+    do
+        put_u32(key, get_u32(key) + 1);
+    while (moves_map()->owner[slot_in(0, set.key)] != group);
+    return ask_op(trial_elect(&t, group), "", set, NULL)->status;
+}
+
+/* Would break: a move floods its target, or uses up the clients' rate. */
+static void a_move_slows_down_and_lets_clients_write(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    uint64_t move = 1, began;
+
+    o.groups = 2;
+    o.segment_bytes = 2 << 20; /* room for any page */
+    trial_start(&t, &o);
+    trial_run(&t, 8000);
+    asking_begin(&t);
+    for (unsigned i = 0; i < 40; i++)
+        assert_int_equal(set_in_group(1, VALUE_KIB << 10), STATUS_OK);
+    press(trial_elect(&t, 2), 900); /* 128 KiB/s */
+    moves_all(1, 2);
+    for (unsigned i = 0; i < 30; i++) {
+        trial_run(&t, 100);
+        began = t.c.now;
+        assert_int_equal(set_in_group(2, 1), STATUS_OK);
+        assert_in_range(t.c.now - began, 0, 100);
+    }
+    assert_false(moves_is_over(&t, &move));
+    moves_wait(move);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -200,6 +240,7 @@ int main(void)
         cmocka_unit_test(other_clients_pass_a_bulk_load),
         cmocka_unit_test(readers_pass_many_throttled_writers),
         cmocka_unit_test(a_held_light_write_passes_a_pipeline),
+        cmocka_unit_test(a_move_slows_down_and_lets_clients_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
