@@ -200,13 +200,15 @@ static bool is_settled(const struct map_group *g)
 }
 
 /* Is this the replica that keeps others from coming or going? Then it may be
- * replaced although the group is not settled: else nobody went on. */
+ * replaced although the group is not settled: else nobody went on. An active
+ * replica may be a standby: its removal was cancelled too late. */
 static bool holds_up(const struct thought *t, const struct map_group *g,
                      const struct map_replica *r)
 {
     const struct group_facts *f = told(t, g);
 
-    return f && f->why == MEMBERS_NEXT_SILENT && f->awaited == r->id &&
+    return f && f->awaited == r->id &&
+           (f->why == MEMBERS_NEXT_SILENT || f->why == MEMBERS_NEXT_ABSENT) &&
            r->state == REPLICA_ACTIVE && g->n_replicas < REPLICA_ROWS_MAX;
 }
 

@@ -450,6 +450,10 @@ static void who_holds_up_a_change_is_replaced(void **state)
     assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
     assert_int_equal(p.change.replica, f.awaited);
     assert_int_equal(p.why, PLAN_DEAD);
+    f.why = MEMBERS_NEXT_ABSENT;
+    f.replicas[2].voter = false;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.replica, f.awaited);
     release(s);
 }
 
