@@ -33,6 +33,10 @@ enum {
     BEFORE_MS = 1000,
     ADAPTED_MS = 4000,
     LONG_MS = SILENT_AFTER_MS + 5000, /* added in some trials */
+    /* The trailing entries of all groups must fit well within the size at which
+     * the log is trimmed. Otherwise they are rewritten endlessly, which
+     * saturates a slow disk: a second fault, and not the same on all nodes. */
+    LOG_SEGMENT_BYTES = 4 * SEGMENT_BYTES,
 };
 
 enum scope {
@@ -80,7 +84,8 @@ struct course service_course(const struct service_row *row, uint64_t seed)
         .service = row,
         .o = {.seed = seed, .level = FEATURE_LEVEL, .moves = true,
               .contiguous = true, .clocks = 1000000, .flush_bytes = 30000,
-              .trailing = 100, .padding_bytes = 100},
+              .trailing = 100, .padding_bytes = 100,
+              .segment_bytes = LOG_SEGMENT_BYTES},
         .asker_pause_max = 60,
         .askers = {[ROW_counters] = 3, [ROW_conditions] = 2, [ROW_watches] = 2,
                    [ROW_blocking] = 2},
