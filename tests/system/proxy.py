@@ -71,6 +71,9 @@ class Proxy:
         pair = (client, node)
         with self.lock:
             self.pairs.add(pair)
+        if self.refuses:  # since it was accepted
+            self._cut(pair)
+            return
         threading.Thread(target=self._pass, args=(client, node, pair, False),
                          daemon=True).start()
         self._pass(node, client, pair, True)
