@@ -35,7 +35,8 @@
 #include "proto/base/log.h"
 
 enum {
-    TRAILING_BYTES_MAX = 1 << 30, /* of all shards together */
+    /* Of all shards: half of the shortest log that log_trim.c rewrites. */
+    TRAILING_BYTES_MAX = 128 << 20,
     APPLY_TURN_BYTES = 1 << 20, /* about 2 ms of applying */
     SWEEP_EVERY_MS = 50,
     CHORES_AT_ONCE = 128,

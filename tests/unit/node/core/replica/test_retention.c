@@ -194,12 +194,26 @@ static void an_idle_group_gives_up_a_large_last_entry(void **state)
     trial_release(&t);
 }
 
+/* Would break: they alone exceed the eight segments (of at least 32 MiB) at
+ * which the log is trimmed, and an idle node rewrites them forever. */
+static void trailing_entries_fit_into_a_trimmed_log(void **state)
+{
+    struct sim_node *absent, *leader = start(&absent);
+    const struct shard *s = loop_of(leader, 1)->shard;
+
+    (void)state;
+    assert_in_range(s->tail_budget.trailing_bytes_max * s->o.shards, 1,
+                    4 * (32 << 20));
+    trial_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(limits_follow_the_store_the_disk_and_the_map),
         cmocka_unit_test(snapshots_get_more_of_the_disk_than_absent_members),
         cmocka_unit_test(the_log_outlasts_restarts_of_both_other_nodes),
+        cmocka_unit_test(trailing_entries_fit_into_a_trimmed_log),
         cmocka_unit_test(a_long_absence_ends_in_a_snapshot),
         cmocka_unit_test(retained_entries_are_left_alone_until_space_is_short),
         cmocka_unit_test(a_node_with_much_to_apply_is_not_offered_the_lead),
