@@ -51,6 +51,7 @@ struct group_retention {
     uint64_t bytes_max;
     uint64_t snapshot_bytes_max; /* replaces hold_bytes_max unless it is 0 */
     bool announce; /* all members can decode append.retain */
+    bool absence;  /* without that field: a member may be behind */
 };
 
 struct group_options {

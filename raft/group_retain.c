@@ -180,9 +180,13 @@ uint64_t group_review_needs(struct group *g)
 
 void group_told_need(struct group *g, const struct message *m)
 {
+    uint64_t index = m->append.retain;
+
     if (m->term < g->term)
         return;
-    advance(g, &g->need, m->append.retain);
+    if (!index && g->o.retention.absence)
+        index = g->need.index ? g->need.index : g->tail.first;
+    advance(g, &g->need, index);
     g->urgency = m->append.urgency;
 }
 

@@ -54,8 +54,8 @@ def release_3_catches_up_from_a_retained_log():
         hammers = [write(c, 0)]
         with c.without(3, asleep=False):
             hammers += [write(c, 1)]
-            wait_until(lambda: retained(c.nodes[1]) + retained(c.nodes[2]), 30,
-                       "the leader retains the log")
+            wait_until(lambda: retained(c.nodes[1]) and retained(c.nodes[2]),
+                       30, "both other nodes retain the log")
         wait_until(lambda: not retained(c.nodes[1]) + retained(c.nodes[2]), 60,
                    "the log is released")
         expect_no_snapshot(c.nodes[3])

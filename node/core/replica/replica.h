@@ -89,6 +89,7 @@ struct replica {
     struct buf members;        /* as that CHANGE set them, encoded */
     uint64_t flushed;          /* the store's durable record's index */
     uint64_t store_bytes;      /* as of the last flush; 0: unknown */
+    instant absence_until;     /* retention.c */
     uint64_t unflushed_bytes;  /* of log, applied since the last flush began */
     bool flushing;
     instant flush_again;       /* a flush was refused: not before this */

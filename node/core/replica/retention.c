@@ -12,6 +12,7 @@ enum {
     /* In the group's tail and in the log's index; both may be half empty. */
     ENTRY_MEMORY_BYTES = 128,
     REWRITE_ENTRIES_MAX = 8192,
+    CATCH_UP_MS = 30000, /* assumed for a member that has reconnected */
 };
 
 struct group_retention retention_limits(const struct cluster_map *map,
@@ -42,14 +43,34 @@ enum log_keep retention_keep(uint64_t excess_bytes, uint64_t free_bytes)
     return excess_bytes > free_bytes / 3 ? KEEP_SNAPSHOTS : KEEP_TRAILING;
 }
 
+/* What a follower goes by if its leader cannot announce who is behind. */
+static bool has_disconnected_member(const struct shard *s,
+                                    const struct replica *r)
+{
+    const struct map_group *g = map_group_find(s->map, r->group);
+
+    for (unsigned i = 0; g && i < g->n_replicas; i++) {
+        const uint32_t node = g->replicas[i].node;
+        const struct peer *p = peers_with(s, node, r->group);
+        if (node != s->o.node && !(p && p->up[CHANNEL_CONTROL]))
+            return true;
+    }
+    return false;
+}
+
 struct group_retention retention_of(const struct shard *s,
                                     const struct replica *r)
 {
+    struct group_retention limits = {0};
+
     if (s->o.retention)
-        return *s->o.retention;
-    if (!s->o.retained_entries_max)
-        return (struct group_retention){0};
-    return retention_limits(s->map, r->store_bytes, s->free_bytes);
+        limits = *s->o.retention;
+    else if (s->o.retained_entries_max)
+        limits = retention_limits(s->map, r->store_bytes, s->free_bytes);
+    limits.absence = limits.time.ms && !limits.announce &&
+                     (!instant_reached(s->now, r->absence_until) ||
+                      has_disconnected_member(s, r));
+    return limits;
 }
 
 bool retention_is_large(const struct shard *s, const struct replica *r)
@@ -77,6 +98,8 @@ void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
 
     if (!r->raft || r->mode != REPLICA_SERVING || !limits.time.ms)
         return;
+    if (limits.absence && has_disconnected_member(s, r))
+        r->absence_until = instant_add(s->now, MS(CATCH_UP_MS));
     first = group_first(r->raft);
     group_retain(r->raft, s->now, &limits, &s->raft_fx);
     if (s->raft_fx.n)

@@ -48,16 +48,16 @@ static uint64_t retained(struct sim_node *n)
 }
 
 /* Returns the leader. `*absent` is down and has missed several flushes. */
-static struct sim_node *start(struct sim_node **absent)
+static struct sim_node *start_with(struct sim_node **absent, bool announce)
 {
     struct cluster_options o = flushing(100);
     struct sim_node *leader;
 
     o.level = FEATURE_LEVEL;
     o.retention = (struct group_retention){
-        .time = MS(60000), .bytes_max = 1 << 20, .announce = true};
+        .time = MS(60000), .bytes_max = 1 << 20, .announce = announce};
     trial_start(&t, &o);
-    trial_run(&t, 5000);
+    trial_run(&t, announce ? 5000 : 35000);
     leader = trial_elect(&t, 1);
     write_many(leader);
     assert_int_equal(retained(leader), 0);
@@ -68,10 +68,15 @@ static struct sim_node *start(struct sim_node **absent)
     return leader;
 }
 
+static struct sim_node *start(struct sim_node **absent)
+{
+    return start_with(absent, true);
+}
+
 static void finish(struct sim_node *absent, bool by_snapshot)
 {
     start_node(&t.c, absent);
-    trial_run(&t, 8000);
+    trial_run(&t, t.c.o.retention.announce ? 8000 : 38000);
     assert_int_equal(t.c.count.installs > 0, by_snapshot);
     for (unsigned i = 0; i < 3; i++) {
         struct sim_node *n = &t.c.nodes[i];
@@ -99,6 +104,18 @@ static void the_log_outlasts_restarts_of_both_other_nodes(void **state)
         write_many(trial_elect(&t, 1));
         assert_true(retained(n) > 0);
     }
+    finish(absent, false);
+}
+
+/* Would break: a change of leader during a rolling upgrade costs a snapshot. */
+static void followers_retain_without_an_announcement(void **state)
+{
+    struct sim_node *absent;
+
+    (void)state;
+    start_with(&absent, false);
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(&t.c.nodes[i] == absent || retained(&t.c.nodes[i]));
     finish(absent, false);
 }
 
@@ -214,6 +231,7 @@ int main(void)
         cmocka_unit_test(snapshots_get_more_of_the_disk_than_absent_members),
         cmocka_unit_test(the_log_outlasts_restarts_of_both_other_nodes),
         cmocka_unit_test(trailing_entries_fit_into_a_trimmed_log),
+        cmocka_unit_test(followers_retain_without_an_announcement),
         cmocka_unit_test(a_long_absence_ends_in_a_snapshot),
         cmocka_unit_test(retained_entries_are_left_alone_until_space_is_short),
         cmocka_unit_test(a_node_with_much_to_apply_is_not_offered_the_lead),
