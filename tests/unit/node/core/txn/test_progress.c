@@ -27,6 +27,9 @@ static struct told *begin_long_round(void)
     o = multi("%.*s incr %s", (int)lines.size, lines.data, Z);
     buf_release(&lines);
     sim.c.disk_max = 40;
+    /* As on a real node, it must fit below the log's trim threshold. Otherwise
+     * rewriting it saturates these disks, and no vote is stored in time. */
+    sim.c.o.segment_bytes *= 16;
     /* Such a disk must not count as hung, or the coordinator would move. */
     for (unsigned i = 0; i < sim.c.o.nodes; i++)
         sim.c.nodes[i].loops[0].shard->o.election = MS(2000);
