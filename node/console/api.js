@@ -27,13 +27,22 @@ export class ApiError extends Error {
 }
 
 /**
+ * The URL of one of the node's paths, such as `/v1/kv`. It is relative to the
+ * page, because a proxy may publish the node under a path prefix.
+ * @param {string} path
+ */
+export function urlOf(path) {
+  return `..${path}`;
+}
+
+/**
  * Like fetch(), but throws an ApiError unless the status is 2xx. A 401 also
  * raises the window's `unauthenticated` event, which opens the login form.
  * @param {string} path @param {RequestInit} [options]
  */
 export async function request(path, options = {}) {
   const writes = !["GET", "HEAD"].includes(options.method ?? "GET");
-  const response = await fetch(path, options).catch((error) => {
+  const response = await fetch(urlOf(path), options).catch((error) => {
     if (error.name === "AbortError") throw error;
     const message = `${location.host} does not respond.`;
     throw new ApiError(0, "UNREACHABLE", message, writes);

@@ -8,7 +8,7 @@ export const SESSION = "/console/api/session";
 
 export const brand = () =>
   h("div", { class: "brand" },
-    h("img", { src: "/console/logo.svg", alt: "", width: 28, height: 28 }),
+    h("img", { src: "logo.svg", alt: "", width: 28, height: 28 }),
     "Coatcheck");
 
 /**

@@ -1,5 +1,6 @@
 // Shows a value as text, JSON or a hex dump.
 
+import { urlOf } from "../api.js";
 import { h, patch } from "../dom.js";
 import * as format from "../format.js";
 import { segmented, spread } from "../widgets.js";
@@ -55,7 +56,7 @@ const hexDump = (bytes) => bytes.replace(/.{1,16}/gs, (row, offset) =>
 
 /** @param {Bytes} bytes @param {string} url The whole value's URL, or "". */
 function download(bytes, url) {
-  const href = url || URL.createObjectURL(
+  const href = url ? urlOf(url) : URL.createObjectURL(
     new Blob([toArray(bytes)], { type: "application/octet-stream" }));
   h("a", { href, download: "value.bin" }).click();
   if (!url) URL.revokeObjectURL(href);

@@ -66,8 +66,8 @@ static enum page refuse(struct http_response *out, unsigned code,
                         const char *why)
 {
     *out = (struct http_response){.code = code, .body = slice_str(why)};
-    if (code == 302)
-        out->fields = "Location: /console/\r\n";
+    if (code == 302) /* relative, so that it keeps a proxy's path prefix */
+        out->fields = "Location: console/\r\n";
     return PAGE_NONE;
 }
 
