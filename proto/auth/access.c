@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 enum { HEAD_BYTES = 16, AT_EPOCH = 8, FLAG_GUARDED = 1 };
+enum { USER_DISABLED = 1, USER_LIMITED = 2 };
 
 #define TEXT(literal) {(const uint8_t *)(literal), sizeof(literal) - 1}
 
@@ -45,6 +46,19 @@ const char *access_password_fault(struct slice password)
     return memchr(password.data, 0, password.size)
                ? "the password contains a NUL byte"
                : NULL;
+}
+
+bool access_user_is_extended(const struct access_user *u)
+{
+    return access_has_limits(&u->limits);
+}
+
+static uint8_t format_of(const struct access *a)
+{
+    for (unsigned i = 0; i < a->n_users; i++)
+        if (access_user_is_extended(&a->users[i]))
+            return ACCESS_FORMAT_EXTENDED;
+    return ACCESS_FORMAT;
 }
 
 /* ---- writing ---- */
@@ -88,8 +102,11 @@ void access_secret_encode(const struct access_secret *s, struct buf *out)
 
 void access_user_encode(const struct access_user *u, struct buf *out)
 {
+    bool limited = access_has_limits(&u->limits);
+
     put_text(out, u->name);
-    buf_u8(out, u->disabled);
+    buf_u8(out,
+           (u->disabled ? USER_DISABLED : 0) | (limited ? USER_LIMITED : 0));
     buf_u8(out, (uint8_t)u->own);
     buf_u64(out, u->created);
     buf_u8(out, (uint8_t)u->n_roles);
@@ -99,11 +116,16 @@ void access_user_encode(const struct access_user *u, struct buf *out)
     buf_u8(out, (uint8_t)u->n_secrets);
     for (unsigned i = 0; i < u->n_secrets; i++)
         access_secret_encode(&u->secrets[i], out);
+    if (limited) {
+        buf_u64(out, u->limits.requests);
+        buf_u64(out, u->limits.bytes);
+        buf_u64(out, u->limits.connections);
+    }
 }
 
 void access_encode(const struct access *a, struct buf *out)
 {
-    buf_u8(out, ACCESS_FORMAT);
+    buf_u8(out, format_of(a));
     buf_u8(out, a->guarded ? FLAG_GUARDED : 0);
     buf_u16(out, (uint16_t)a->n_tickets);
     buf_u16(out, (uint16_t)a->n_roles);
@@ -230,14 +252,27 @@ static const char *secrets_read(struct reader *r, struct access_user *u)
     return r->failed ? cut_off : NULL;
 }
 
+static const char *limits_read(struct reader *r, struct access_limits *out)
+{
+    out->requests = reader_u64(r);
+    out->bytes = reader_u64(r);
+    out->connections = reader_u64(r);
+    if (r->failed)
+        return cut_off;
+    if (out->requests > ACCESS_LIMIT_MAX || out->bytes > ACCESS_LIMIT_MAX ||
+        out->connections > ACCESS_LIMIT_MAX)
+        return "a limit is at most 2^40";
+    return access_has_limits(out) ? NULL : "a limited user has no limit";
+}
+
 const char *access_user_read(struct reader *r, struct access_user *out)
 {
-    unsigned disabled, n_roles;
+    unsigned flags, n_roles;
     const char *fault;
 
     *out = (struct access_user){.name = take_text(r)};
-    disabled = reader_u8(r);
-    out->disabled = disabled;
+    flags = reader_u8(r);
+    out->disabled = flags & USER_DISABLED;
     out->own = reader_u8(r);
     out->created = reader_u64(r);
     n_roles = reader_u8(r);
@@ -252,9 +287,12 @@ const char *access_user_read(struct reader *r, struct access_user *out)
     fault = rules_read(r, &out->rules);
     if (!fault)
         fault = secrets_read(r, out);
+    if (!fault && flags & USER_LIMITED)
+        fault = limits_read(r, &out->limits);
     if (fault)
         return fault;
-    if (disabled > 1 || out->own & ~(RIGHTS_OF_KEYS | RIGHT_ADMIN))
+    if (flags > (USER_DISABLED | USER_LIMITED) ||
+        out->own & ~(RIGHTS_OF_KEYS | RIGHT_ADMIN))
         return "unknown right";
     return access_name_fits(out->name) ? NULL : access_name_rule;
 }
@@ -310,13 +348,14 @@ enum status access_decode(struct slice bytes, struct access *out,
 {
     struct reader r;
     const char *fault;
-    unsigned flags;
+    unsigned format, flags;
 
     *out = (struct access){0};
     if (!bytes.size)
         return STATUS_OK;
     r = reader_of(bytes);
-    if (reader_u8(&r) != ACCESS_FORMAT)
+    format = reader_u8(&r);
+    if (format != ACCESS_FORMAT && format != ACCESS_FORMAT_EXTENDED)
         return refuse(out, STATUS_WRONG_VERSION,
                       "it was written by a newer release", why);
     flags = reader_u8(&r);
@@ -337,6 +376,8 @@ enum status access_decode(struct slice bytes, struct access *out,
     out->users = xcalloc(out->n_users + 1, sizeof *out->users);
     out->roles = xcalloc(out->n_roles + 1, sizeof *out->roles);
     fault = lists_read(&r, out);
+    if (!fault && format != format_of(out))
+        fault = "its format does not match its records";
     if (fault)
         return refuse(out, r.failed ? STATUS_BAD_MESSAGE : STATUS_INVALID,
                       fault, why);

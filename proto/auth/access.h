@@ -11,8 +11,9 @@
  *   rule      u32 keyspace | u8 rights | u8 1: every keyspace | text prefix
  *   role      text name | u8 rights | u8 n | n rules
  *   secret    u8 kind | u64 expires | text label | text hash
- *   user      text name | u8 1: disabled | u8 own | u64 created |
- *             u8 n | n texts, roles | u8 n | n rules | u8 n | n secrets
+ *   user      text name | u8 1: disabled, 2: limited | u8 own | u64 created |
+ *             u8 n | n texts, roles | u8 n | n rules | u8 n | n secrets |
+ *             if limited: u64 requests | u64 bytes | u64 connections
  *   ticket    a secret
  *
  * Little-endian. Equal documents have equal encodings. See access_change.h for
@@ -29,6 +30,11 @@
 
 enum {
     ACCESS_FORMAT = 1,
+    /* The format of a document with an extended record: one that uses a field
+     * of ACCESS_EXTENDED_LEVEL. Other documents stay readable by earlier
+     * releases. */
+    ACCESS_FORMAT_EXTENDED = 2,
+    ACCESS_EXTENDED_LEVEL = 7,
     ACCESS_BYTES_MAX = 1 << 20,
     ACCESS_USERS_MAX = 4096,
     ACCESS_ROLES_MAX = 1024,
@@ -88,6 +94,20 @@ struct access_secret {
     struct slice hash;
 };
 
+#define ACCESS_LIMIT_MAX (UINT64_C(1) << 40)
+
+/* What a user may use of each node. 0 means no limit. */
+struct access_limits {
+    uint64_t requests; /* per second */
+    uint64_t bytes;    /* per second, received and sent together */
+    uint64_t connections;
+};
+
+static inline bool access_has_limits(const struct access_limits *l)
+{
+    return l->requests || l->bytes || l->connections;
+}
+
 struct access_user {
     struct slice name;
     bool disabled;
@@ -100,6 +120,7 @@ struct access_user {
     struct slice roles[ACCESS_USER_ROLES_MAX];
     struct access_rules rules;
     struct access_secret secrets[ACCESS_SECRETS_MAX];
+    struct access_limits limits;
 };
 
 /* A decoded document. All slices point into the encoded bytes. A zeroed struct
@@ -150,6 +171,8 @@ const char *access_password_fault(struct slice password);
 unsigned access_user_rights(const struct access *a,
                             const struct access_user *u);
 bool access_user_has_role(const struct access_user *u, struct slice role);
+/* Returns true if the record needs ACCESS_FORMAT_EXTENDED. */
+bool access_user_is_extended(const struct access_user *u);
 
 /* ---- parts of a document ---- */
 

@@ -31,6 +31,24 @@ enum status access_change_decode(struct slice bytes, struct access_change *out)
                : STATUS_OK;
 }
 
+enum status access_change_check_level(const struct access_change *c,
+                                      unsigned level)
+{
+    struct reader r = reader_of(c->body);
+    struct access_user u;
+
+    if (level >= ACCESS_EXTENDED_LEVEL)
+        return STATUS_OK;
+    if (c->kind == ACCESS_USER_PUT && !access_user_read(&r, &u) &&
+        access_user_is_extended(&u))
+        return STATUS_INVALID;
+    if (c->kind == ACCESS_RESTORED)
+        (void)reader_bytes(&r, ACCESS_RESTORED_HEAD_BYTES);
+    if (c->kind >= ACCESS_REPLACE && reader_u8(&r) == ACCESS_FORMAT_EXTENDED)
+        return STATUS_WRONG_VERSION;
+    return STATUS_OK;
+}
+
 const char *access_change_name(enum access_change_kind kind)
 {
     static const char *const names[ACCESS_CHANGE_LAST + 1] = {

@@ -58,6 +58,11 @@ MUST_CHECK enum status access_change_apply(struct slice before,
                                            uint64_t epoch, struct buf *after,
                                            const char **why);
 
+/* Returns OK if a cluster at the feature level `level` can apply `c`. Otherwise
+ * returns the status with which a release of that level refuses it. */
+MUST_CHECK enum status access_change_check_level(const struct access_change *c,
+                                                 unsigned level);
+
 /* Returns a static name such as "user_put". */
 const char *access_change_name(enum access_change_kind kind);
 /* Returns the unvalidated name of the affected user or role, or an empty

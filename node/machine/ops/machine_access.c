@@ -31,6 +31,18 @@ static enum status end_restore(struct cluster_map *map, struct slice body)
                           : STATUS_INVALID;
 }
 
+/* The map's level changes in this same log, so all replicas agree on it. An
+ * outdated change passes, to be refused as BUSY like in earlier releases. */
+static enum status check_level(const struct machine *m,
+                               const struct access_change *c)
+{
+    if (m->map->level < LEVEL_OF_ACCESS)
+        return STATUS_WRONG_VERSION;
+    return c->epoch == access_epoch(buf_slice(&m->access))
+               ? access_change_check_level(c, m->map->level)
+               : STATUS_OK;
+}
+
 void machine_access(struct doing *d, const struct operation *o,
                     struct result *r)
 {
@@ -41,10 +53,10 @@ void machine_access(struct doing *d, const struct operation *o,
 
     if (access_change_decode(o->value, &c) != STATUS_OK)
         assert(!"a change that machine_needs() did not let pass");
-    r->status = m->map->level < LEVEL_OF_ACCESS
-                    ? STATUS_WRONG_VERSION
-                    : access_change_apply(buf_slice(&m->access), &c, epoch,
-                                          &after, NULL);
+    r->status = check_level(m, &c);
+    if (r->status == STATUS_OK)
+        r->status =
+            access_change_apply(buf_slice(&m->access), &c, epoch, &after, NULL);
     if (r->status == STATUS_OK && c.kind == ACCESS_RESTORED)
         r->status = end_restore(m->map, c.body);
     if (r->status == STATUS_OK && after.size) {

@@ -61,7 +61,7 @@ static void truncated_or_newer_input_is_refused(void **state UNUSED)
     d.size--;
     d.data[1] = 0; /* has users, but requires no login */
     assert_int_equal(access_decode(buf_slice(&d), &a, NULL), STATUS_INVALID);
-    d.data[0] = ACCESS_FORMAT + 1;
+    d.data[0] = ACCESS_FORMAT_EXTENDED + 1;
     assert_int_equal(access_decode(buf_slice(&d), &a, NULL),
                      STATUS_WRONG_VERSION);
     buf_release(&d);
