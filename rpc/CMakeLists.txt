@@ -7,7 +7,8 @@ pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET GLOBAL libssl>=3.0
 add_library(coat_rpc_pure STATIC
   calls.c dial_queue.c frame.c types.c
   net/address.c
-  text/http.c text/http_body.c text/resp.c text/resp_reply.c)
+  text/event_source.c text/http.c text/http_body.c text/resp.c
+  text/resp_reply.c)
 set_property(TARGET coat_rpc_pure PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_rpc_pure PUBLIC coat_proto)
 

@@ -28,7 +28,7 @@ export async function loadString({ keyspace, key, change }) {
   }
 
   return {
-    facts: { Size: bytes(size), Version: etag.replaceAll('"', "") },
+    facts: { Size: bytes(size), Version: etag.replace(/\D/g, "") },
     action: size === value.length && button("Edit", edit),
     body: valueView(value, size, keyspace.keyUrl(key)),
   };

@@ -39,23 +39,35 @@ static bool is_listed(struct slice host, const char *list)
     return false;
 }
 
+static bool is_our_name(const struct node_options *o, struct slice host)
+{
+    return is_address(host) || is_listed(host, "localhost") ||
+           is_listed(host, o->http_listen.host) ||
+           is_listed(host, o->security.name) ||
+           is_listed(host, o->client_advertise) ||
+           is_listed(host, o->peer_advertise) || is_listed(host, o->http_names);
+}
+
 bool access_host_is_ours(const struct node_options *o,
                          const struct http_request *r)
 {
     /* Accept a request without Host: it may be a load balancer's health check,
      * and cannot come from a browser. */
-    return !r->host.size || is_address(r->host) ||
-           is_listed(r->host, "localhost") ||
-           is_listed(r->host, o->http_listen.host) ||
-           is_listed(r->host, o->security.name) ||
-           is_listed(r->host, o->client_advertise) ||
-           is_listed(r->host, o->peer_advertise) ||
-           is_listed(r->host, o->http_names);
+    return !r->host.size || is_our_name(o, r->host);
 }
 
-bool access_origin_is_ours(const struct http_request *r)
+static struct slice host_of(struct slice authority)
 {
-    struct slice origin;
+    if (!authority.size || authority.data[0] != '[')
+        return http_cut(&authority, ':');
+    (void)http_cut(&authority, '[');
+    return http_cut(&authority, ']');
+}
+
+bool access_origin_is_ours(const struct node_options *o,
+                           const struct http_request *r)
+{
+    struct slice origin, site;
     const uint8_t *at;
 
     if (!http_field(r, "origin", &origin))
@@ -64,8 +76,29 @@ bool access_origin_is_ours(const struct http_request *r)
     if (!at || !r->authority.size)
         return false;
     at += 3;
-    return is_same(slice_of(at, (size_t)(origin.data + origin.size - at)),
-                   r->authority);
+    origin = slice_of(at, (size_t)(origin.data + origin.size - at));
+    return is_same(origin, r->authority) ||
+           (http_field(r, "sec-fetch-site", &site) &&
+            http_is(site, "same-origin") && is_our_name(o, host_of(origin)));
+}
+
+bool access_path_prefix(const struct http_request *r, struct slice *out)
+{
+    struct slice path;
+
+    *out = slice_str("");
+    if (!http_field(r, "x-forwarded-prefix", &path) || !path.size)
+        return true;
+    /* A browser would read "//name" as another host. */
+    if (path.size > PATH_PREFIX_MAX || path.data[0] != '/' ||
+        memmem(path.data, path.size, "//", 2))
+        return false;
+    for (size_t i = 0; i < path.size; i++)
+        if (path.data[i] <= ' ' || path.data[i] > '~' ||
+            strchr("\\;,?#", path.data[i]))
+            return false;
+    *out = slice_of(path.data, path.size - (path.data[path.size - 1] == '/'));
+    return true;
 }
 
 bool access_is_cross_site(const struct http_request *r)
@@ -118,12 +151,15 @@ const char *access_denies_anonymous(const struct arrival *a)
 void access_cookie_name(const struct http_request *r, bool encrypted,
                         char *name, size_t size)
 {
-    struct slice a = r->authority;
+    struct slice a = r->authority, path;
     const uint8_t *colon = a.size && a.data[a.size - 1] != ']'
                                ? memrchr(a.data, ':', a.size)
                                : NULL;
 
-    snprintf(name, size, "%scoatcheck%s%.*s", encrypted ? "__Host-" : "",
+    /* Browsers accept a __Host- cookie only for the path "/". */
+    (void)access_path_prefix(r, &path);
+    snprintf(name, size, "%scoatcheck%s%.*s",
+             !encrypted ? "" : path.size ? "__Secure-" : "__Host-",
              colon ? "-" : "", colon ? (int)(a.data + a.size - colon - 1) : 0,
              colon ? (const char *)colon + 1 : "");
 }

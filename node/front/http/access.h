@@ -8,6 +8,8 @@
 
 struct node_options;
 
+enum { PATH_PREFIX_MAX = 200 };
+
 /* Returns true if the request's host is an IP address, localhost, a configured
  * or advertised name, or in http-names. This prevents DNS rebinding, in which a
  * foreign web page points its own name at this node. */
@@ -15,8 +17,15 @@ bool access_host_is_ours(const struct node_options *o,
                          const struct http_request *r);
 
 /* Returns true if the Origin header is absent, or matches the request's host
- * and port. */
-bool access_origin_is_ours(const struct http_request *r);
+ * and port. A proxy may have rewritten those, so it also suffices that Origin
+ * has one of our names and the browser reports a same-origin request. */
+bool access_origin_is_ours(const struct node_options *o,
+                           const struct http_request *r);
+
+/* Reads the path under which a proxy publishes this port from
+ * X-Forwarded-Prefix, without a final slash. Returns false if the header is not
+ * a plain absolute path. `*out` is empty then, and without the header. */
+bool access_path_prefix(const struct http_request *r, struct slice *out);
 
 /* Returns true if Sec-Fetch-Site reports a request from another origin. This
  * covers images, scripts and links, which send no Origin header. */

@@ -215,7 +215,7 @@ static void describe_session(struct exchange *x, const char *cookie)
                                          "keyspaces", "admin"};
     const struct holder *who = x->pass.who;
     struct buf out = {0};
-    char field[200] = "";
+    char field[200 + PATH_PREFIX_MAX] = "";
 
     json_text_raw(&out, users_of(x)->guarded ? "{\"users\":true,\"user\":"
                                              : "{\"users\":false,\"user\":");
@@ -232,8 +232,9 @@ static void describe_session(struct exchange *x, const char *cookie)
     json_text_raw(&out, "]}\n");
     if (cookie)
         snprintf(field, sizeof field,
-                 "Set-Cookie: %s=%s; Path=/; HttpOnly; SameSite=Strict%s%s\r\n",
-                 x->cookie_name, cookie,
+                 "Set-Cookie: %s=%s; Path=%s; HttpOnly; "
+                 "SameSite=Strict%s%s\r\n",
+                 x->cookie_name, cookie, x->cookie_path,
                  x->cookie_secure ? "; Secure" : "",
                  cookie[0] ? "" : "; Max-Age=0");
     exchange_respond(x, (struct http_response){
@@ -287,6 +288,7 @@ static void log_in(struct exchange *x, struct slice body)
 void authenticate_session(struct exchange *x, const struct http_request *r)
 {
     struct console_session *s;
+    struct slice prefix;
     const char *why;
 
     if (!users_of(x)->guarded) {
@@ -302,6 +304,14 @@ void authenticate_session(struct exchange *x, const struct http_request *r)
         describe_session(x, NULL);
         return;
     }
+    if (!access_path_prefix(r, &prefix)) {
+        exchange_fail(x, STATUS_INVALID,
+                      "X-Forwarded-Prefix must be one path of at most 200 "
+                      "characters, such as /coatcheck");
+        return;
+    }
+    snprintf(x->cookie_path, sizeof x->cookie_path, "%.*s/", (int)prefix.size,
+             (const char *)prefix.data);
     s = session_of(x, r);
     if (s)
         console_session_end(s);

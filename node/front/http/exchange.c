@@ -95,6 +95,7 @@ void exchange_next(struct exchange *x)
 static void finish(struct exchange *x)
 {
     x->events = NULL;
+    x->event_stream = false;
     server_release_request(x);
     exchange_next(x);
 }
@@ -144,6 +145,33 @@ void exchange_line(struct exchange *x, unsigned code, const char *text)
 
 /* ---- errors ---- */
 
+static void put_error(struct buf *out, const char *name, const char *message,
+                      bool maybe)
+{
+    json_text_raw(out, "{\"error\":{\"code\":");
+    json_text_string(out, slice_str(name));
+    json_text_raw(out, ",\"message\":");
+    json_text_string(out, slice_str(message));
+    json_text_raw(out, maybe ? ",\"maybe_executed\":true}}"
+                             : ",\"maybe_executed\":false}}");
+}
+
+static void put_error_event(const struct exchange *x, unsigned code,
+                            const char *name, const char *message,
+                            struct buf *out)
+{
+    struct buf data = {0};
+
+    put_error(&data, name, message, false);
+    event_source_error(&x->source, code, buf_slice(&data), out);
+    buf_release(&data);
+}
+
+bool exchange_errors_are_events(const struct exchange *x)
+{
+    return x->source.needs_events;
+}
+
 static void send_error(struct exchange *x, struct http_response r,
                        const char *name, const char *message, bool maybe)
 {
@@ -157,25 +185,18 @@ static void send_error(struct exchange *x, struct http_response r,
         r.fields = "Retry-After: 1\r\n";
     if (!x->route || x->route->kind == ROUTE_CONSOLE_FILE) {
         json_text_raw(&out, message);
+    } else if (event_source_wants(&x->source, r.code)) {
+        put_error_event(x, r.code, name, message, &out);
+        out.size--; /* send_text() adds the last newline */
+        r = (struct http_response){.code = 200, .type = EVENT_STREAM_TYPE};
     } else if (x->route->kind == ROUTE_REDIS) {
         r.type = EXCHANGE_JSON;
         json_text_raw(&out, "{\"error\":");
         json_text_string(&out, slice_str(message));
         buf_u8(&out, '}');
-    } else if (r.code == 503 && x->reconnects && x->method == HTTP_GET) {
-        /* Send an empty event stream instead of the 503. A browser's
-         * EventSource gives up on a 503, but reconnects when a stream ends. */
-        r = (struct http_response){.code = 200, .type = "text/event-stream"};
-        json_text_raw(&out, "retry: 1000\n: ");
-        json_text_raw(&out, name);
     } else {
         r.type = EXCHANGE_JSON;
-        json_text_raw(&out, "{\"error\":{\"code\":");
-        json_text_string(&out, slice_str(name));
-        json_text_raw(&out, ",\"message\":");
-        json_text_string(&out, slice_str(message));
-        json_text_raw(&out, maybe ? ",\"maybe_executed\":true}}"
-                                  : ",\"maybe_executed\":false}}");
+        put_error(&out, name, message, maybe);
     }
     send_text(x, r, &out);
 }
@@ -206,7 +227,7 @@ static const struct {
     {STATUS_DISK_FULL, 507},
 };
 
-void exchange_fail(struct exchange *x, enum status st, const char *message)
+static unsigned code_of(enum status st)
 {
     enum retry retry = status_retry(st);
     unsigned code = retry == RETRY_NO ? 400 : retry == RETRY_SAFE ? 503 : 500;
@@ -214,9 +235,14 @@ void exchange_fail(struct exchange *x, enum status st, const char *message)
     for (unsigned i = ARRAY_LEN(codes); i-- > 0;)
         if (codes[i].status == st)
             code = codes[i].code;
-    exchange_error(x, code, status_name(st),
+    return code;
+}
+
+void exchange_fail(struct exchange *x, enum status st, const char *message)
+{
+    exchange_error(x, code_of(st), status_name(st),
                    message ? message : status_text(st),
-                   retry == RETRY_UNSAFE && x->method != HTTP_GET);
+                   status_retry(st) == RETRY_UNSAFE && x->method != HTTP_GET);
 }
 
 static const char *name_of(unsigned code)
@@ -253,6 +279,9 @@ void exchange_begin(struct exchange *x, struct http_response r)
      * still streaming. */
     x->last |= x->old || x->method == HTTP_HEAD;
     r.streamed = true;
+    x->event_stream =
+        x->source.accepts && r.type && !strcmp(r.type, EVENT_STREAM_TYPE);
+    x->mid_event = false;
     send_response(x, &r);
     server_release_request(x);
     server_move(x, PHASE_STREAMING);
@@ -273,8 +302,24 @@ static void send_chunk(struct exchange *x, struct slice bytes)
 
 void exchange_write(struct exchange *x, struct slice bytes)
 {
-    if (bytes.size)
-        send_chunk(x, bytes);
+    if (!bytes.size)
+        return;
+    x->mid_event =
+        bytes.size < 2 || memcmp(bytes.data + bytes.size - 2, "\n\n", 2) != 0;
+    send_chunk(x, bytes);
+}
+
+bool exchange_explain_end(struct exchange *x, enum status st,
+                          const char *message)
+{
+    struct buf event = {0};
+
+    if (!x->event_stream || x->mid_event)
+        return false;
+    put_error_event(x, code_of(st), status_name(st), message, &event);
+    send_chunk(x, buf_slice(&event));
+    buf_release(&event);
+    return true;
 }
 
 bool exchange_has_room(struct exchange *x)

@@ -57,6 +57,9 @@ void exchange_error(struct exchange *x, unsigned code, const char *name,
                     const char *message, bool maybe_executed);
 /* Sends the error for `st`. If `message` is NULL, the status's text is used. */
 void exchange_fail(struct exchange *x, enum status st, const char *message);
+/* Returns true if the client is an EventSource. It can read only the errors
+ * that these two functions send. */
+bool exchange_errors_are_events(const struct exchange *x);
 
 /* ---- streamed responses ---- */
 
@@ -66,6 +69,10 @@ void exchange_begin(struct exchange *x, struct http_response r);
  * false. */
 void exchange_write(struct exchange *x, struct slice bytes);
 bool exchange_has_room(struct exchange *x);
+/* Writes an event that says why the stream is about to end. Returns false and
+ * writes nothing unless the client asked for events and is between two. */
+bool exchange_explain_end(struct exchange *x, enum status st,
+                          const char *message);
 void exchange_end(struct exchange *x);
 /* End the exchange and the connection, leaving the response incomplete. */
 void exchange_abort(struct exchange *x);

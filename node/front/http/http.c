@@ -34,10 +34,21 @@ static void disconnect(struct exchange *x, const char *why)
     conn_close(x->conn, STATUS_BUSY, why);
 }
 
-static void abort_request(struct exchange *x, void *arg UNUSED)
+static void abort_request(struct exchange *x)
 {
     exchange_cancel(x);
     exchange_abort(x);
+}
+
+/* Ends an event stream with the reason, and aborts any other response. */
+static void interrupt(struct exchange *x, enum status st, const char *why)
+{
+    exchange_cancel(x);
+    x->last = true;
+    if (exchange_explain_end(x, st, why))
+        exchange_end(x);
+    else
+        exchange_abort(x);
 }
 
 /* Handles EOF. The client may have disconnected, or may still await its
@@ -51,7 +62,7 @@ static void on_end(struct conn *conn)
     if (has_handler(x) && x->route->kind != ROUTE_REDIS)
         return;
     x->reader = (struct http_body){0};
-    abort_request(x, NULL);
+    abort_request(x);
 }
 
 static void on_overfull(struct conn *conn, bool one UNUSED)
@@ -141,9 +152,10 @@ static void check_output(struct exchange *x, void *arg UNUSED)
     if (sent != x->progress || (!unsent && !x->half_closed))
         server_move(x, x->phase);
     x->progress = sent;
-    if ((follows_login && !authenticate_is_valid(x)) ||
-        (!unsent && has_handler(x) && age_of(x) >= HALF_CLOSED_TICKS))
-        abort_request(x, NULL);
+    if (follows_login && !authenticate_is_valid(x))
+        interrupt(x, STATUS_UNAUTHENTICATED, "the login has ended");
+    else if (!unsent && has_handler(x) && age_of(x) >= HALF_CLOSED_TICKS)
+        abort_request(x);
     else if (age_of(x) >=
              (route_needs_login(x->route) ? READER_TICKS : TIMEOUT_TICKS))
         disconnect(x, "the response is not being read");
@@ -208,12 +220,17 @@ static void detach(struct exchange *x, void *arg UNUSED)
     exchange_cancel(x);
 }
 
-/* Aborts streamed responses. After the last other response, stops the handlers'
+static void end_stream(struct exchange *x, void *arg UNUSED)
+{
+    interrupt(x, STATUS_UNAVAILABLE, "the node is stopping");
+}
+
+/* Ends streamed responses. After the last other response, stops the handlers'
  * per-loop state. */
 static void continue_shutdown(struct http_server *s)
 {
-    server_each(s, PHASE_STREAMING, abort_request, NULL);
-    server_each(s, PHASE_STALLED, abort_request, NULL);
+    server_each(s, PHASE_STREAMING, end_stream, NULL);
+    server_each(s, PHASE_STALLED, end_stream, NULL);
     if (s->counts[PHASE_HANDLING] || !s->n_modules)
         return;
     server_each(s, PHASE_CLOSED, detach, NULL);

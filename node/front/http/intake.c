@@ -228,13 +228,12 @@ static bool admit(struct exchange *x, const struct http_request *r)
     return st == STATUS_OK;
 }
 
-static bool is_reconnection(const struct http_request *r)
+/* Notes the kind of client, which decides the form of an error. */
+static void identify_client(struct exchange *x, const struct http_request *r)
 {
-    struct slice value;
-
-    return http_field(r, "last-event-id", &value) &&
-           http_field(r, "accept", &value) &&
-           slice_equal(value, slice_str("text/event-stream"));
+    x->from_browser = access_is_browser(r);
+    event_source_release(&x->source); /* a waiting request is parsed again */
+    event_source_init(&x->source, r, x->from_browser);
 }
 
 /* Handles a request whose request line and headers are the first `size` bytes
@@ -248,8 +247,7 @@ static size_t take_request(struct exchange *x, struct http_request *r,
     x->old = r->old;
     x->last = r->last;
     x->expects = r->expects && !complete;
-    x->from_browser = access_is_browser(r);
-    x->reconnects = is_reconnection(r);
+    identify_client(x, r);
     x->reader = http_body_begin(r);
     if (!admit(x, r))
         return x->phase == PHASE_LOGIN ? 0 : size;
@@ -284,6 +282,7 @@ static size_t take_head(struct exchange *x, struct slice bytes, size_t *wanted)
         return take_request(x, &r, bytes, size);
     if (result == HTTP_REFUSED) {
         x->route = routes_match(&r);
+        identify_client(x, &r);
         exchange_refuse_last(x, r.code, r.why);
         return bytes.size;
     }

@@ -1,6 +1,8 @@
 /* routes.c - see routes.h. */
 #include "node/front/http/routes.h"
 
+#include <stdio.h>
+
 #include "node/front/http/access.h"
 #include "node/front/http/authenticate.h"
 #include "node/front/http/console/console.h"
@@ -66,8 +68,23 @@ static enum page refuse(struct http_response *out, unsigned code,
                         const char *why)
 {
     *out = (struct http_response){.code = code, .body = slice_str(why)};
-    if (code == 302) /* relative, so that it keeps a proxy's path prefix */
-        out->fields = "Location: console/\r\n";
+    return PAGE_NONE;
+}
+
+/* Redirects to the console. Without X-Forwarded-Prefix the location is
+ * relative, which keeps a proxy's prefix if the URL has a slash after it. */
+static enum page redirect(struct http_response *out,
+                          const struct http_request *r)
+{
+    static _Thread_local char location[PATH_PREFIX_MAX + 32];
+    struct slice prefix;
+
+    (void)access_path_prefix(r, &prefix);
+    snprintf(location, sizeof location, "Location: %.*s%sconsole/\r\n",
+             (int)prefix.size, (const char *)prefix.data,
+             prefix.size ? "/" : "");
+    refuse(out, 302, "the console is at /console/");
+    out->fields = location;
     return PAGE_NONE;
 }
 
@@ -161,16 +178,17 @@ enum page routes_find(const struct node_options *o, const char *peer,
     if (!access_host_is_ours(o, r))
         return refuse(refusal, 421, "this node is not known by that host name: "
                                     "use its address, or add it to http-names");
-    if (!access_origin_is_ours(r))
+    if (!access_origin_is_ours(o, r))
         return refuse(refusal, 403,
-                      "requests from another origin are not served");
+                      "requests from another origin are not served; a proxy "
+                      "must pass the Host header on unchanged");
     if (route)
         return check_route(o, r, route, refusal);
     if (r->path_why)
         return refuse(refusal, r->path_code, r->path_why);
     if (!strcmp(r->path, "/console") ||
         (o->http_console && !strcmp(r->path, "/")))
-        return refuse(refusal, 302, "the console is at /console/");
+        return redirect(refusal, r);
     for (unsigned i = 0; i < ARRAY_LEN(pages); i++)
         if (!strcmp(r->path, pages[i].path))
             page = pages[i].page;

@@ -77,4 +77,5 @@ void server_release_request(struct exchange *x)
     x->reserved = 0;
     buf_release(&x->head);
     buf_release(&x->body);
+    event_source_release(&x->source);
 }

@@ -7,11 +7,13 @@
 
 #include "node/front/authorize.h"
 #include "node/front/doors.h"
+#include "node/front/http/access.h"
 #include "node/front/http/process.h"
 #include "node/front/http/routes.h"
 #include "node/front/http/sessions.h"
 #include "node/front/http/submission.h"
 #include "rpc/conn.h"
+#include "rpc/text/event_source.h"
 #include "rpc/text/http_body.h"
 
 enum {
@@ -59,7 +61,9 @@ struct exchange {
     enum page page;
     enum http_method method;
     bool old, last, expects, from_browser;
-    bool reconnects; /* an EventSource that resumes its stream */
+    struct event_source source; /* released when the response begins */
+    bool event_stream; /* the client asked for events, and is getting them */
+    bool mid_event;    /* the last event written is incomplete */
     size_t scanned;  /* bytes of an incomplete head already examined */
     bool large_head; /* counted in large_heads */
     size_t reserved; /* bytes counted in server->body_bytes */
@@ -80,6 +84,7 @@ struct exchange {
      * login_error. */
     void (*on_login)(struct exchange *x, enum status st, const char *why);
     char cookie_name[32];
+    char cookie_path[PATH_PREFIX_MAX + 2];
     bool cookie_secure;
 };
 

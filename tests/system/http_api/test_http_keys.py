@@ -342,8 +342,9 @@ def a_reconnecting_event_source_is_told_to_retry():
         c.nodes[1].start().wait_ready()
         headers = {"Last-Event-ID": "a", "Accept": "text/event-stream"}
         r = h.request("GET", "/v1/watch", None, headers)
-        same((r.status, r.headers["Content-Type"], r.body),
-             (200, "text/event-stream", b"retry: 1000\n: NOT_INITIALISED\n"))
+        same((r.status, r.headers["Content-Type"], r.body.split(b",")[0]),
+             (200, "text/event-stream", b"retry: 1000\nevent: interrupted\n"
+              b'data: {"error":{"code":"NOT_INITIALISED"'))
         for name, value in headers.items():
             refused(h.request("GET", "/v1/watch", None, {name: value}), 503,
                     "NOT_INITIALISED")

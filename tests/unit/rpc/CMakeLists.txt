@@ -13,7 +13,7 @@ coat_unit_tests(
 coat_unit_tests(
   calls dial_queue frame types
   net/address
-  text/http text/http_body text/resp text/resp_reply
+  text/event_source text/http text/http_body text/resp text/resp_reply
   LIBS coat_rpc_pure)
 coat_unit_tests(
   tls/accept_queue tls/tls tls/tls_context

@@ -24,14 +24,14 @@ static const struct console_file *find(const char *path)
 
 /* Returns true if If-None-Match covers `etag`. It searches for a substring,
  * because the header may list several ETags, and a proxy may have added the W/
- * prefix. */
+ * prefix, or a suffix before the closing quote. */
 static bool is_cached(const struct http_request *r, const char *etag)
 {
     struct slice tags;
 
     return http_field(r, "if-none-match", &tags) &&
            (http_is(tags, "*") ||
-            memmem(tags.data, tags.size, etag, strlen(etag)));
+            memmem(tags.data, tags.size, etag, strlen(etag) - 1));
 }
 
 void console_serve_file(struct exchange *x, const struct http_request *r)

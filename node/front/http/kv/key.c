@@ -84,8 +84,8 @@ static const char *take_headers(struct key_request *k,
 {
     struct slice value;
 
-    if (!kv_tags_parse(r, "if-match", false, &k->match) ||
-        !kv_tags_parse(r, "if-none-match", true, &k->none_match))
+    if (!kv_tags_parse(r, "if-match", &k->match) ||
+        !kv_tags_parse(r, "if-none-match", &k->none_match))
         return "If-Match and If-None-Match take * or up to 8 versions, each in "
                "double quotes";
     if (k->operation == KV_GET)

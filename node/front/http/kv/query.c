@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "proto/codec/codec.h"
+#include "rpc/text/event_source.h"
 #include "rpc/text/resp.h"
 
 enum {
@@ -144,20 +145,37 @@ bool kv_query_parse(const struct http_request *r, enum kv_operation operation,
         return false;
     /* A reconnecting EventSource reuses its URL, so Last-Event-ID overrides the
      * cursor in the query. */
+    (void)event_source_unmark(&id);
     if (id.size) {
         q->text[KV_CURSOR].data = NULL;
         if (!take_value(q, KV_CURSOR, id, false))
             return false;
     }
+    if (operation == KV_WATCH && event_source_unmark(&q->text[KV_CURSOR]) &&
+        !q->text[KV_CURSOR].size)
+        return refuse(q, "cursor is the id of a watch that never began");
     return check(r, operation, q);
 }
 
 /* ---- entity tags ---- */
 
+/* Removes the content coding that a proxy has appended to a tag. */
+static struct slice without_coding(struct slice tag)
+{
+    static const char *const codings[] = {"gzip", "br", "zstd", "deflate"};
+    struct slice suffix = tag, version = http_cut(&suffix, '-');
+
+    for (unsigned i = 0; i < ARRAY_LEN(codings); i++)
+        if (http_is(suffix, codings[i]))
+            return version;
+    return tag;
+}
+
 static uint64_t version_of(struct slice tag)
 {
     uint64_t v = 0;
 
+    tag = without_coding(tag);
     for (size_t i = 0; i < tag.size; i++) {
         unsigned digit = tag.data[i] - (unsigned)'0';
         if (digit > 9 || (!v && !digit) || v > (UINT64_MAX - digit) / 10)
@@ -177,33 +195,31 @@ static bool skip(struct slice *text, const char *prefix)
     return true;
 }
 
-static bool take_tags(struct slice list, bool weak, struct kv_tags *out)
+static bool take_tags(struct slice list, struct kv_tags *out)
 {
     if (skip(&list, "*")) {
         out->any = true;
         return !list.size;
     }
     do {
-        bool can_match = !skip(&list, "W/") || weak;
-        uint64_t version;
+        (void)skip(&list, "W/");
         if (out->count == KV_TAGS_MAX || !skip(&list, "\"") ||
             !memchr(list.data, '"', list.size))
             return false;
-        version = version_of(http_cut(&list, '"'));
-        out->versions[out->count++] = can_match ? version : KV_NO_VERSION;
+        out->versions[out->count++] = version_of(http_cut(&list, '"'));
         while (skip(&list, ",") || skip(&list, " ") || skip(&list, "\t"))
             continue;
     } while (list.size);
     return true;
 }
 
-bool kv_tags_parse(const struct http_request *r, const char *name, bool weak,
+bool kv_tags_parse(const struct http_request *r, const char *name,
                    struct kv_tags *out)
 {
     *out = (struct kv_tags){0};
     for (unsigned i = 0; i < r->n_fields; i++)
         if (http_is(r->fields[i].name, name) &&
-            !take_tags(r->fields[i].value, weak, out))
+            !take_tags(r->fields[i].value, out))
             return false;
     return !(out->any && out->count);
 }

@@ -46,10 +46,11 @@ struct kv_tags {
     uint64_t versions[KV_TAGS_MAX];
 };
 
-/* Parses the ETags in the header `name`. If `weak` is set, W/"1" matches like
- * "1". Returns false if the header is malformed or has too many tags. */
+/* Parses the ETags in the header `name`. Proxies that compress turn "1" into
+ * W/"1" or "1-gzip", so these name the same version. Returns false if the
+ * header is malformed or has too many tags. */
 MUST_CHECK bool kv_tags_parse(const struct http_request *r, const char *name,
-                              bool weak, struct kv_tags *out);
+                              struct kv_tags *out);
 bool kv_tags_match(const struct kv_tags *tags, uint64_t version);
 
 #endif

@@ -13,6 +13,7 @@
 #include "node/shell/node.h"
 #include "proto/codec/relay.h"
 #include "proto/op/scan.h"
+#include "rpc/text/event_source.h"
 
 /* An idle watch periodically sends its current cursor, because an old cursor
  * would fall out of the groups' retained history. An unchanged cursor is resent
@@ -49,8 +50,8 @@ static void release(struct watch_stream *s)
 static void begin(struct watch_stream *s)
 {
     static const struct http_response head = {
-        .code = 200, .type = "text/event-stream",
-        .fields = KV_SANDBOX "X-Accel-Buffering: no\r\n"};
+        .code = 200, .type = EVENT_STREAM_TYPE,
+        .fields = KV_SANDBOX EVENT_STREAM_FIELDS};
 
     s->begun = true;
     exchange_begin(s->x, head);

@@ -6,6 +6,7 @@
 #include "node/front/http/redis/handler.h"
 
 #include <stdio.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/queue.h>
 
@@ -14,6 +15,7 @@
 #include "node/front/http/redis/request.h"
 #include "node/front/redis/admin/gateway.h"
 #include "rpc/net/stream.h"
+#include "rpc/text/event_source.h"
 
 enum {
     READ_BYTES = 32 << 10,
@@ -66,22 +68,40 @@ static struct http_response response_of(const struct job *j)
 
     return (struct http_response){
         .code = code,
-        .type = is_events(j)           ? "text/event-stream"
+        .type = is_events(j)           ? EVENT_STREAM_TYPE
                 : j->reply.format.resp ? "application/octet-stream"
                                        : EXCHANGE_JSON,
         .fields = code == 405   ? "Allow: POST, PUT\r\n"
                   : code == 401 ? "WWW-Authenticate: Bearer\r\n"
                   : code == 503 ? "Retry-After: 1\r\n"
-                  : is_events(j) ? "X-Accel-Buffering: no\r\n"
+                  : is_events(j) ? EVENT_STREAM_FIELDS
                                  : NULL,
         .body = buf_slice(&j->body)};
+}
+
+/* Sends the complete response. For an EventSource, the first word of a Redis
+ * error becomes the code of an event. */
+static void respond(struct job *j)
+{
+    struct http_response r = response_of(j);
+    const char *text;
+    char name[32];
+
+    if (r.code == 200 || !exchange_errors_are_events(j->x)) {
+        exchange_respond(j->x, r);
+        return;
+    }
+    buf_u8(&j->reply.error, 0);
+    text = (const char *)j->reply.error.data;
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(text, " "), text);
+    exchange_error(j->x, r.code, name, text, false);
 }
 
 static void send_body(struct job *j)
 {
     if (!j->streaming) {
         if (j->reply.done) {
-            exchange_respond(j->x, response_of(j));
+            respond(j);
             finish(j);
             return;
         }
@@ -94,6 +114,8 @@ static void send_body(struct job *j)
         exchange_write(j->x, buf_slice(&j->body));
     buf_clear(&j->body);
     if (j->reply.done) {
+        exchange_explain_end(j->x, STATUS_UNAVAILABLE,
+                             "the node closed the subscription");
         exchange_end(j->x);
         finish(j);
     } else if (!exchange_has_room(j->x)) {

@@ -59,28 +59,30 @@ static void errors_name_the_parameter(void **state UNUSED)
 
 /* Returns 1 if the header matches version 7, 0 if not, and -1 if it is
  * invalid. */
-static int match(const char *value, bool weak)
+static int match(const char *value)
 {
     struct http_request r = {
         .fields = {{slice_str("If-Match"), slice_str(value)}}, .n_fields = 1};
     struct kv_tags tags;
 
-    return kv_tags_parse(&r, "if-match", weak, &tags) ? kv_tags_match(&tags, 7)
-                                                      : -1;
+    return kv_tags_parse(&r, "if-match", &tags) ? kv_tags_match(&tags, 7) : -1;
 }
 
 static void tags_are_compared_as_text(void **state UNUSED)
 {
-    assert_int_equal(match("*", false), 1);
-    assert_int_equal(match("\"a,b\", \"7\"", false), 1);
-    assert_int_equal(match("W/\"7\"", true), 1);
-    assert_int_equal(match("W/\"7\"", false), 0);
-    assert_int_equal(match("\"07\"", false), 0);
-    assert_int_equal(match("\"18446744073709551623\"", false), 0);
-    assert_int_equal(match("", false), -1);
-    assert_int_equal(match("7", false), -1);
-    assert_int_equal(match("\"7", false), -1);
-    assert_int_equal(match("*, \"7\"", false), -1);
+    assert_int_equal(match("*"), 1);
+    assert_int_equal(match("\"a,b\", \"7\""), 1);
+    assert_int_equal(match("W/\"7\""), 1);
+    assert_int_equal(match("\"7-gzip\""), 1);
+    assert_int_equal(match("W/\"7-br\""), 1);
+    assert_int_equal(match("\"8-gzip\""), 0);
+    assert_int_equal(match("\"7-1\""), 0);
+    assert_int_equal(match("\"07\""), 0);
+    assert_int_equal(match("\"18446744073709551623\""), 0);
+    assert_int_equal(match(""), -1);
+    assert_int_equal(match("7"), -1);
+    assert_int_equal(match("\"7"), -1);
+    assert_int_equal(match("*, \"7\""), -1);
 }
 
 int main(void)

@@ -87,6 +87,36 @@ static void only_our_names_and_our_origin_are_served(void **state)
     must_tell("origin");
 }
 
+/* Breaks if a proxy that rewrites Host blocks the console's writes, or admits
+ * those of a page whose name was pointed at the proxy. */
+static void a_browser_can_confirm_the_origin(void **state UNUSED)
+{
+#define FROM(origin, site)                                                     \
+    ask(NEAR, "GET /livez",                                                    \
+        "[::1]:1\r\nOrigin: https://" origin "\r\nSec-Fetch-Site: " site)
+    assert_int_equal(FROM("one.example", "same-origin"), PAGE_LIVE);
+    assert_int_equal(FROM("[::1]:8443", "same-origin"), PAGE_LIVE);
+    assert_int_equal(FROM("one.example", "same-site"), 403);
+    assert_int_equal(FROM("other.example", "same-origin"), 403);
+}
+
+/* Breaks if the redirect leaves a proxy's prefix, or its host. */
+static void the_redirect_keeps_a_path_prefix(void **state UNUSED)
+{
+    static const char *const cases[][2] = {
+        {"/a/b", "/a/b/"}, {"/a/", "/a/"}, {"/", ""},    {"", ""},
+        {"//a", ""},       {"/\\a", ""},   {"/a;b", ""}, {"http:a", ""}};
+    char text[64];
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        snprintf(text, sizeof text, "[::1]\r\nX-Forwarded-Prefix: %s",
+                 cases[i][0]);
+        assert_int_equal(ask(NEAR, "GET /console", text), 302);
+        snprintf(text, sizeof text, "Location: %sconsole/\r\n", cases[i][1]);
+        assert_string_equal(refusal.fields, text);
+    }
+}
+
 /* Would break: everybody in the network would learn the keyspaces' names. */
 static void metrics_are_for_loopback_unless_they_are_open(void **state)
 {
@@ -180,6 +210,8 @@ int main(void)
         cmocka_unit_test(pages_are_found_by_their_whole_path),
         cmocka_unit_test(only_our_names_and_our_origin_are_served),
         cmocka_unit_test(a_login_is_a_name_and_all_behind_the_first_colon),
+        cmocka_unit_test(a_browser_can_confirm_the_origin),
+        cmocka_unit_test(the_redirect_keeps_a_path_prefix),
         cmocka_unit_test(metrics_are_for_loopback_unless_they_are_open),
         cmocka_unit_test(the_api_is_off_by_default_and_closed_to_other_sites),
         cmocka_unit_test(without_users_only_loopback_is_served),
