@@ -20,7 +20,8 @@ add_library(coat_client STATIC
   engine/leave.c engine/link.c engine/login.c engine/map_fetch.c engine/order.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
   engine/settle.c engine/sleep.c
-  stream/cursor.c stream/flow.c stream/merge.c stream/scan.c stream/scan_tools.c
+  stream/cursor.c stream/flow.c stream/listing.c stream/merge.c
+  stream/scan.c stream/scan_tools.c
   stream/watch.c stream/watch_moves.c stream/watch_positions.c
   stream/watch_tools.c)
 add_dependencies(coat_client coat_status_header)

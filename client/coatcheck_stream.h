@@ -67,6 +67,7 @@ struct coat_scan;
 enum coat_scan_flag {
     COAT_REVERSE = 1 << 0,   /* from the last key to the first */
     COAT_KEYS_ONLY = 1 << 1, /* no values, only their sizes */
+    COAT_LENGTHS = 1 << 2,   /* enables coat_scan_length() */
 };
 
 /* Which keys. Begin with COAT_SCAN_OPTIONS, which means all; each option that
@@ -94,6 +95,15 @@ struct coat_scan_options {
 
     uint64_t limit_bytes; /* stop once keys and values add up to this many
                              bytes; 0: no limit */
+
+    /* Lists one level of a hierarchy. Keys that contain the delimiter after
+     * `prefix` are replaced by one entry for each common prefix, which ends
+     * with the delimiter. That entry has only a key, and the type "prefix". The
+     * other options select keys before they are grouped. At most 64 bytes. */
+    struct coat_bytes delimiter;
+    const char *type; /* only keys of this type, such as "hash" */
+    uint64_t budget;  /* stop after about this many ms, even if nothing has
+                         matched: see coat_scan_unfinished(); 0: no limit */
 };
 
 #ifdef __cplusplus
@@ -158,9 +168,18 @@ void coat_scan_cancel(struct coat_scan *scan);
 char *coat_scan_cursor(const struct coat_scan *scan);
 
 /* The type of the last entry delivered, as Redis' TYPE names it: "string",
- * "hash", "set", "zset", "list" or "stream". Only strings have a value in their
- * entry. The text is static. */
+ * "hash", "set", "zset", "list" or "stream"; or "prefix" with a delimiter. Only
+ * strings have a value in their entry. The text is static. */
 const char *coat_scan_type(const struct coat_scan *scan);
+
+/* With COAT_LENGTHS, the number of elements of the last entry delivered, if it
+ * is a hash, set, sorted set or list. Otherwise 0; also below feature level 7,
+ * and for a hash whose expired fields have not been removed yet. */
+uint64_t coat_scan_length(const struct coat_scan *scan);
+
+/* Nonzero if the scan has ended because its `budget` ran out. Its cursor is
+ * then past the keys that were examined, so resuming always makes progress. */
+int coat_scan_unfinished(const struct coat_scan *scan);
 
 /* Blocking: start a scan on a session. Errors as coat_scan_start(). */
 enum coat_status coat_scan_open(struct coat_session *session,
@@ -177,7 +196,9 @@ enum coat_status coat_scan_next(struct coat_scan *scan,
 /* Close a scan that was opened on a session; NULL is legal. */
 void coat_scan_close(struct coat_scan *scan);
 
-/* ---- counting and deleting what a scan would find ---- */
+/* ---- counting and deleting what a scan would find ----
+ *
+ * The options `delimiter`, `type` and `budget` are refused: COAT_INVALID. */
 
 /* Called once at the end. After an error `count` covers the part done. */
 typedef void coat_on_count(enum coat_status status, uint64_t count,

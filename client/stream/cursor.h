@@ -16,6 +16,7 @@
 
 enum cursor_kind {
     CURSOR_SCAN = 'S',
+    CURSOR_SCAN_BOUND = 'B', /* between keys, where a budget ran out */
     CURSOR_WATCH = 'W',
     CURSOR_WATCH_PACKED = 'P',
 };

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/stream/cursor.h"
+#include "client/stream/listing.h"
 #include "proto/base/glob.h"
 #include "proto/codec/codec.h"
 #include "proto/slot.h"
@@ -14,6 +15,7 @@ enum {
     MEMORY_MAX = 64 << 20, /* of all pages of a scan */
     PAGE_MIN = 64 << 10,
     SHARE_MARGIN = 4,      /* entries */
+    FALLBACK_KEYS = 256,   /* per page, if the client skips prefixes itself */
     ANEW_MS = 50,          /* slots on their way are nobody's for a moment */
     IN_VAIN_MAX = 400,
     MISPLACED_MAX = 20,
@@ -55,6 +57,7 @@ static void set_identity(struct coat_scan *s)
     id = cursor_identity(id, buf_slice(&s->end));
     id = cursor_identity(id, buf_slice(&s->pattern));
     id = cursor_identity(id, buf_slice(&s->tag));
+    id = listing_identity(s, id);
     s->identity = cursor_identity(id, slice_of(&reverse, 1));
 }
 
@@ -68,7 +71,7 @@ static const char *check(const struct coat_scan_options *o)
         return "a bound, prefix or tag is longer than a key";
     if (o->pattern.size > SCAN_PATTERN_BYTES_MAX)
         return "a pattern can have at most 256 bytes";
-    if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY))
+    if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS))
         return "a flag does not apply to a scan";
     if (o->page_bytes > SCAN_PAGE_BYTES_MAX)
         return "a page can have at most 1 MiB";
@@ -84,9 +87,9 @@ static const char *check(const struct coat_scan_options *o)
 static enum status set_options(struct coat_scan *s, struct coat_client *c,
                                const struct coat_scan_options *o)
 {
-    enum status rv;
-
     c->why = check(o);
+    if (!c->why)
+        c->why = listing_configure(s, o, engine_now(c));
     if (c->why)
         return STATUS_INVALID;
     snprintf(s->keyspace, sizeof s->keyspace, "%s",
@@ -109,13 +112,7 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
     buf_append(&s->pattern, o->pattern.data, o->pattern.size);
     buf_append(&s->tag, o->tag.data, o->tag.size);
     set_identity(s);
-    if (!o->cursor)
-        return STATUS_OK;
-    rv = cursor_parse(o->cursor, CURSOR_SCAN, s->identity, &s->last);
-    if (rv == STATUS_OK && s->last.size > KEY_BYTES_MAX)
-        rv = STATUS_BAD_CURSOR;
-    s->has_last = s->last.size > 0; /* empty: nothing was handed out yet */
-    return rv;
+    return o->cursor ? listing_parse_cursor(s, o->cursor) : STATUS_OK;
 }
 
 /* ---- pages ---- */
@@ -140,7 +137,8 @@ static void ask(struct source *x)
         /* Which group a tag is in the node may know better. */
         .group = s->tag.size ? 0 : x->group,
         .key = buf_slice(&s->tag),
-        .flags = s->flags,
+        .flags = s->flags & ~(s->nodes_list ? 0u : SCAN_LISTING),
+        .listing = s->listing,
         .keys_max = s->page_keys,
         .bytes_max = s->page_bytes,
         .begin = reverse ? buf_slice(&s->begin) : bound,
@@ -152,7 +150,11 @@ static void ask(struct source *x)
     enum status rv;
 
     assert(!x->asked && !x->done && !x->has_next);
-    if (s->limit && s->limit - s->delivered < UINT32_MAX / 2) {
+    if (!s->nodes_list && (s->listing.delimiter.size || s->listing.types)) {
+        /* Records may be dropped here, so the limit is no guide. */
+        if (!scan.keys_max && s->listing.delimiter.size)
+            scan.keys_max = FALLBACK_KEYS;
+    } else if (s->limit && s->limit - s->delivered < UINT32_MAX / 2) {
         /* A group that has used up its share may have all the rest. */
         uint64_t wanted = x->page.records ? s->limit - s->delivered
                                           : share_of_limit(s);
@@ -178,7 +180,8 @@ static void ask_ahead(struct source *x)
 {
     const struct coat_scan *s = x->scan;
 
-    if (x->asked || x->done || x->has_next || s->failed)
+    if (x->asked || x->done || x->has_next || s->failed ||
+        (x->answered && listing_is_over_budget(s)))
         return;
     if (x->has_entry && s->limit && x->page.records >= share_of_limit(s))
         return;
@@ -188,7 +191,7 @@ static void ask_ahead(struct source *x)
 /* Stand at the next entry of the pages that are here. */
 static void step(struct source *x)
 {
-    x->has_entry = scan_page_record(&x->page, &x->entry);
+    x->has_entry = listing_record(x->scan, &x->page, &x->entry);
     if (x->has_entry)
         return;
     if (x->has_next) {
@@ -196,7 +199,7 @@ static void step(struct source *x)
         x->has_next = false;
         if (scan_page_decode(buf_slice(&x->pages[x->front]), &x->page))
             x->page.rows.failed = true;
-        x->has_entry = scan_page_record(&x->page, &x->entry);
+        x->has_entry = listing_record(x->scan, &x->page, &x->entry);
     }
     ask_ahead(x);
 }
@@ -254,6 +257,8 @@ static void take_page(struct source *x, struct slice bytes)
     x->done = !(p.flags & SCAN_PAGE_MORE);
     buf_clear(&x->bound);
     buf_append(&x->bound, p.next.data, p.next.size);
+    listing_skip_prefix(x, p);
+    x->answered = true;
     buf_clear(&x->pages[back]);
     buf_append(&x->pages[back], bytes.data, bytes.size);
     x->has_next = true;
@@ -298,19 +303,13 @@ static void on_page(const struct coat_reply *reply, void *user)
 
 static void source_add(struct coat_scan *s, uint32_t group, uint16_t slot)
 {
-    bool reverse = s->flags & SCAN_REVERSE;
     struct source *x = &s->sources[s->n_sources++];
-    struct slice from = buf_slice(reverse ? &s->end : &s->begin);
 
     x->scan = s;
     x->group = group;
     x->slot = slot;
-    if (s->has_last)
-        from = buf_slice(&s->last);
-    buf_append(&x->bound, from.data, from.size);
-    if (s->has_last && !reverse)
-        buf_u8(&x->bound, 0); /* the first key behind it */
-    s->waiting++;
+    x->done = !listing_position(s, &x->bound);
+    s->waiting += !x->done;
 }
 
 /* The map is here: who has keys? Of a keyspace whose keys live together all
@@ -323,6 +322,7 @@ static void open_sources(struct coat_scan *s)
     bool one = s->tag.size > 0;
     unsigned n = one ? 1 : map->n_groups;
 
+    s->nodes_list = map->level >= LEVEL_OF_LISTINGS;
     s->sources = xcalloc(n, sizeof *s->sources);
     merge_init(&s->merge, n, s->flags & SCAN_REVERSE);
     if (one) {
@@ -341,7 +341,7 @@ static void open_sources(struct coat_scan *s)
                                       MEMORY_MAX / 2 / (int)s->n_sources),
                                PAGE_MIN);
     for (unsigned i = 0; i < s->n_sources; i++)
-        ask(&s->sources[i]);
+        ask_ahead(&s->sources[i]);
 }
 
 static void close_sources(struct coat_scan *s)
@@ -431,10 +431,11 @@ static void remember(struct coat_scan *s, struct slice key)
     buf_clear(&s->last);
     buf_append(&s->last, key.data, key.size);
     s->has_last = true;
+    s->last_is_bound = false;
 }
 
 /* Was this key handed out already? A slot on its way between groups may be seen
- * in both. */
+ * in both, and a common prefix in any number of groups. */
 static bool repeated(const struct coat_scan *s, struct slice key)
 {
     return s->delivered && slice_equal(key, buf_slice(&s->last));
@@ -449,9 +450,10 @@ static bool limit_reached(const struct coat_scan *s)
 enum pulled scan_pull(struct coat_scan *s, struct coat_entry *entry)
 {
     const struct scan_record *r;
+    enum pulled pulled;
 
     for (;;) {
-        if (s->failed)
+        if (s->failed || s->unfinished)
             return PULL_END;
         if (!s->sources)
             return PULL_WAIT;
@@ -465,8 +467,8 @@ enum pulled scan_pull(struct coat_scan *s, struct coat_entry *entry)
             move_on(s);
             continue;
         }
-        if (s->waiting)
-            return PULL_WAIT;
+        if (s->waiting && (pulled = listing_drain(s)) != PULL_ENTRY)
+            return pulled;
         if (!s->merge.n)
             return PULL_END;
         r = &s->sources[merge_top(&s->merge)].entry;
@@ -476,6 +478,8 @@ enum pulled scan_pull(struct coat_scan *s, struct coat_entry *entry)
     }
     remember(s, r->key);
     s->type = r->type;
+    s->is_prefix = scan_common_prefix(&s->listing, r->key).size > 0;
+    s->length = r->length;
     s->delivered++;
     s->delivered_bytes += r->key.size + r->value.size;
     *entry = (struct coat_entry){
@@ -652,11 +656,15 @@ void coat_scan_cancel(struct coat_scan *scan)
 
 const char *coat_scan_type(const struct coat_scan *s)
 {
-    return scan_type_name(s->type);
+    return s->is_prefix ? "prefix" : scan_type_name(s->type);
 }
 
-char *coat_scan_cursor(const struct coat_scan *s)
+uint64_t coat_scan_length(const struct coat_scan *s)
 {
-    return cursor_text(CURSOR_SCAN, s->identity,
-                       s->has_last ? buf_slice(&s->last) : slice_of("", 0));
+    return s->length;
+}
+
+int coat_scan_unfinished(const struct coat_scan *s)
+{
+    return s->unfinished;
 }

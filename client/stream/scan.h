@@ -10,7 +10,8 @@
  * what they get. Apart from that, each scan begins anew some times when a node
  * does not know a group.
  *
- *   scan.c        pages asked for, merged, handed out; cursors
+ *   scan.c        pages asked for, merged, handed out
+ *   listing.c     common prefixes, the type filter, the budget, cursors
  *   scan_tools.c  counting, deleting, waiting */
 #ifndef CLIENT_STREAM_SCAN_H
 #define CLIENT_STREAM_SCAN_H
@@ -30,6 +31,7 @@ struct source {
     bool has_next;          /* the other one is there, unread */
     struct scan_record entry;
     bool has_entry;
+    bool answered;          /* the first page has arrived */
     bool done;              /* the last page has arrived */
     uint64_t asked;         /* request under way; 0: none */
     bool busy;              /* one should be; the next tick tries */
@@ -47,6 +49,11 @@ struct coat_scan {
     char keyspace[KEYSPACE_NAME_MAX + 1];
     unsigned flags;         /* enum scan_flag */
     struct buf begin, end, pattern, tag;
+    struct scan_listing listing;
+    uint8_t delimiter[SCAN_DELIMITER_BYTES_MAX]; /* storage for `listing` */
+    bool nodes_list;        /* the nodes support SCAN_LISTING */
+    instant budget_end;     /* zero: no budget */
+    bool unfinished;        /* the budget has ended the scan */
     uint32_t identity;
     uint64_t limit, delivered;
     uint64_t limit_bytes, delivered_bytes;
@@ -69,7 +76,10 @@ struct coat_scan {
     bool taken;             /* the top was handed out and has to move on */
     struct buf last;        /* the key handed out last, or the cursor's */
     bool has_last;
+    bool last_is_bound;     /* `last` is a position to resume at, not a key */
     uint8_t type;           /* of the entry handed out last */
+    bool is_prefix;         /* likewise */
+    uint32_t length;        /* likewise */
     uint64_t counted;       /* with SCAN_COUNT_ONLY */
 
     bool paused, pumping, gone;

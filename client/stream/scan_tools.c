@@ -37,17 +37,29 @@ static struct coat_scan_options copy_of(const struct coat_scan_options *given)
     return o;
 }
 
+static bool refuse_listing(struct coat_client *client,
+                           const struct coat_scan_options *o)
+{
+    if (!o->delimiter.size && !o->type && !o->budget)
+        return false;
+    client->why = "a delimiter, type or budget applies only to a scan";
+    return true;
+}
+
 enum coat_status coat_count(struct coat_client *client,
                             const struct coat_scan_options *options,
                             coat_on_count *on_count, void *user)
 {
     struct coat_scan_options o = copy_of(options);
-    struct counting *c = xcalloc(1, sizeof *c);
+    struct counting *c;
     enum status rv;
 
+    if (refuse_listing(client, &o))
+        return COAT_INVALID;
+    c = xcalloc(1, sizeof *c);
     o.limit = 0;
     o.page_keys = 0;
-    o.flags &= ~(unsigned)COAT_REVERSE;
+    o.flags &= ~(unsigned)(COAT_REVERSE | COAT_LENGTHS);
     o.cursor = NULL;
     rv = scan_new(client, &o, SCAN_COUNT_ONLY, &c->scan);
     if (rv != STATUS_OK) {
@@ -173,6 +185,8 @@ enum coat_status coat_delete_range(struct coat_client *client,
     struct deleting *d;
     enum status rv;
 
+    if (refuse_listing(client, &o))
+        return COAT_INVALID;
     /* Deletes go to the client's keyspace. */
     client->why = "deletes apply only to the client's keyspace";
     if (o.keyspace && strcmp(o.keyspace, client->settings.keyspace) != 0)

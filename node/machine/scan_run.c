@@ -6,13 +6,16 @@
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
+static struct slice user_key(struct slice store_key)
+{
+    return slice_of(store_key.data + LAYOUT_DATA_PREFIX_BYTES,
+                    store_key.size - LAYOUT_DATA_PREFIX_BYTES);
+}
+
 /* Make `bound` (a user key) the lower bound if it is above the one there. */
 static void raise_lower(struct scan_run *r, struct slice bound)
 {
-    struct slice now = slice_of(r->lower.data + LAYOUT_DATA_PREFIX_BYTES,
-                                r->lower.size - LAYOUT_DATA_PREFIX_BYTES);
-
-    if (slice_compare(bound, now) <= 0)
+    if (slice_compare(bound, user_key(buf_slice(&r->lower))) <= 0)
         return;
     r->lower.size = LAYOUT_DATA_PREFIX_BYTES;
     buf_append(&r->lower, bound.data, bound.size);
@@ -91,6 +94,10 @@ static bool stop(struct scan_run *r, struct slice key, bool taken)
 {
     bool reverse = r->scan.flags & SCAN_REVERSE;
 
+    if (r->skip_to.size) { /* resume beyond the prefix that was just listed */
+        key = user_key(buf_slice(&r->skip_to));
+        taken = reverse;
+    }
     r->more = true;
     buf_clear(&r->next);
     buf_append(&r->next, key.data, key.size);
@@ -105,7 +112,8 @@ static bool stop(struct scan_run *r, struct slice key, bool taken)
 static bool wanted(struct scan_run *r, struct slice key,
                    const struct layout_value *v)
 {
-    if (layout_value_expired(v, r->gone_ms))
+    if (layout_value_expired(v, r->gone_ms) ||
+        !scan_wants_type(&r->scan.listing, layout_public_type(v->type)))
         return false;
     if (!slots_own(r->slots, slot_in(r->keyspace, key)) &&
         !PLANTED(SCAN_NOT_OWNED))
@@ -126,9 +134,62 @@ static bool room_for(const struct scan_run *r, size_t bytes)
            scan_writer_bytes(&r->writer) + bytes <= r->scan.bytes_max;
 }
 
-bool scan_run_needs_value(const struct scan_run *r, size_t size)
+bool scan_run_needs_value(const struct scan_run *r, struct slice key,
+                          size_t size)
 {
-    return r->writer.values && room_for(r, size - LAYOUT_VALUE_HEADER_BYTES);
+    return r->writer.values && room_for(r, size - LAYOUT_VALUE_HEADER_BYTES) &&
+           scan_wants_type(&r->scan.listing, LAYOUT_TYPE_BYTES) &&
+           !scan_common_prefix(&r->scan.listing, user_key(key)).size;
+}
+
+/* Lists the common prefix of `key`, and starts to skip its other keys. Returns
+ * false if the page is full or the range has nothing beyond the prefix. */
+static bool add_prefix(struct scan_run *r, struct slice key,
+                       struct slice prefix, uint8_t type)
+{
+    struct scan_record record = {.key = prefix, .type = type};
+
+    if (!room_for(r, SCAN_RECORD_BYTES + prefix.size))
+        return stop(r, key, false);
+    r->counted++;
+    scan_writer_add(&r->writer, &record);
+    if (r->scan.flags & SCAN_REVERSE) {
+        layout_data_key_append(&r->skip_to, r->keyspace, prefix);
+        return slice_compare(buf_slice(&r->skip_to), buf_slice(&r->lower)) > 0;
+    }
+    layout_data_key_append(&r->skip_to, r->keyspace, slice_of(NULL, 0));
+    scan_prefix_end(prefix, &r->skip_to);
+    return r->skip_to.size > LAYOUT_DATA_PREFIX_BYTES &&
+           slice_compare(buf_slice(&r->skip_to), buf_slice(&r->upper)) < 0;
+}
+
+/* Returns true while the walk is inside the prefix that was just listed. */
+static bool skip(struct scan_run *r, struct slice store_key)
+{
+    bool reverse = r->scan.flags & SCAN_REVERSE;
+
+    if ((slice_compare(store_key, buf_slice(&r->skip_to)) < 0) != reverse) {
+        r->skipped++;
+        return true;
+    }
+    buf_clear(&r->skip_to);
+    r->skipped = 0;
+    return false;
+}
+
+/* Returns 0 if the stored count is not the length: a stream's includes its
+ * consumer groups, and a hash's may include expired fields. */
+static uint32_t length_of(const struct scan_run *r,
+                          const struct layout_value *v)
+{
+    uint64_t due = layout_fields_due(v->flags, v->bytes);
+    struct layout_collection c;
+
+    if (!(r->scan.flags & SCAN_LISTING) || v->type == LAYOUT_TYPE_STREAM ||
+        (due && due <= MAX_OF(r->gone_ms, r->due_ms)) ||
+        layout_collection_parse(v->flags, v->bytes, &c) != STATUS_OK)
+        return 0;
+    return c.count <= UINT32_MAX ? (uint32_t)c.count : 0;
 }
 
 static bool add_paged(struct scan_run *r, struct scan_record *record,
@@ -159,8 +220,10 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
     struct layout_value v;
     struct scan_record record = {0};
     uint32_t keyspace;
-    struct slice key;
+    struct slice key, prefix;
 
+    if (r->skip_to.size && skip(r, store_key))
+        return true;
     r->status = layout_data_key_parse(store_key, &keyspace, &key);
     if (r->status == STATUS_OK)
         r->status = layout_value_parse(value, &v);
@@ -179,6 +242,9 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         r->counted++;
         return true;
     }
+    prefix = scan_common_prefix(&r->scan.listing, key);
+    if (prefix.size)
+        return add_prefix(r, key, prefix, layout_public_type(v.type));
     record.key = key;
     if (v.type == LAYOUT_TYPE_BYTES) {
         record.value = v.bytes;
@@ -187,6 +253,7 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         record.value_size = (uint32_t)layout_weight(value, size);
     } else if (!r->scan.typeless) {
         record.type = v.type;
+        record.length = length_of(r, &v);
     }
     record.version = v.version;
     record.expire_at = v.expire_at_ms;
@@ -253,5 +320,6 @@ enum status scan_run_end(struct scan_run *r)
     buf_release(&r->lower);
     buf_release(&r->upper);
     buf_release(&r->next);
+    buf_release(&r->skip_to);
     return r->status;
 }

@@ -8,6 +8,7 @@
  *     walk from run.lower to below run.upper (run.scan.flags & SCAN_REVERSE:
  *     backwards), and for each key and value
  *         if (!scan_run_take(&run, key, value)) break;
+ *         seek to scan_run_seek(&run), or step if that is empty
  *     scan_run_end(&run)                       OK: the page stands in `out`
  *
  * Slots and clock come from the view that is walked, so that the page shows one
@@ -24,6 +25,9 @@ enum {
      * each 64 steps that a pattern may take on it. */
     SCAN_WORK_MAX = 100000,
     SCAN_SAMPLE_WORK_MAX = 64, /* beyond it, the caller gives an estimate */
+    /* A seek costs about as much as this many steps, so a common prefix with
+     * fewer keys is stepped over. */
+    SCAN_STEPS_BEFORE_SEEK = 8,
 };
 
 struct scan_run {
@@ -39,6 +43,10 @@ struct scan_run {
     uint8_t slots[SLOT_TABLE_BYTES]; /* the group owns, bit per slot */
     struct scan_writer writer;
     struct buf next;
+    /* The store key at which the walk leaves the common prefix that was just
+     * listed, or empty; and how many of its keys were skipped since. */
+    struct buf skip_to;
+    unsigned skipped;
     uint64_t counted, work, work_max;
     uint32_t gap;              /* of SCAN_SAMPLE */
     bool more;                 /* stopped before the end of the range */
@@ -61,10 +69,19 @@ bool scan_run_take(struct scan_run *r, struct slice key, struct slice value);
  * unless scan_run_needs_value(): the page has values, and room for this one. */
 bool scan_run_take_some(struct scan_run *r, struct slice key,
                         struct slice begin, size_t size);
-bool scan_run_needs_value(const struct scan_run *r, size_t size);
+bool scan_run_needs_value(const struct scan_run *r, struct slice key,
+                          size_t size);
+/* After a key was taken, returns the store key to seek to, or an empty slice if
+ * the walk should step. The seek is inclusive in both directions. */
+static inline struct slice scan_run_seek(const struct scan_run *r)
+{
+    return r->skipped == SCAN_STEPS_BEFORE_SEEK ? buf_slice(&r->skip_to)
+                                                : slice_of(NULL, 0);
+}
 static inline bool scan_run_header(const struct scan_run *r)
 {
-    return !r->writer.values;
+    return !r->writer.values || r->scan.listing.delimiter.size ||
+           r->scan.listing.types;
 }
 /* Whoever walks cannot go on now (it took long): end the page here. `key` is
  * the last one that was handed over. */

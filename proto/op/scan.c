@@ -23,6 +23,12 @@ void scan_encode(const struct scan *s, struct buf *out)
     buf_append(out, s->begin.data, s->begin.size);
     buf_append(out, s->end.data, s->end.size);
     buf_append(out, s->pattern.data, s->pattern.size);
+    if (!(s->flags & SCAN_LISTING))
+        return;
+    buf_u32(out, s->listing.offset);
+    buf_u8(out, s->listing.types);
+    buf_u8(out, (uint8_t)s->listing.delimiter.size);
+    buf_append(out, s->listing.delimiter.data, s->listing.delimiter.size);
 }
 
 enum status scan_decode(struct slice bytes, struct scan *out)
@@ -44,12 +50,20 @@ enum status scan_decode(struct slice bytes, struct scan *out)
     out->begin = reader_bytes(&r, begin_size);
     out->end = reader_bytes(&r, end_size);
     out->pattern = reader_bytes(&r, pattern_size);
+    if (out->flags & SCAN_LISTING) {
+        out->listing.offset = reader_u32(&r);
+        out->listing.types = reader_u8(&r);
+        out->listing.delimiter = reader_bytes(&r, reader_u8(&r));
+    }
     if (r.failed || reader_left(&r))
         return STATUS_BAD_MESSAGE;
     if (out->flags & ~(unsigned)SCAN_FLAGS_ALL ||
         out->bytes_max > SCAN_PAGE_BYTES_MAX ||
         begin_size > SCAN_BOUND_BYTES_MAX || end_size > SCAN_BOUND_BYTES_MAX ||
         pattern_size > SCAN_PATTERN_BYTES_MAX || glob_check(out->pattern))
+        return STATUS_INVALID;
+    if (out->listing.delimiter.size > SCAN_DELIMITER_BYTES_MAX ||
+        (out->flags & SCAN_LISTING && out->flags & SCAN_COUNT_ONLY))
         return STATUS_INVALID;
     /* Rights are checked by the bounds, which a sample does not keep to. */
     if (out->flags & SCAN_SAMPLE && (!(out->flags & SCAN_COUNT_ONLY) ||
@@ -72,6 +86,17 @@ void scan_prefix_end(struct slice prefix, struct buf *out)
         return;
     buf_append(out, prefix.data, n);
     out->data[out->size - 1]++;
+}
+
+struct slice scan_common_prefix(const struct scan_listing *l, struct slice key)
+{
+    const uint8_t *at = NULL;
+
+    if (l->delimiter.size && key.size > l->offset)
+        at = memmem(key.data + l->offset, key.size - l->offset,
+                    l->delimiter.data, l->delimiter.size);
+    return slice_of(key.data,
+                    at ? (size_t)(at - key.data) + l->delimiter.size : 0);
 }
 
 /* ---- pages ---- */
@@ -112,14 +137,16 @@ enum status scan_page_decode(struct slice bytes, struct scan_page *out)
 
 bool scan_page_record(struct scan_page *p, struct scan_record *out)
 {
-    uint32_t key_size;
+    uint32_t key_size, size;
 
     if (!reader_left(&p->rows))
         return false;
     key_size = reader_u32(&p->rows);
     out->type = (uint8_t)(key_size >> 24);
     key_size &= 0xffffff;
-    out->value_size = reader_u32(&p->rows);
+    size = reader_u32(&p->rows);
+    out->value_size = out->type ? 0 : size;
+    out->length = out->type ? size : 0;
     out->version = reader_u64(&p->rows);
     out->expire_at = reader_u64(&p->rows);
     if (key_size > KEY_BYTES_MAX || !key_size)
@@ -143,7 +170,7 @@ void scan_writer_add(struct scan_writer *w, const struct scan_record *r)
         buf_grow(w->out, SCAN_RECORD_BYTES + r->key.size + value_size);
 
     put_u32(at, (uint32_t)r->key.size | (uint32_t)r->type << 24);
-    put_u32(at + 4, r->value_size);
+    put_u32(at + 4, r->type ? r->length : r->value_size);
     put_u64(at + 8, r->version);
     put_u64(at + 16, r->expire_at);
     memcpy(at + SCAN_RECORD_BYTES, r->key.data, r->key.size);

@@ -33,6 +33,14 @@
  * more, `gap` is not 0, `counted` is an estimate, and `next` is empty or the
  * position of a random key out of a sample of one in `gap`.
  *
+ * SCAN_LISTING (feature level 7) appends to the request
+ *
+ *   u32 offset | u8 types | u8 delimiter size | delimiter
+ *
+ * Keys with the same common prefix (scan_common_prefix()) yield one record,
+ * which has that prefix as its key and the type of the first matching key. A
+ * collection's record has its length in place of the value size.
+ *
  * Pure; all decoders check bounds; any thread. */
 #ifndef PROTO_OP_SCAN_H
 #define PROTO_OP_SCAN_H
@@ -51,8 +59,9 @@ enum scan_flag {
     SCAN_COUNT_ONLY = 1u << 2, /* no records at all, only `counted` */
     SCAN_STALE = 1u << 3,      /* any replica's state */
     SCAN_SAMPLE = 1u << 4,
+    SCAN_LISTING = 1u << 5,
 };
-enum { SCAN_FLAGS_ALL = (1u << 5) - 1 };
+enum { SCAN_FLAGS_ALL = (1u << 6) - 1, LEVEL_OF_LISTINGS = 7 };
 
 enum {
     SCAN_HEADER_BYTES = 28,
@@ -60,8 +69,15 @@ enum {
     SCAN_RECORD_BYTES = 24,             /* before key and value */
     SCAN_BOUND_BYTES_MAX = KEY_BYTES_MAX + 1, /* of begin and end */
     SCAN_PATTERN_BYTES_MAX = 256,
+    SCAN_DELIMITER_BYTES_MAX = 64,
     SCAN_PAGE_BYTES_DEFAULT = 256 * 1024,
     SCAN_PAGE_BYTES_MAX = 1 << 20, /* records beyond this only if it is one */
+};
+
+struct scan_listing {
+    struct slice delimiter; /* empty: keys are not grouped */
+    uint32_t offset;        /* where in a key the search for it starts */
+    uint8_t types;          /* a bit for each wanted type; 0: all */
 };
 
 struct scan {
@@ -74,6 +90,7 @@ struct scan {
     struct slice end;      /* exclusive; empty: behind the last key */
     struct slice pattern;  /* glob_check() likes it; empty: all */
     bool typeless;         /* who asks knows no types */
+    struct scan_listing listing; /* with SCAN_LISTING */
 };
 
 void scan_encode(const struct scan *s, struct buf *out);
@@ -85,6 +102,15 @@ MUST_CHECK enum status scan_decode(struct slice bytes, struct scan *out);
 /* Append the smallest bound above all keys that begin with `prefix` to `out`;
  * nothing when there is none (only 0xff bytes, or empty). */
 void scan_prefix_end(struct slice prefix, struct buf *out);
+
+/* Returns `key` up to and including the first delimiter at or after the offset,
+ * or an empty slice if there is none. */
+struct slice scan_common_prefix(const struct scan_listing *l, struct slice key);
+
+static inline bool scan_wants_type(const struct scan_listing *l, uint8_t type)
+{
+    return !l->types || (type < 8 && l->types >> type & 1);
+}
 
 /* ---- pages ---- */
 
@@ -99,6 +125,7 @@ struct scan_record {
     uint64_t version;
     uint64_t expire_at;      /* ms since 1970 on the group clock; 0: never */
     uint8_t type;            /* as stores number them; 0: a string */
+    uint32_t length;         /* elements of a collection; 0: unknown */
 };
 
 /* As Redis' TYPE calls it: "string", "hash", ...; "unknown". */

@@ -9,16 +9,24 @@
 #include "client/cli/kv/range_options.h"
 #include "client/cli/parse.h"
 
-enum { KEY_LIMIT = 300, KEY_LIMIT_BYTES, KEY_KEYS, KEY_CURSOR, KEY_SHOW };
+enum {
+    KEY_LIMIT = 300, KEY_LIMIT_BYTES, KEY_KEYS, KEY_CURSOR, KEY_SHOW,
+    KEY_DELIMITER, KEY_TYPE,
+};
 
 struct scan_args {
     struct range_options range;
     uint64_t limit, limit_bytes;
     bool reverse, keys, show_cursor;
-    const char *cursor;
+    const char *cursor, *delimiter, *type;
 };
 
 static const struct argp_option scan_options[] = {
+    {"delimiter", KEY_DELIMITER, "TEXT", 0,
+     "List one level: for keys that contain TEXT after PREFIX, print each "
+     "common prefix once", 0},
+    {"type", KEY_TYPE, "TYPE", 0,
+     "Only keys of this type: string, hash, set, zset, list or stream", 0},
     {"limit", KEY_LIMIT, "N", 0, "Print at most N keys", 0},
     {"limit-bytes", KEY_LIMIT_BYTES, "SIZE", 0,
      "Stop once keys and values add up to SIZE, such as 64K or 20M", 0},
@@ -73,6 +81,14 @@ static error_t scan_take(int key, char *arg, struct argp_state *state)
                        "--limit-bytes must be a size such as 20M, not '%s'",
                        arg);
         return 0;
+    case KEY_DELIMITER:
+        if (!*arg)
+            argp_error(state, "--delimiter is empty");
+        a->delimiter = arg;
+        return 0;
+    case KEY_TYPE:
+        a->type = arg;
+        return 0;
     case 'r':
         a->reverse = true;
         return 0;
@@ -112,6 +128,11 @@ static void entry_print(struct cli *cli, const struct coat_entry *e,
 
     if (cli->output == OUTPUT_JSON) {
         j = json_object();
+        if (!strcmp(type, "prefix")) {
+            json_set_bytes(j, "prefix", key);
+            json_print_line(j, cli->out);
+            return;
+        }
         json_set_bytes(j, "key", key);
         if (!string)
             json_object_set_new(j, "type", json_string(type));
@@ -190,6 +211,9 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
     o.limit = a.limit;
     o.limit_bytes = a.limit_bytes;
     o.cursor = a.cursor;
+    o.type = a.type;
+    if (a.delimiter)
+        o.delimiter = COAT_STR(a.delimiter);
     rv = coat_scan_open(k.session, &o, &scan);
     if (!rv) {
         rv = entries_print(cli, scan, a.keys, &n);

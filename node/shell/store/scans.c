@@ -67,7 +67,7 @@ static bool take(struct scan_run *run, struct store_view *view,
     if (record_is_paged(value))
         flat_size = LAYOUT_VALUE_HEADER_BYTES + layout_weight(value, size);
     if ((value.size == size && flat_size <= SCAN_PAGE_BYTES_MAX) ||
-        !scan_run_needs_value(run, flat_size))
+        !scan_run_needs_value(run, key, flat_size))
         return scan_run_take_some(run, key, value, size);
     locked = memory_limit_lock();
     if (!memory_limit_admits(flat_size)) {
@@ -81,6 +81,18 @@ static bool take(struct scan_run *run, struct store_view *view,
     store_value_release(&whole);
     memory_limit_unlock(locked);
     return more;
+}
+
+static void advance(struct store_iter *it, struct slice target, bool reverse)
+{
+    if (target.size && reverse)
+        store_iter_seek_back(it, target);
+    else if (target.size)
+        store_iter_seek(it, target);
+    else if (reverse)
+        store_iter_prev(it);
+    else
+        store_iter_next(it);
 }
 
 static enum status walk(struct scan_run *run, struct store_view *view)
@@ -112,10 +124,7 @@ static enum status walk(struct scan_run *run, struct store_view *view)
             scan_run_stop(run, key);
             break;
         }
-        if (reverse)
-            store_iter_prev(it);
-        else
-            store_iter_next(it);
+        advance(it, scan_run_seek(run), reverse);
     }
     st = store_iter_status(it);
     store_iter_free(it);

@@ -32,7 +32,7 @@ coat_unit_tests(
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
-  command digest operations paged_string read_hint scan_run view
+  command digest operations paged_string read_hint scan_listing scan_run view
   move/copy_page move/move move/move_next
   state/sessions_index state/written
   LIBS coat_machine)

@@ -1,0 +1,190 @@
+/* listing.c - see listing.h. */
+#include "client/stream/listing.h"
+
+#include "client/stream/cursor.h"
+
+enum { TYPES = 6 }; /* that scan_type_name() knows */
+
+const char *listing_configure(struct coat_scan *s,
+                              const struct coat_scan_options *o, instant now)
+{
+    struct scan_listing *l = &s->listing;
+
+    if (o->delimiter.size > sizeof s->delimiter)
+        return "a delimiter can have at most 64 bytes";
+    if (o->budget > COAT_TIMEOUT_MAX)
+        return "the budget is out of range";
+    for (unsigned type = 0; o->type && type < TYPES; type++)
+        if (scan_type_is((uint8_t)type, slice_str(o->type)))
+            l->types = (uint8_t)(1u << type);
+    if (o->type && !l->types)
+        return "the type must be string, hash, set, zset, list or stream";
+    if (o->delimiter.size) {
+        memcpy(s->delimiter, o->delimiter.data, o->delimiter.size);
+        l->delimiter = slice_of(s->delimiter, o->delimiter.size);
+        l->offset = (uint32_t)o->prefix.size;
+    }
+    if (l->delimiter.size || l->types || o->flags & COAT_LENGTHS)
+        s->flags |= SCAN_LISTING;
+    if (o->budget)
+        s->budget_end = instant_add(now, MS(o->budget));
+    return NULL;
+}
+
+/* ---- cursors ---- */
+
+uint32_t listing_identity(const struct coat_scan *s, uint32_t identity)
+{
+    const struct scan_listing *l = &s->listing;
+    uint8_t numbers[5] = {l->types};
+
+    if (!l->delimiter.size && !l->types)
+        return identity;
+    put_u32(numbers + 1, l->offset);
+    identity = cursor_identity(identity, slice_of(numbers, sizeof numbers));
+    return cursor_identity(identity, l->delimiter);
+}
+
+enum status listing_parse_cursor(struct coat_scan *s, const char *cursor)
+{
+    enum status rv = cursor_parse(cursor, CURSOR_SCAN, s->identity, &s->last);
+    size_t size_max = KEY_BYTES_MAX;
+
+    if (rv != STATUS_OK) {
+        rv = cursor_parse(cursor, CURSOR_SCAN_BOUND, s->identity, &s->last);
+        s->last_is_bound = true;
+        size_max = SCAN_BOUND_BYTES_MAX;
+    }
+    s->has_last = s->last.size > 0; /* empty: nothing was delivered yet */
+    return s->last.size > size_max ? STATUS_BAD_CURSOR : rv;
+}
+
+char *coat_scan_cursor(const struct coat_scan *s)
+{
+    return cursor_text(s->last_is_bound ? CURSOR_SCAN_BOUND : CURSOR_SCAN,
+                       s->identity,
+                       s->has_last ? buf_slice(&s->last) : slice_of("", 0));
+}
+
+/* ---- common prefixes ---- */
+
+static void assign(struct buf *to, struct slice bytes)
+{
+    buf_clear(to);
+    buf_append(to, bytes.data, bytes.size);
+}
+
+/* Returns true if `entry` is the common prefix of `position`. */
+static bool contains(const struct coat_scan *s, struct slice entry,
+                     struct slice position)
+{
+    return entry.size &&
+           slice_equal(entry, scan_common_prefix(&s->listing, position));
+}
+
+/* Sets `bound` past all keys with `prefix`. Returns false if that is outside
+ * the range, where the user may have no right to read. */
+static bool pass_prefix(const struct coat_scan *s, struct slice prefix,
+                        struct buf *bound)
+{
+    if (s->flags & SCAN_REVERSE) {
+        assign(bound, prefix);
+        return slice_compare(prefix, buf_slice(&s->begin)) > 0;
+    }
+    buf_clear(bound);
+    scan_prefix_end(prefix, bound);
+    return bound->size &&
+           (!s->end.size ||
+            slice_compare(buf_slice(bound), buf_slice(&s->end)) < 0);
+}
+
+bool listing_record(const struct coat_scan *s, struct scan_page *page,
+                    struct scan_record *out)
+{
+    struct slice prefix;
+
+    do {
+        if (!scan_page_record(page, out))
+            return false;
+    } while (!scan_wants_type(&s->listing, out->type));
+    prefix = scan_common_prefix(&s->listing, out->key);
+    if (prefix.size)
+        *out = (struct scan_record){.key = prefix};
+    return true;
+}
+
+void listing_skip_prefix(struct source *x, struct scan_page page)
+{
+    const struct coat_scan *s = x->scan;
+    struct scan_record record;
+    struct slice last = {0};
+
+    if (s->nodes_list || !s->listing.delimiter.size || x->done)
+        return;
+    while (listing_record(s, &page, &record))
+        last = record.key;
+    if (contains(s, last, page.next))
+        x->done = !pass_prefix(s, last, &x->bound);
+}
+
+bool listing_position(const struct coat_scan *s, struct buf *bound)
+{
+    bool reverse = s->flags & SCAN_REVERSE;
+    struct slice last = buf_slice(&s->last);
+
+    if (!s->has_last) {
+        assign(bound, buf_slice(reverse ? &s->end : &s->begin));
+        return true;
+    }
+    if (!s->last_is_bound && scan_common_prefix(&s->listing, last).size)
+        return pass_prefix(s, last, bound);
+    assign(bound, last);
+    if (!s->last_is_bound && !reverse)
+        buf_u8(bound, 0); /* the key's successor */
+    return true;
+}
+
+/* ---- the budget ---- */
+
+bool listing_is_over_budget(const struct coat_scan *s)
+{
+    return s->budget_end.ms &&
+           instant_reached(engine_now(s->flow.client), s->budget_end);
+}
+
+/* Returns true if a source whose next page starts at `bound` is past `key`. */
+static bool has_passed(const struct coat_scan *s, struct slice bound,
+                       struct slice key)
+{
+    bool reverse = s->flags & SCAN_REVERSE;
+
+    return (slice_compare(key, bound) < 0) != reverse;
+}
+
+enum pulled listing_drain(struct coat_scan *s)
+{
+    struct slice slowest = {0};
+
+    if (!listing_is_over_budget(s))
+        return PULL_WAIT;
+    for (unsigned i = 0; i < s->n_sources; i++) {
+        const struct source *x = &s->sources[i];
+        if (!x->answered)
+            return PULL_WAIT;
+        if (!x->has_entry && !x->done &&
+            (!slowest.size || has_passed(s, slowest, buf_slice(&x->bound))))
+            slowest = buf_slice(&x->bound);
+    }
+    if (s->merge.n) {
+        struct slice top = s->sources[merge_top(&s->merge)].entry.key;
+        if (has_passed(s, slowest, top) || contains(s, top, slowest))
+            return PULL_ENTRY;
+    }
+    /* Resuming inside a delivered prefix would list it again. */
+    if (!s->delivered || !contains(s, buf_slice(&s->last), slowest)) {
+        assign(&s->last, slowest);
+        s->has_last = s->last_is_bound = true;
+    }
+    s->unfinished = true;
+    return PULL_END;
+}
