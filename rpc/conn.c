@@ -357,7 +357,7 @@ static size_t take_frame(struct conn *c, struct slice left)
         return 0;
     }
     c->events->on_frame(c, &header, payload);
-    return size;
+    return c->stashed ? 0 : size; /* see conn_postpone() */
 }
 
 /* The next message of another protocol; gives the same. */

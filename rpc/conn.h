@@ -220,6 +220,12 @@ struct blob *conn_memory(const struct conn *c, struct slice bytes);
  * resumed connection delivers from the loop, not from inside the call. */
 void conn_pause(struct conn *c);
 void conn_resume(struct conn *c);
+/* Inside on_frame, or an on_bytes that returns 0: pause, and deliver the same
+ * message again after conn_resume. */
+void conn_postpone(struct conn *c);
+/* Bytes that have arrived and are not delivered; an estimate with TLS. Asks the
+ * kernel. Not from inside on_frame or on_bytes. */
+size_t conn_backlog(const struct conn *c);
 /* Call before conn_pause: until conn_resume, read on up to 512 KiB, if memory
  * allows. For an owner that handles many messages at once. */
 void conn_gather(struct conn *c);

@@ -75,6 +75,18 @@ void conn_input_consume(struct conn *c, size_t n)
     c->in = rest;
 }
 
+void conn_postpone(struct conn *c)
+{
+    assert(c->delivering);
+    c->stashed = true;
+    conn_pause(c);
+}
+
+size_t conn_backlog(const struct conn *c)
+{
+    return c->in.size - c->in_at + conn_look(c).unread;
+}
+
 struct blob *conn_memory(const struct conn *c, struct slice bytes)
 {
     return blob_has(c->memory, bytes) ? c->memory : NULL;

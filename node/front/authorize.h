@@ -46,6 +46,9 @@ enum login_change {
     /* The frontend must close the connection, because too many have not logged
      * in. */
     LOGIN_CROWDED,
+    /* The frontend must close the connection after its pending replies, because
+     * its user has too many. Repeated until the connection is closed. */
+    LOGIN_OVER_LIMIT,
 };
 
 struct login_context_events {
@@ -53,10 +56,15 @@ struct login_context_events {
     /* Reports the result of an asynchronous login (logins.h). `why` is a static
      * string. */
     void (*decided)(struct login_context *p, enum status st, const char *why);
+    /* The connection counts toward its user's limit only during a request. */
+    bool per_request;
 };
 
 struct login_context {
     const struct holder *who; /* current rights; NULL if there are none */
+    struct limiter *limiter;  /* NULL unless the user has limits */
+    struct conn *conn;
+    bool inherited; /* see login_context_inherit() */
     bool stranger;
     struct authorizer *guard;
     const struct login_context_events *events;
@@ -82,6 +90,8 @@ TAILQ_HEAD(login_contexts, login_context);
 struct authorizer {
     struct loop *l;
     struct audit *audit;   /* shared by all loops */
+    struct accounts *accounts; /* of limited users; shared by all loops */
+    LIST_HEAD(, limiter) limiters;
     /* Password checker; NULL until the first password login. */
     struct logins *logins;
     struct login_contexts all, strangers; /* oldest first */

@@ -241,7 +241,7 @@ static struct stream_look look(struct stream *s)
 
     return (struct stream_look){.unsent = e->unsent.size,
                                 .under_way = e->unsent.size,
-                                .unread = unread(e).size > 0,
+                                .unread = unread(e).size,
                                 .ended = peer_has_ended(e)};
 }
 

@@ -42,7 +42,7 @@ struct stream_events {
 
 struct stream_look {
     size_t unsent; /* bytes of the write under way that are not handed over */
-    bool unread;   /* the peer has sent something that was not read yet */
+    size_t unread; /* roughly, the bytes that have arrived but are unread */
     /* It has not even acknowledged for 20 s: its machine, or the way there, is
      * gone. Who merely does not read is not lost. */
     bool lost;

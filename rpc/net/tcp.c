@@ -251,7 +251,8 @@ static struct stream_look tcp_look(struct stream *s)
 
     if (t->closing || uv_fileno((uv_handle_t *)&t->handle, &fd))
         return out;
-    out.unread = !ioctl(fd, FIONREAD, &unread) && unread > 0;
+    if (!ioctl(fd, FIONREAD, &unread) && unread > 0)
+        out.unread = (size_t)unread;
     /* A peer whose window is closed still acknowledges each probe. */
     if (!getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size)) {
         out.lost = info.tcpi_last_ack_recv > UNACKED_MS_MAX &&

@@ -493,7 +493,7 @@ static struct stream_look tls_look(struct stream *s)
         look = t->below->ops->look(t->below);
     look.unsent += t->left.size;
     look.under_way += t->left.size + t->out.size;
-    look.unread = look.unread || has_input(t);
+    look.unread += has_input(t);
     return look;
 }
 
