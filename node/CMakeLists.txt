@@ -67,7 +67,8 @@ add_library(coat_front STATIC
   front/http/idempotency.c front/http/server.c front/http/submission.c
   front/http/redis/commands.c front/http/redis/handler.c
   front/http/redis/reply.c front/http/redis/request.c
-  front/native/activity.c
+  front/http/outcomes.c
+  front/native/activity.c front/native/outcomes.c
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/relay.c front/native/relay_target.c front/native/replies.c
@@ -111,6 +112,7 @@ add_library(coat_front STATIC
   front/redis/sentinel/watcher.c
   front/redis/stats/arguments.c front/redis/stats/lookups.c
   front/redis/stats/monitor.c front/redis/stats/slowlog.c
+  front/redis/stats/outcomes.c
   front/redis/stats/stats.c front/redis/stats/totals.c
   front/redis/pubsub/broadcast.c front/redis/pubsub/broadcast_message.c
   front/redis/pubsub/channels.c front/redis/pubsub/deliveries.c

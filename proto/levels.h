@@ -39,6 +39,7 @@ enum {
     LEVEL_OF_LONG_MEMBERS = 7,
     /* Transaction coordinators report progress to peers. */
     LEVEL_OF_PROGRESS = 7,
+    LEVEL_OF_REPORTS = 7,
     LEVEL_OF_RETENTION = 7,
     LEVEL_OF_ROUTING = 7,
     LEVEL_OF_SENTINEL = 7,

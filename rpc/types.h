@@ -35,6 +35,7 @@ enum frame_kind {
     X(WATCH, 0x000a, REQUEST) /* WatchRequest; its reply is an ERROR */        \
     X(WATCH_PART, 0x000b, PART) /* proto/op/watch.h */                         \
     X(WATCH_CANCEL, 0x000c, ONEWAY) /* empty; the watch with this id ends */   \
+    X(REPORT, 0x000d, ONEWAY) /* proto/codec/report.h; feature level 7 */      \
     X(MAP, 0x0010, REQUEST) /* MapRequest */                                   \
     X(MAP_REPLY, 0x0011, REPLY) /* MapReply */                                 \
     X(STATUS, 0x0012, REQUEST) /* StatusRequest */                             \

@@ -6,6 +6,7 @@
 
 #include "node/front/backpressure.h"
 #include "node/front/http/json_text.h"
+#include "node/front/http/outcomes.h"
 #include "node/front/http/server.h"
 
 #define BASIC "WWW-Authenticate: Basic realm=\"coatcheck\"\r\n"
@@ -33,8 +34,10 @@ void exchange_cancel(struct exchange *x)
     const struct exchange_events *events = x->events;
 
     x->events = NULL;
-    if (events)
-        events->cancel(x->user);
+    if (!events)
+        return;
+    http_outcome_abandoned(x);
+    events->cancel(x->user);
 }
 
 /* ---- complete responses ---- */
@@ -57,6 +60,7 @@ static void send_response(struct exchange *x, struct http_response *r)
 {
     struct buf *out = conn_begin_bytes(x->conn);
 
+    http_outcome_end(x, r->code, NULL);
     /* Close the connection after this response if the client was waiting for
      * 100 Continue: we cannot know whether it will still send its body. */
     if (x->expects) {
@@ -177,6 +181,7 @@ static void send_error(struct exchange *x, struct http_response r,
 {
     struct buf out = {0};
 
+    http_outcome_end(x, r.code, name);
     /* Offer browsers only Bearer: a Basic challenge would open the browser's
      * login dialog over the console. */
     if (r.code == 401)

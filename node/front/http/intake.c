@@ -6,6 +6,7 @@
 #include "node/core/budget.h"
 #include "node/front/http/access.h"
 #include "node/front/http/authenticate.h"
+#include "node/front/http/outcomes.h"
 #include "node/front/http/probes.h"
 
 enum {
@@ -203,6 +204,7 @@ static bool admit(struct exchange *x, const struct http_request *r)
     bool metrics_login;
 
     x->route = routes_match(r);
+    http_outcome_begin(x);
     metrics_login = !x->route && authorize_has_users(l->guard) &&
                     access_denies_metrics(&l->node->o, x->peer);
     x->page = routes_find(&l->node->o, metrics_login ? NULL : x->peer, r,

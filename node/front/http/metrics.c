@@ -216,13 +216,34 @@ SOURCE(slow_requests)
                s->v->meter.frontends[data_frontends[i]].slow);
 }
 
+static const char *const kinds[] = {
+    [METER_READ] = "read", [METER_WRITE] = "write", [METER_SCAN] = "scan",
+    [METER_OTHER] = "other"};
+
 SOURCE(request_duration)
 {
-    static const char *const names[METER_KINDS] = {
-        [METER_READ] = "read", [METER_WRITE] = "write", [METER_SCAN] = "scan"};
-
     for (unsigned i = 0; i < METER_KINDS; i++)
-        expose_durations(x, LABELS("kind", names[i]), &s->v->meter.requests[i]);
+        expose_durations(x, LABELS("kind", kinds[i]), &s->v->meter.requests[i]);
+}
+
+SOURCE(client_duration)
+{
+    for (unsigned i = 0; i < METER_KINDS; i++)
+        expose_durations(x, LABELS("kind", kinds[i]), &s->v->meter.clients[i]);
+}
+
+SOURCE(client_requests)
+{
+    static const char *const names[METER_OUTCOMES] = {
+        [METER_OK] = "ok", [METER_REJECTED] = "rejected",
+        [METER_FAILED] = "failed"};
+
+    for (unsigned d = 0; d < FRONTENDS_MAX; d++)
+        for (unsigned k = 0; s->v->frontends[d].name && k <= METER_OTHER; k++)
+            for (unsigned i = 0; i < METER_OUTCOMES; i++)
+                expose(x, LABELS("door", s->v->frontends[d].name,
+                                 "kind", kinds[k], "outcome", names[i]),
+                       s->v->meter.frontends[d].outcomes[k][i]);
 }
 
 HISTOGRAM(commit_duration, v->shards.counts.commit)
@@ -451,6 +472,10 @@ static const struct metric metrics[] = {
     {"coatcheck_notifications_missing_total", "counter", notifications_missing,
      "Gaps in the keyspace notifications of this node's subscribers."},
 
+    {"coatcheck_client_requests_total", "counter", client_requests,
+     "Client requests, each counted once with its final outcome."},
+    {"coatcheck_client_request_duration_seconds", "histogram", client_duration,
+     "Latency of client requests, including retries and failures."},
     {"coatcheck_requests_total", "counter", requests,
      "Operations that clients have sent to this node."},
     {"coatcheck_request_errors_total", "counter", request_errors,

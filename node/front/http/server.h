@@ -64,6 +64,8 @@ struct exchange {
     struct event_source source; /* released when the response begins */
     bool event_stream; /* the client asked for events, and is getting them */
     bool mid_event;    /* the last event written is incomplete */
+    bool timed;      /* it is yet to be counted: outcomes.h */
+    uint32_t began_us;
     size_t scanned;  /* bytes of an incomplete head already examined */
     bool large_head; /* counted in large_heads */
     size_t reserved; /* bytes counted in server->body_bytes */

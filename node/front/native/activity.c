@@ -49,6 +49,9 @@ void native_note_request(struct client *c, struct request *q)
     if (!operation_is(o->op, KIND_META))
         row = keyspace_meter_count(&l->keyspace_meter, shard_map(l->shard),
                                    q->keyspace);
+    /* A retry is not another request, but a row in use must stay above 0. */
+    if (c->is_retry && l->keyspace_meter.rows[row].requests > 1)
+        l->keyspace_meter.rows[row].requests--;
     q->from.tag |= row << NATIVE_TAG_TYPE_BITS;
     if ((o->op == OP_CALL || o->op == OP_LOOK) && call_kind_of(o))
         q->from.tag |= (uint32_t)call_kind_of(o)->number << CALL_SHIFT;

@@ -111,6 +111,7 @@ static void on_data(struct client *c, const struct frame_header *h,
     instant now = node_now();
 
     c->under_way++;
+    native_outcome_begin(c, q);
     if (!native_admits_data(c)) {
         st = STATUS_BUSY;
         why = c->native->full;
@@ -320,6 +321,10 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
 
     q.from.conn = native_number(c);
     q.from.id = h->id;
+    if (h->type == MESSAGE_REPORT && h->kind == FRAME_ONEWAY) {
+        native_on_report(c, h->id, payload);
+        return;
+    }
     if (h->type == MESSAGE_WATCH_CANCEL && h->kind == FRAME_ONEWAY) {
         relay_cancel(c, h->id);
         watch_cancel(l, q.from, false);
@@ -406,7 +411,10 @@ static struct client *welcome(struct native *d, struct stream *stream,
     struct client *c = client_add(d);
 
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
-    if (!memory_is_stream(stream)) /* it is no client of the node */
+    c->in_process = memory_is_stream(stream);
+    c->reports = false;
+    c->announced = 0;
+    if (!c->in_process) /* it is no client of the node */
         conn_count_in(c->conn, &d->l->meter.frontends[FRONTEND_NATIVE].traffic);
     c->taking = (struct room_taking){.moved = d->l->ticks};
     c->local = way != LOGIN_BY_NETWORK;

@@ -20,6 +20,8 @@ enum {
     NATIVE_FULL_SIZE = 160,
     /* Bits of origin.tag for the message type; activity.c uses the rest. */
     NATIVE_TAG_TYPE_BITS = 8,
+    /* The highest of those bits: the client reports the request's outcome. */
+    NATIVE_TAG_REPORTED = 1 << 7,
 };
 
 /* A read that is delayed until its client's output has room for the value. */
@@ -47,6 +49,11 @@ struct client {
     bool guest, refused;
     bool dismissed;      /* closing because its rights changed (auth.c) */
     bool local;          /* connected through the admin socket */
+    bool in_process;     /* another frontend of this node */
+    bool reports;        /* it has sent REPORT_ERRORS */
+    bool is_retry;       /* the latest request repeats an earlier one */
+    uint8_t announced;   /* the report_event for request `announced_id`, or 0 */
+    uint64_t announced_id;
     struct login_context pass;
     uint64_t login_id;   /* request ID of the pending AUTH */
     TAILQ_ENTRY(client) in_guests;
@@ -235,6 +242,13 @@ void native_forget_keys(struct client *c);
 /* Handles an ACTIVITY request. The caller has checked the rights. */
 void native_on_activity(struct loop *l, uint64_t conn, uint64_t id,
                         struct slice payload);
+
+/* ---- outcomes.c ---- */
+
+void native_on_report(struct client *c, uint64_t id, struct slice payload);
+/* Call these for each request for data, and for its reply. */
+void native_outcome_begin(struct client *c, struct request *q);
+void native_outcome_end(struct client *c, const struct effect *e);
 
 /* ---- join.c ---- */
 

@@ -93,7 +93,7 @@ size_t native_waiting(const struct loop *l, uint64_t conn)
 void native_reply(struct loop *l, const struct effect *e)
 {
     struct client *c = native_client(native_of(l), e->reply.to.conn);
-    uint32_t asked = e->reply.to.tag % (1u << NATIVE_TAG_TYPE_BITS);
+    uint32_t asked = e->reply.to.tag % NATIVE_TAG_REPORTED;
     uint16_t type = translate_reply_type(asked);
     size_t size = e->reply.reply.value.size;
     bool write = operation_is_write(e->reply.op);
@@ -139,6 +139,7 @@ void native_reply(struct loop *l, const struct effect *e)
         native_cut_off(c);
         return;
     }
+    native_outcome_end(c, e);
     hint = native_hint(l, &e->reply.reply);
     translate_reply(asked, &e->reply.reply, &hint, out);
     end_reply(c);

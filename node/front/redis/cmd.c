@@ -153,6 +153,8 @@ static void remove_cmd(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
+    if (cmd->timing.from_client)
+        redis_outcome_end(cmd);
     uncount_read(cmd);
     TAILQ_REMOVE(&c->cmds, cmd, next);
     c->count--;
@@ -429,7 +431,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
         q.keyspace = redis_keyspace_in(l, cmd->database, keyspace);
-    keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
+    redis_outcome_keyspace(cmd, q.keyspace);
     if (write) {
         struct redis_write *w = redis_write_place(cmd, part);
         w->crosses = cmd->crosses;

@@ -122,6 +122,8 @@ static bool answer(struct redis_client *c, const struct redis_command *what,
     }
     before = out->size;
     write_now(c, what, a, text, out);
+    if (!what || what->name)
+        redis_outcome_now(c, redis_written_since(out, before));
     if (redis_is_muted(c) && !(what && what->flags & REDIS_PUBSUB))
         out->size = before; /* what subscriptions tell is no reply */
     c->login.decided = false;
@@ -299,6 +301,8 @@ static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
         return bytes.size;
     c->seen = c->taken + bytes.size;
     size = take(c, bytes, wanted);
+    if (!size && c->stalled)
+        redis_outcome_stalled(c);
     c->taken += size;
     return size;
 }
@@ -385,6 +389,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->listens_soon = c->muted = c->capa_redirect = false;
     c->skips = 0;
     c->taken = c->seen = c->ends = c->script.looked = 0;
+    c->arrivals[0].until = c->arrivals[1].until = 0;
     c->stalled = REDIS_STALL_NONE;
     c->in_vain = (instant){0};
     c->farewell[0] = 0;

@@ -76,24 +76,23 @@ static void visit(struct loop *l, struct loop_tour *t)
 
 /* ---- the result ---- */
 
-/* Adds the meter's counters to `a`. OP_AWAIT and OP_PLAN do not count as
- * requests, because idle clients poll with them. */
+/* Adds the requests to `a`, as their clients experienced them. */
 static void add_meter(const struct meter *m, struct activity *a)
 {
     for (const struct meter_frontend *d = m->frontends;
          d < m->frontends + FRONTENDS_MAX; d++) {
-        for (unsigned op = 0; op < OP_NEXT; op++)
-            if (op != OP_AWAIT && op != OP_PLAN)
-                a->requests += d->requests[op];
+        for (unsigned kind = 0; kind <= METER_OTHER; kind++) {
+            const uint64_t *n = d->outcomes[kind];
+            a->requests += n[METER_OK] + n[METER_REJECTED] + n[METER_FAILED];
+            a->errors += n[METER_REJECTED] + n[METER_FAILED];
+        }
         a->connections += d->traffic.opened - d->traffic.closed;
         a->slow_requests += d->slow;
     }
-    for (unsigned i = 0; i < METER_STATUSES; i++)
-        a->errors += m->errors[i];
     for (unsigned i = 0; i < METER_KINDS; i++)
-        latency_buckets_merge(&a->durations, &m->requests[i]);
-    a->reads = m->requests[METER_READ];
-    a->writes = m->requests[METER_WRITE];
+        latency_buckets_merge(&a->durations, &m->clients[i]);
+    a->reads = m->clients[METER_READ];
+    a->writes = m->clients[METER_WRITE];
     a->syncs = m->sync;
 }
 

@@ -88,6 +88,9 @@ static void merge_frontend(struct meter_frontend *to,
 {
     for (unsigned op = 0; op < OP_NEXT; op++)
         to->requests[op] += from->requests[op];
+    for (unsigned kind = 0; kind <= METER_OTHER; kind++)
+        for (unsigned i = 0; i < METER_OUTCOMES; i++)
+            to->outcomes[kind][i] += from->outcomes[kind][i];
     to->forwarded += from->forwarded;
     to->slow += from->slow;
     to->traffic.opened += from->traffic.opened;
@@ -111,8 +114,10 @@ void meter_merge(struct meter *to, const struct meter *from)
     to->scripts_on_threads += from->scripts_on_threads;
     to->script_fallbacks += from->script_fallbacks;
     to->notifications_missing += from->notifications_missing;
-    for (unsigned i = 0; i < METER_KINDS; i++)
+    for (unsigned i = 0; i < METER_KINDS; i++) {
         latency_buckets_merge(&to->requests[i], &from->requests[i]);
+        latency_buckets_merge(&to->clients[i], &from->clients[i]);
+    }
     latency_buckets_merge(&to->apply, &from->apply);
     latency_buckets_merge(&to->sync, &from->sync);
 }

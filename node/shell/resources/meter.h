@@ -8,11 +8,32 @@
 
 #include "node/shell/frontend.h"
 #include "proto/base/latency_buckets.h"
+#include "proto/codec/report.h"
 #include "rpc/conn.h"
 
 enum { METER_STATUSES = 64 };
 
-enum meter_kind { METER_READ, METER_WRITE, METER_SCAN, METER_KINDS };
+enum meter_kind {
+    METER_READ,
+    METER_WRITE,
+    METER_SCAN,
+    METER_KINDS,
+    METER_OTHER = METER_KINDS, /* such as PING; counted, but not timed */
+};
+
+/* How a client's request ended. */
+enum meter_outcome {
+    METER_OK,
+    METER_REJECTED, /* an error that the request or its user caused */
+    METER_FAILED,   /* the cluster could not serve it */
+    METER_OUTCOMES,
+    METER_REDIRECTED = METER_OUTCOMES, /* another node will count it */
+};
+
+#define METER_UNTIMED UINT32_MAX
+
+/* A request has failed if its client disconnects after waiting this long. */
+enum { METER_ABANDONED_US = 100000 };
 
 enum meter_login { METER_LET_IN, METER_WRONG, METER_BUSY, METER_LOGINS };
 
@@ -21,6 +42,7 @@ struct meter_frontend {
     uint64_t forwarded;         /* requests that another node answered */
     uint64_t slow;              /* requests added to the slow log */
     struct conn_traffic traffic;
+    uint64_t outcomes[METER_OTHER + 1][METER_OUTCOMES]; /* meter_client() */
 };
 
 /* Initialize to zero. */
@@ -33,7 +55,8 @@ struct meter {
     uint64_t notifications_missing; /* gaps in keyspace notifications */
     uint64_t scripts_on_loop, scripts_on_threads; /* completed script runs */
     uint64_t script_fallbacks; /* script batches moved from loop to thread */
-    struct latency_buckets requests[METER_KINDS];
+    struct latency_buckets requests[METER_KINDS]; /* of each attempt */
+    struct latency_buckets clients[METER_KINDS];  /* meter_client() */
     struct latency_buckets apply; /* durations of store writes */
     struct latency_buckets sync;  /* durations of log syncs; main loop only */
 };
@@ -42,8 +65,36 @@ struct meter {
  * condition are normal results. */
 static inline bool meter_is_error(enum status status)
 {
-    return status != STATUS_OK && status != STATUS_NOT_FOUND &&
-           status != STATUS_NOT_MET;
+    return report_is_error(status);
+}
+
+static inline enum meter_outcome meter_outcome_of(enum status status)
+{
+    if (!meter_is_error(status))
+        return METER_OK;
+    return status_retry(status) != RETRY_NO || status == STATUS_CORRUPT
+               ? METER_FAILED
+               : METER_REJECTED;
+}
+
+static inline enum meter_kind meter_kind_of(enum op op)
+{
+    if (op == OP_GET || op == OP_LOOK)
+        return METER_READ;
+    if (op == OP_SCAN)
+        return METER_SCAN;
+    return operation_is(op, KIND_READ | KIND_META) ? METER_OTHER : METER_WRITE;
+}
+
+/* Counts a client's request once it has ended, however many operations and
+ * attempts it took. `us` is its whole latency, or METER_UNTIMED. */
+static inline void meter_client(struct meter *m, unsigned frontend,
+                                enum meter_kind kind,
+                                enum meter_outcome outcome, uint32_t us)
+{
+    m->frontends[frontend].outcomes[kind][outcome]++;
+    if (kind != METER_OTHER && us != METER_UNTIMED)
+        latency_buckets_add(&m->clients[kind], us);
 }
 
 /* Counts a request that a frontend passes to the shard, and stores the start

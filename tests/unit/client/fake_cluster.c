@@ -340,7 +340,7 @@ static void on_frame(struct conn *c, const struct frame_header *h,
 {
     struct fake_node *n = conn_user(c);
 
-    if (n->stopped)
+    if (n->stopped || h->type == MESSAGE_REPORT)
         return;
     if (h->type == MESSAGE_WATCH_CANCEL) {
         fake_watch_cancel(n, c, h->id);

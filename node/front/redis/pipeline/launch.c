@@ -154,6 +154,7 @@ static bool refuse_busy(struct redis_client *c)
         size_t at = out->size;
         redis_status_error(out, STATUS_BUSY);
         redis_stats_rejected(c->door, c->last, redis_written_since(out, at));
+        redis_outcome_now(c, redis_written_since(out, at));
         conn_end_bytes(c->conn);
     }
     return true;

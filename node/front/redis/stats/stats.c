@@ -256,6 +256,8 @@ void redis_stats_exec(struct redis_client *c, const struct redis_args *a,
 
     count(c->door, row, 0, slice_of("", 0));
     row->failed += failed;
+    if (!failed) /* an error was counted with its reply */
+        redis_outcome_now(c, slice_of("", 0));
     feed(c, exec, a);
 }
 
@@ -280,23 +282,31 @@ void redis_stats_start(struct redis_cmd *cmd, const struct redis_args *a)
 
     cmd->timing.stats = row_of(d, cmd->what);
     cmd->timing.us = node_last_us();
+    redis_outcome_begin(cmd);
     cmd->timing.n_arguments = a->n % (1u << 30);
     if (d->l->node->o.slow_keys)
         cmd->timing.arguments = keep_arguments(cmd->what, a);
     feed(cmd->client, cmd->what, a);
 }
 
+/* Turns start times into elapsed times, or back. */
+static void toggle(struct redis_timing *t)
+{
+    t->us = node_last_us() - t->us;
+    t->client_us = node_last_us() - t->client_us;
+}
+
 void redis_stats_pause(struct redis_cmd *cmd)
 {
     if (!cmd->timing.paused)
-        cmd->timing.us = node_last_us() - cmd->timing.us;
-    cmd->timing.paused = true;
+        toggle(&cmd->timing);
+    cmd->timing.paused = cmd->timing.blocked = true;
 }
 
 void redis_stats_resume(struct redis_cmd *cmd)
 {
     if (cmd->timing.paused)
-        cmd->timing.us = node_last_us() - cmd->timing.us;
+        toggle(&cmd->timing);
     cmd->timing.paused = false;
 }
 
@@ -333,6 +343,7 @@ void redis_stats_end(struct redis_cmd *cmd)
     uint32_t us = t->paused ? t->us : node_last_us() - t->us;
 
     count(d, t->stats, us, reply);
+    redis_outcome_replied(cmd, reply);
     if (slow_log_is_slow(&d->l->node->slow_log, us))
         note_slow_cmd(cmd, us, reply);
     t->stats = NULL; /* a repeated read (reread.h) counts only once */

@@ -3,6 +3,7 @@
  *
  *   stats.c      counts and times commands; adds slow ones to the slow log
  *   lookups.c    keyspace hits and misses; the commands inside an EXEC
+ *   outcomes.c   each command as its client experienced it, for the metrics
  *   arguments.c  the arguments that may be shown
  *   totals.h     the sums over all loops, for INFO and LATENCY
  *   slowlog.h    SLOWLOG and its settings
@@ -98,6 +99,12 @@ struct redis_stats {
     struct redis_error_table errors;
 };
 
+/* A client's input before the offset `until` has waited since `us`. */
+struct redis_arrival {
+    uint64_t until;
+    uint32_t us;
+};
+
 /* The statistics state of a command in flight. */
 struct redis_timing {
     struct redis_command_stats *stats; /* NULL if the command is not counted */
@@ -108,6 +115,11 @@ struct redis_timing {
     uint32_t n_arguments : 30;
     bool paused : 1;
     bool looked_up : 1;  /* hits and misses are already counted */
+    uint32_t client_us;  /* like `us`, but from the command's arrival */
+    uint8_t outcome;     /* enum meter_outcome, once it has a reply */
+    bool from_client;    /* redis_outcome_end() counts it */
+    bool in_keyspace;    /* the keyspace meter has counted it */
+    bool blocked;        /* it has been paused at least once */
 };
 
 static inline struct slice redis_written_since(const struct buf *out, size_t at)
@@ -151,6 +163,20 @@ void redis_stats_end(struct redis_cmd *cmd);
 /* The time between these two calls is excluded from the command's duration. */
 void redis_stats_pause(struct redis_cmd *cmd);
 void redis_stats_resume(struct redis_cmd *cmd);
+
+/* ---- outcomes.c ---- */
+
+/* Notes that the input that the client has sent so far must wait. */
+void redis_outcome_stalled(struct redis_client *c);
+/* Counts the current command, which gets `reply` without an operation. */
+void redis_outcome_now(struct redis_client *c, struct slice reply);
+/* Call these when a command starts, when it has its reply, and when that reply
+ * is sent or the client has disconnected. */
+void redis_outcome_begin(struct redis_cmd *cmd);
+void redis_outcome_replied(struct redis_cmd *cmd, struct slice reply);
+void redis_outcome_end(struct redis_cmd *cmd);
+/* Counts the command for the keyspace `name`, unless that has been done. */
+void redis_outcome_keyspace(struct redis_cmd *cmd, struct slice name);
 
 /* ---- lookups.c ---- */
 
