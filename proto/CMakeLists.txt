@@ -26,7 +26,8 @@ target_link_libraries(coat_pb PUBLIC PkgConfig::PROTOBUF_C)
 add_library(coat_proto STATIC
   alarm.c given_up.c identity.c slot.c slot_set.c
   auth/access.c auth/access_change.c auth/login.c auth/rights.c
-  auth/rights_required.c
+  auth/rights_required.c auth/command_rules.c auth/command_table.c
+  auth/denials.c
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
   base/crc.c base/decimal.c base/glob.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c

@@ -139,6 +139,7 @@ static void ask(struct source *x)
         .key = buf_slice(&s->tag),
         .flags = s->flags & ~(s->nodes_list ? 0u : SCAN_LISTING),
         .listing = s->listing,
+        .flush = s->flush,
         .keys_max = s->page_keys,
         .bytes_max = s->page_bytes,
         .begin = reverse ? buf_slice(&s->begin) : bound,
@@ -169,6 +170,8 @@ static void ask(struct source *x)
                      s->consistency, buf_slice(&payload), s->timeout, 0,
                      on_page, x, &x->asked);
     x->busy = rv == STATUS_BUSY;
+    if (rv == STATUS_OK && s->flush)
+        s->flush = SCAN_FLUSH_CONTINUES;
     if (rv == STATUS_CLOSED)
         s->failed = rv;
     buf_release(&body);
@@ -558,6 +561,14 @@ static void on_close(struct flow *flow)
         flow_detach(flow); /* a session's; its owner frees it */
 }
 
+static bool covers_all_keys(const struct coat_scan *s)
+{
+    for (size_t i = 0; i < s->pattern.size; i++)
+        if (s->pattern.data[i] != '*')
+            return false;
+    return !s->begin.size && !s->end.size && !s->tag.size && !s->limit;
+}
+
 enum status scan_new(struct coat_client *c,
                      const struct coat_scan_options *options, unsigned flags,
                      struct coat_scan **out)
@@ -568,8 +579,10 @@ enum status scan_new(struct coat_client *c,
 
     if (options)
         memcpy(&o, options, MIN_OF(options->size, sizeof o));
-    s->flags = flags;
+    s->flags = flags & ~(unsigned)SCAN_TO_DELETE;
     rv = set_options(s, c, &o);
+    if (flags & SCAN_TO_DELETE && covers_all_keys(s))
+        s->flush = SCAN_FLUSH_BEGINS;
     if (rv == STATUS_OK)
         rv = flow_open(&s->flow, c);
     if (rv != STATUS_OK) {

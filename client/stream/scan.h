@@ -48,6 +48,7 @@ struct coat_scan {
 
     char keyspace[KEYSPACE_NAME_MAX + 1];
     unsigned flags;         /* enum scan_flag */
+    uint8_t flush;          /* enum scan_flush, for the next request */
     struct buf begin, end, pattern, tag;
     struct scan_listing listing;
     uint8_t delimiter[SCAN_DELIMITER_BYTES_MAX]; /* storage for `listing` */
@@ -86,6 +87,9 @@ struct coat_scan {
     enum status failed;     /* OK: nothing is wrong */
     char detail[COAT_ERROR_MAX];
 };
+
+/* A flag for scan_new(), never sent: the caller deletes the keys it gets. */
+enum { SCAN_TO_DELETE = 1 << 8 };
 
 /* A scan that hands nothing out by itself while on_entry and on_end are NULL.
  * `flags` (scan_flag) are added. INVALID, BAD_CURSOR, CLOSED... */

@@ -193,7 +193,7 @@ enum coat_status coat_delete_range(struct coat_client *client,
         return COAT_INVALID;
     o.flags |= COAT_KEYS_ONLY;
     d = xcalloc(1, sizeof *d);
-    rv = scan_new(client, &o, 0, &d->scan);
+    rv = scan_new(client, &o, dry_run ? 0 : SCAN_TO_DELETE, &d->scan);
     if (rv != STATUS_OK) {
         free(d);
         return (enum coat_status)rv;

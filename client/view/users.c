@@ -43,10 +43,18 @@ static json_t *rules_json(const struct cluster_map *map,
     return all;
 }
 
+/* Adds the command rules, if there are any, to `j`, and returns `j`. */
+static json_t *with_commands(json_t *j, struct slice commands)
+{
+    if (commands.size)
+        json_object_set_new(j, "commands", name_json(commands));
+    return j;
+}
+
 json_t *user_json(const struct access *a, const struct cluster_map *map,
                   const struct access_user *u)
 {
-    json_t *roles = json_array(), *tokens = json_array();
+    json_t *roles = json_array(), *tokens = json_array(), *j;
     bool admin = access_user_rights(a, u) & RIGHT_ADMIN;
     int passwords = 0;
 
@@ -57,17 +65,18 @@ json_t *user_json(const struct access *a, const struct cluster_map *map,
             json_array_append_new(tokens, name_json(u->secrets[i].label));
         else
             passwords++;
-    return json_pack("{so sb sb so si so so}", "name", name_json(u->name),
-                     "enabled", !u->disabled, "admin", admin, "roles", roles,
-                     "passwords", passwords, "tokens", tokens, "rules",
-                     rules_json(map, &u->rules, u->own));
+    j = json_pack("{so sb sb so si so so}", "name", name_json(u->name),
+                  "enabled", !u->disabled, "admin", admin, "roles", roles,
+                  "passwords", passwords, "tokens", tokens, "rules",
+                  rules_json(map, &u->rules, u->own));
+    return with_commands(j, u->commands);
 }
 
 json_t *role_json(const struct access *a, const struct cluster_map *map,
                   const struct access_role *role, bool ready_made)
 {
     static const char *const names[] = {"operate", "keyspaces", "admin"};
-    json_t *rights = json_array();
+    json_t *rights = json_array(), *j;
     int users = 0;
 
     for (unsigned i = 0; i < a->n_users; i++)
@@ -75,7 +84,8 @@ json_t *role_json(const struct access *a, const struct cluster_map *map,
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
         if (role->rights & (unsigned)RIGHT_OPERATE << i)
             json_array_append_new(rights, json_string(names[i]));
-    return json_pack("{so sb si so so}", "name", name_json(role->name),
-                     "ready_made", ready_made, "users", users, "rights", rights,
-                     "rules", rules_json(map, &role->rules, RIGHTS_OF_KEYS));
+    j = json_pack("{so sb si so so}", "name", name_json(role->name),
+                  "ready_made", ready_made, "users", users, "rights", rights,
+                  "rules", rules_json(map, &role->rules, RIGHTS_OF_KEYS));
+    return with_commands(j, role->commands);
 }

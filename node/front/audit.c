@@ -167,6 +167,16 @@ void audit_node_request(struct slice user, const char *from, const char *what)
               from, what);
 }
 
+void audit_flush(struct slice user, const char *from, const char *what,
+                 struct slice keyspace, bool allowed)
+{
+    char name[AUDIT_TEXT_SIZE], where[AUDIT_TEXT_SIZE];
+
+    log_audit(allowed ? "audit_flush" : "audit_flush_denied",
+              "user=%s from=%s what=%s keyspace=%s", sanitize(user, name), from,
+              what, keyspace.size ? sanitize(keyspace, where) : "*");
+}
+
 static const char *keyspace_verb(struct slice value)
 {
     struct keyspace_change c;

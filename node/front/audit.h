@@ -5,6 +5,7 @@
  *   audit_denied   a denied request
  *   audit_change   a requested cluster change, or the start of a backup
  *   audit_result   the outcome of a cluster change
+ *   audit_flush, audit_flush_denied   a request to delete all keys
  *
  * No line contains a key, a value or a secret. A repeated refusal is logged the
  * first time, and then as a count once a minute. The latest AUDIT_KEPT distinct
@@ -64,6 +65,10 @@ void audit_request(struct slice user, const char *from, uint64_t id,
                    const struct operation *o);
 void audit_reply(struct slice user, const char *from, uint64_t id,
                  enum op op, const struct operation_reply *r);
+/* Logs a flush of `keyspace`, or of all databases if that is empty. Denied ones
+ * have their own event, so that they cannot use up its rate limit. */
+void audit_flush(struct slice user, const char *from, const char *what,
+                 struct slice keyspace, bool allowed);
 /* Logs an administrative message to the node itself, such as INIT or JOIN. */
 void audit_node_request(struct slice user, const char *from, const char *what);
 

@@ -6,13 +6,17 @@
 #include <stdlib.h>
 
 #include "node/front/audit.h"
+#include "node/front/doors.h"
 #include "node/front/logins.h"
 #include "node/shell/frontends.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/threads.h"
+#include "proto/auth/denials.h"
 #include "proto/base/log.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
+#include "proto/op/keyspace.h"
+#include "proto/op/scan.h"
 #include "rpc/conn.h"
 #include "rpc/tls/secret.h"
 
@@ -346,6 +350,15 @@ static enum status check(struct login_context *p, const struct request *q,
     const struct holder *h = p->who;
     enum lack lack = LACK_ADMIN;
 
+    /* The Redis frontend applies the command rules itself: its operations need
+     * not resemble the command that the client sent. */
+    if (h && h->denied && q->from.conn % FRONTENDS_MAX != FRONTEND_REDIS) {
+        const char *name = denials_operation(h, &q->operation);
+        if (name)
+            return authorize_deny(
+                p, !strcmp(name, "flushdb") ? LACK_FLUSH : LACK_COMMAND, name,
+                why);
+    }
     if (h && h->rights & RIGHT_ADMIN)
         return STATUS_OK;
     if (h)
@@ -365,8 +378,33 @@ void authorize_internal(struct loop *l, const struct request *q, instant now)
     loop_step(l, &e);
 }
 
-/* Submits a script together with its sender's key rights, because the keys that
- * it uses are not known until it runs. */
+/* Audits a SCAN or KEYSPACE if it is a request to delete a whole keyspace. */
+static void note_flush(const struct login_context *p, const struct request *q,
+                       bool allowed)
+{
+    const struct operation *o = &q->operation;
+    struct keyspace_change change;
+    struct scan scan;
+
+    if (o->op == OP_KEYSPACE &&
+        keyspace_change_decode(o->value, false, &change) == STATUS_OK &&
+        change.action == KEYSPACE_DROP)
+        audit_flush(login_context_name(p), p->from, "keyspace_drop", o->key,
+                    allowed);
+    /* Log any refused page: the client stops at the first refusal, and may then
+     * never send the page that begins the flush. */
+    if (o->op != OP_SCAN || scan_decode(o->value, &scan) != STATUS_OK ||
+        !scan.flush || (allowed && scan.flush != SCAN_FLUSH_BEGINS))
+        return;
+    allowed = allowed && rights_cover(
+        p->who, RIGHT_WRITE, authorize_keyspace(p->guard->l, q->keyspace),
+        slice_of("", 0));
+    audit_flush(login_context_name(p), p->from, "delete_all",
+                q->keyspace.size ? q->keyspace : slice_str("default"), allowed);
+}
+
+/* Submits a script together with its sender's key rights and command rules,
+ * because its keys and commands are not known until it runs. */
 static enum status send_limited(struct login_context *p,
                                 const struct request *q, instant now,
                                 const char **why)
@@ -377,8 +415,14 @@ static enum status send_limited(struct login_context *p,
 
     rights_grants(p->who, authorize_keyspace(p->guard->l, q->keyspace),
                   &grants);
+    if (p->who->denied)
+        denials_encode(rights_access(p->guard->l->rights), p->who, &grants);
     eval_encode_limited(&q->operation, buf_slice(&grants), &value,
                         &limited.operation);
+    if (p->who->denied)
+        limited.operation.argument |= EVAL_RULES;
+    if (!has_key_limits(p->who))
+        limited.operation.argument &= ~(uint64_t)EVAL_LIMITED;
     st = operation_check(&limited.operation, why);
     if (st == STATUS_OK)
         authorize_internal(p->guard->l, &limited, now);
@@ -392,10 +436,12 @@ enum status authorize_request(struct login_context *p, const struct request *q,
 {
     enum status st = check(p, q, why);
 
+    if (q->operation.op == OP_SCAN || q->operation.op == OP_KEYSPACE)
+        note_flush(p, q, st == STATUS_OK);
     if (st != STATUS_OK)
         return st;
     if (q->operation.op == OP_EVAL && !eval_is_for_store(&q->operation) &&
-        has_key_limits(p->who))
+        (has_key_limits(p->who) || p->who->denied))
         return send_limited(p, q, now, why);
     /* Refuse to add the first user over a connection on which passwords are not
      * accepted (no TLS), because that client could not log in afterwards. */
@@ -418,6 +464,8 @@ void authorize_audit_script(struct login_context *p,
         p->who)
         note_denial(p, r->argument & USE_WRITE ? LACK_WRITE : LACK_READ,
                     "script");
+    if (r->status == STATUS_OK && r->argument & EVAL_DENIED && p->who)
+        note_denial(p, LACK_COMMAND, "script");
 }
 
 void authorize_audit_change(const struct login_context *p,

@@ -4,8 +4,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/auth/command_rules.h"
+
 enum { HEAD_BYTES = 16, AT_EPOCH = 8, FLAG_GUARDED = 1 };
 enum { USER_DISABLED = 1, USER_LIMITED = 2 };
+enum { HAS_COMMANDS = 0x80 }; /* in the byte of rights */
 
 #define TEXT(literal) {(const uint8_t *)(literal), sizeof(literal) - 1}
 
@@ -50,13 +53,16 @@ const char *access_password_fault(struct slice password)
 
 bool access_user_is_extended(const struct access_user *u)
 {
-    return access_has_limits(&u->limits);
+    return access_has_limits(&u->limits) || u->commands.size;
 }
 
 static uint8_t format_of(const struct access *a)
 {
     for (unsigned i = 0; i < a->n_users; i++)
         if (access_user_is_extended(&a->users[i]))
+            return ACCESS_FORMAT_EXTENDED;
+    for (unsigned i = 0; i < a->n_roles; i++)
+        if (a->roles[i].commands.size)
             return ACCESS_FORMAT_EXTENDED;
     return ACCESS_FORMAT;
 }
@@ -77,6 +83,20 @@ static void put_rules(struct buf *out, const struct access_rules *rules)
     buf_append(out, rules->bytes.data, rules->bytes.size);
 }
 
+static void put_rights(struct buf *out, unsigned rights, struct slice commands)
+{
+    buf_u8(out, (uint8_t)(rights | (commands.size ? HAS_COMMANDS : 0)));
+}
+
+static void put_commands(struct buf *out, struct slice commands)
+{
+    assert(commands.size <= UINT16_MAX);
+    if (!commands.size)
+        return;
+    buf_u16(out, (uint16_t)commands.size);
+    buf_append(out, commands.data, commands.size);
+}
+
 void access_rule_encode(const struct access_rule *rule, struct buf *out)
 {
     buf_u32(out, rule->all_keyspaces ? 0 : rule->keyspace);
@@ -88,8 +108,9 @@ void access_rule_encode(const struct access_rule *rule, struct buf *out)
 void access_role_encode(const struct access_role *role, struct buf *out)
 {
     put_text(out, role->name);
-    buf_u8(out, (uint8_t)role->rights);
+    put_rights(out, role->rights, role->commands);
     put_rules(out, &role->rules);
+    put_commands(out, role->commands);
 }
 
 void access_secret_encode(const struct access_secret *s, struct buf *out)
@@ -107,7 +128,7 @@ void access_user_encode(const struct access_user *u, struct buf *out)
     put_text(out, u->name);
     buf_u8(out,
            (u->disabled ? USER_DISABLED : 0) | (limited ? USER_LIMITED : 0));
-    buf_u8(out, (uint8_t)u->own);
+    put_rights(out, u->own, u->commands);
     buf_u64(out, u->created);
     buf_u8(out, (uint8_t)u->n_roles);
     for (unsigned i = 0; i < u->n_roles; i++)
@@ -121,6 +142,7 @@ void access_user_encode(const struct access_user *u, struct buf *out)
         buf_u64(out, u->limits.bytes);
         buf_u64(out, u->limits.connections);
     }
+    put_commands(out, u->commands);
 }
 
 void access_encode(const struct access *a, struct buf *out)
@@ -184,6 +206,22 @@ static const char *rules_read(struct reader *r, struct access_rules *out)
     return r->failed ? cut_off : fault;
 }
 
+/* Reads the command rules if `*rights` announces them, and clears that bit. */
+static const char *commands_read(struct reader *r, unsigned *rights,
+                                 struct slice *out)
+{
+    *out = slice_of("", 0);
+    if (!(*rights & HAS_COMMANDS))
+        return NULL;
+    *rights &= ~(unsigned)HAS_COMMANDS;
+    *out = reader_bytes(r, reader_u16(r));
+    if (r->failed)
+        return cut_off;
+    return out->size && command_rules_valid(*out)
+               ? NULL
+               : "the command rules are malformed or exceed 4096 bytes";
+}
+
 const char *access_role_read(struct reader *r, struct access_role *out)
 {
     const char *fault;
@@ -191,6 +229,8 @@ const char *access_role_read(struct reader *r, struct access_role *out)
     out->name = take_text(r);
     out->rights = reader_u8(r);
     fault = rules_read(r, &out->rules);
+    if (!fault)
+        fault = commands_read(r, &out->rights, &out->commands);
     if (fault)
         return fault;
     if (!access_name_fits(out->name))
@@ -289,6 +329,8 @@ const char *access_user_read(struct reader *r, struct access_user *out)
         fault = secrets_read(r, out);
     if (!fault && flags & USER_LIMITED)
         fault = limits_read(r, &out->limits);
+    if (!fault)
+        fault = commands_read(r, &out->own, &out->commands);
     if (fault)
         return fault;
     if (flags > (USER_DISABLED | USER_LIMITED) ||

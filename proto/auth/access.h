@@ -9,11 +9,13 @@
  *             u64 epoch | tickets | roles | users, both sorted by name
  *   text      u8 size | bytes
  *   rule      u32 keyspace | u8 rights | u8 1: every keyspace | text prefix
- *   role      text name | u8 rights | u8 n | n rules
+ *   role      text name | u8 rights | u8 n | n rules | commands
  *   secret    u8 kind | u64 expires | text label | text hash
  *   user      text name | u8 1: disabled, 2: limited | u8 own | u64 created |
  *             u8 n | n texts, roles | u8 n | n rules | u8 n | n secrets |
- *             if limited: u64 requests | u64 bytes | u64 connections
+ *             if limited: u64 requests | u64 bytes | u64 connections |
+ *             commands
+ *   commands  only if bit 7 of `rights` or `own` is set: u16 size | bytes
  *   ticket    a secret
  *
  * Little-endian. Equal documents have equal encodings. See access_change.h for
@@ -80,6 +82,7 @@ struct access_role {
     struct slice name;
     unsigned rights; /* subset of RIGHTS_OF_CLUSTER */
     struct access_rules rules;
+    struct slice commands; /* command_rules.h; empty: denies nothing */
 };
 
 enum secret_kind {
@@ -121,6 +124,7 @@ struct access_user {
     struct access_rules rules;
     struct access_secret secrets[ACCESS_SECRETS_MAX];
     struct access_limits limits;
+    struct slice commands; /* as in a role */
 };
 
 /* A decoded document. All slices point into the encoded bytes. A zeroed struct

@@ -35,12 +35,16 @@ enum status access_change_check_level(const struct access_change *c,
                                       unsigned level)
 {
     struct reader r = reader_of(c->body);
+    struct access_role role;
     struct access_user u;
 
     if (level >= ACCESS_EXTENDED_LEVEL)
         return STATUS_OK;
     if (c->kind == ACCESS_USER_PUT && !access_user_read(&r, &u) &&
         access_user_is_extended(&u))
+        return STATUS_INVALID;
+    if (c->kind == ACCESS_ROLE_PUT && !access_role_read(&r, &role) &&
+        role.commands.size)
         return STATUS_INVALID;
     if (c->kind == ACCESS_RESTORED)
         (void)reader_bytes(&r, ACCESS_RESTORED_HEAD_BYTES);

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "proto/auth/command_rules.h"
 #include "proto/call/calls.h"
 
 enum { RIGHTS_ALL = RIGHTS_OF_KEYS | RIGHTS_OF_CLUSTER, READS = 0, WRITES = 1 };
@@ -52,6 +53,7 @@ struct rights {
     /* built-in roles, other roles, then per-user and merged sets */
     struct rights_set *sets;
     unsigned n_sets;
+    struct command_set *denied; /* parallel to the roles, then the users */
 };
 
 const struct holder rights_unrestricted = {.rights = RIGHTS_ALL};
@@ -206,6 +208,23 @@ merge_roles(struct rights *t, struct merged_sets *all, const struct holder *h)
     return s;
 }
 
+/* Returns the commands that `u` or any of its roles denies, or NULL. */
+static const struct command_set *denied_to(struct rights *t,
+                                           const struct access_user *u)
+{
+    static const struct command_set none;
+    const struct access *a = &t->access;
+    struct command_set *all = &t->denied[a->n_roles + (u - a->users)];
+
+    *all = command_rules_denied(u->commands);
+    for (unsigned i = 0; i < u->n_roles; i++) {
+        const struct access_role *role = access_role_find(a, u->roles[i]);
+        for (size_t k = 0; role->commands.size && k < ARRAY_LEN(all->bits); k++)
+            all->bits[k] |= t->denied[role - a->roles].bits[k];
+    }
+    return memcmp(all, &none, sizeof none) != 0 ? all : NULL;
+}
+
 static void holder_make(struct rights *t, struct merged_sets *merged,
                         struct holder *h, const struct access_user *u)
 {
@@ -213,6 +232,7 @@ static void holder_make(struct rights *t, struct merged_sets *merged,
     const struct rights_set *one;
 
     h->user = u;
+    h->denied = denied_to(t, u);
     h->rights = access_user_rights(&t->access, u);
     if (h->rights & RIGHT_ADMIN)
         h->rights = RIGHTS_ALL;
@@ -253,6 +273,9 @@ enum status rights_new(struct slice document, struct rights **out)
         set_add(t, &access_builtin_roles[i].rules, RIGHTS_OF_KEYS);
     for (unsigned i = 0; i < a->n_roles; i++)
         set_add(t, &a->roles[i].rules, RIGHTS_OF_KEYS);
+    t->denied = xcalloc(a->n_roles + a->n_users + 1, sizeof *t->denied);
+    for (unsigned i = 0; i < a->n_roles; i++)
+        t->denied[i] = command_rules_denied(a->roles[i].commands);
     merged = xcalloc(1, sizeof *merged);
     for (unsigned i = 0; i < a->n_users; i++)
         holder_make(t, merged, &t->holders[i], &a->users[i]);
@@ -276,6 +299,7 @@ void rights_free(struct rights *t)
         free(t->sets[i].of[WRITES].v);
     }
     free(t->sets);
+    free(t->denied);
     free(t->holders);
     access_release(&t->access);
     buf_release(&t->bytes);
@@ -360,8 +384,22 @@ struct slice rights_span(struct slice begin, struct slice end)
     return slice_of(begin.data, n);
 }
 
+static bool loses(const struct holder *before, const struct holder *now,
+                  const char *command)
+{
+    const struct command_row *row =
+        command_row_find(slice_str(command), slice_of("", 0));
+
+    return command_set_has(now->denied, row) &&
+           !(before->denied && command_set_has(before->denied, row));
+}
+
 bool rights_keep_reads(const struct holder *before, const struct holder *now)
 {
+    /* A watch counts as these commands (denials.c). */
+    if (now->denied &&
+        (loses(before, now, "get") || loses(before, now, "scan")))
+        return false;
     if (before->rights & RIGHT_READ || now->rights & RIGHT_READ)
         return now->rights & RIGHT_READ;
     for (unsigned i = 0; i < before->n_sets; i++) {

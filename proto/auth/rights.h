@@ -14,6 +14,7 @@
 #include "proto/op/operation.h"
 
 struct call_words;
+struct command_set;
 struct rights;
 struct rights_set;
 
@@ -27,9 +28,16 @@ struct holder {
      * all bits. */
     unsigned rights;
     unsigned n_sets;
+    const struct command_set *denied; /* NULL: no command is; see denials.h */
     const struct rights_set *sets[ACCESS_USER_ROLES_MAX + 1];
     const struct access_user *user; /* NULL in the unrestricted instance */
 };
+
+/* Returns true if `h` (may be NULL) passes every check. */
+static inline bool rights_allow_all(const struct holder *h)
+{
+    return h && h->rights & RIGHT_ADMIN && !h->denied;
+}
 
 /* Permissions that allow everything. */
 extern const struct holder rights_unrestricted;
@@ -69,6 +77,8 @@ enum lack {
     LACK_BACKUP,
     LACK_LIBRARIES,
     LACK_ADMIN,
+    LACK_COMMAND, /* a command rule denies it */
+    LACK_FLUSH,
 };
 /* These return static text: a one-word name, and a message for the user. */
 const char *lack_name(enum lack lack);

@@ -25,6 +25,10 @@ static const struct {
     [LACK_LIBRARIES] = {"libraries", "that needs read and write access to all "
                                      "keys of all keyspaces"},
     [LACK_ADMIN] = {"admin", "only an admin may do that"},
+    [LACK_COMMAND] = {"command", "a command rule of the user or of one of its "
+                                 "roles denies this command"},
+    [LACK_FLUSH] = {"command", "deleting a whole keyspace counts as FLUSHDB, "
+                               "which is denied to the user"},
 };
 
 const char *lack_name(enum lack lack)

@@ -315,7 +315,8 @@ unsigned call_level(const struct operation *o)
     struct exec list;
     struct eval e;
 
-    if (o->op == OP_EVAL && o->argument & (EVAL_BATCH | EVAL_SILENT))
+    if (o->op == OP_EVAL &&
+        o->argument & (EVAL_BATCH | EVAL_SILENT | EVAL_RULES))
         return SINCE_7;
     if (eval_is_of_libraries(o) || function_is_called(o))
         return LEVEL_OF_FUNCTIONS;

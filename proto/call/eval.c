@@ -96,14 +96,17 @@ static struct slice rest_of(const struct reader *r)
     return slice_of(r->at, reader_left(r));
 }
 
-static bool grants_are_whole(struct slice grants)
+static bool grants_are_whole(struct slice grants, bool rules)
 {
     struct reader r = reader_of(grants);
 
     while (reader_left(&r) && !r.failed) {
         uint8_t use = reader_u8(&r);
-        reader_bytes(&r, reader_u8(&r));
-        r.failed |= use != USE_READ && use != USE_WRITE;
+        struct slice text = reader_bytes(&r, reader_u8(&r));
+        if (use == EVAL_GRANT_RULE || use == EVAL_GRANT_END)
+            r.failed |= !rules || !text.size;
+        else
+            r.failed |= use != USE_READ && use != USE_WRITE;
     }
     return !r.failed;
 }
@@ -151,7 +154,7 @@ enum status eval_decode(const struct operation *o, struct eval *out)
     out->grants = eval_word(&r);
     if (r.failed || out->kind > EVAL_KIND_LAST ||
         out->flags & ~(unsigned)EVAL_FLAGS_ALL ||
-        !grants_are_whole(out->grants) ||
+        !grants_are_whole(out->grants, out->flags & EVAL_RULES) ||
         (eval_is_for_store(o) &&
          !slice_equal(o->key, eval_store_key(out->kind))))
         return STATUS_BAD_MESSAGE;

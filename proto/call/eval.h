@@ -14,10 +14,14 @@
  *     others  u32 0 | strings
  *   string    u32 size | bytes
  *   grant     u8 USE_READ or USE_WRITE | u8 size | a key prefix
+ *             With EVAL_RULES, also lists of command rules (denials.h):
+ *             u8 EVAL_GRANT_RULE | u8 size | a rule; and after each list
+ *             u8 EVAL_GRANT_END | u8 size | the user's name
  *
  * The first node that receives the request sets the sender id and the grants.
  * For that node's audit log, the `argument` of an OK reply has USE_READ or
- * USE_WRITE if a command of the script was denied that right.
+ * USE_WRITE if a command of the script was denied that right, and EVAL_DENIED
+ * if a command rule denied one.
  *
  * Pure. The decoder checks bounds; any thread. */
 #ifndef PROTO_CALL_EVAL_H
@@ -72,9 +76,13 @@ enum eval_flag {
     /* Stop the script if it publishes, because the message would overtake
      * another that the sender still holds. Feature level 7. */
     EVAL_SILENT = 1 << 18,
-    EVAL_FLAGS_ALL =
-        0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH | EVAL_SILENT,
+    EVAL_RULES = 1 << 19, /* `grants` has command rules. Feature level 7. */
+    EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH |
+                     EVAL_SILENT | EVAL_RULES,
 };
+
+/* These overlap neither enum call_use nor EXEC_PUBLISHED. */
+enum { EVAL_DENIED = 8, EVAL_GRANT_RULE = 16, EVAL_GRANT_END = 32 };
 
 /* Loaded scripts are stored under this key, in a hidden keyspace that the
  * cluster map does not list. */

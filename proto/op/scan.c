@@ -11,7 +11,7 @@ void scan_encode(const struct scan *s, struct buf *out)
     uint8_t *at = buf_grow(out, SCAN_HEADER_BYTES);
 
     at[0] = (uint8_t)s->flags;
-    at[1] = !s->typeless;
+    at[1] = (uint8_t)(!s->typeless + 2 * s->flush);
     put_u16(at + 2, (uint16_t)s->key.size);
     put_u32(at + 4, s->group);
     put_u32(at + 8, s->keys_max);
@@ -34,11 +34,14 @@ void scan_encode(const struct scan *s, struct buf *out)
 enum status scan_decode(struct slice bytes, struct scan *out)
 {
     struct reader r = reader_of(bytes);
+    uint8_t marks;
     uint16_t key_size;
     uint32_t begin_size, end_size, pattern_size;
 
     *out = (struct scan){.flags = reader_u8(&r)};
-    out->typeless = !reader_u8(&r);
+    marks = reader_u8(&r);
+    out->typeless = !marks;
+    out->flush = marks / 2;
     key_size = reader_u16(&r);
     out->group = reader_u32(&r);
     out->keys_max = reader_u32(&r);

@@ -5,7 +5,8 @@
  * The same bytes travel from a client to its node, from node to node (passed
  * on) and to the worker that reads. Little-endian:
  *
- *   request  u8 flags | u8 1 | u16 key size | u32 group | u32 keys max |
+ *   request  u8 flags | u8 1 + 2 * enum scan_flush |
+ *            u16 key size | u32 group | u32 keys max |
  *            u32 bytes max | u32 begin size | u32 end size | u32 pattern size |
  *            key | begin | end | pattern
  *
@@ -80,6 +81,10 @@ struct scan_listing {
     uint8_t types;          /* a bit for each wanted type; 0: all */
 };
 
+/* Marks the scan of a client that deletes a whole keyspace, so that its node
+ * can deny and audit that as FLUSHDB. Earlier releases ignore the mark. */
+enum scan_flush { SCAN_NO_FLUSH, SCAN_FLUSH_BEGINS, SCAN_FLUSH_CONTINUES };
+
 struct scan {
     uint32_t group;        /* 0: the group of `key` */
     unsigned flags;
@@ -90,6 +95,7 @@ struct scan {
     struct slice end;      /* exclusive; empty: behind the last key */
     struct slice pattern;  /* glob_check() likes it; empty: all */
     bool typeless;         /* who asks knows no types */
+    uint8_t flush;         /* enum scan_flush */
     struct scan_listing listing; /* with SCAN_LISTING */
 };
 

@@ -2,10 +2,11 @@
 #include <argp.h>
 
 #include "client/cli/auth/user_list.h"
+#include "proto/auth/command_rules.h"
 #include "proto/codec/codec.h"
 
 /* An option's argp key is KEY plus the bits of its rights. */
-enum { KEY = 512 };
+enum { KEY = 512, KEY_COMMANDS = 2 * KEY };
 
 enum verb { ADD, GRANT, REVOKE, REMOVE, LIST, VERBS };
 static const char *const verbs[VERBS] = {"add", "grant", "revoke", "remove",
@@ -23,6 +24,7 @@ struct role_args {
     unsigned rights; /* cluster-wide rights */
     struct given rules[ACCESS_RULES_MAX];
     unsigned n_rules;
+    struct buf commands;
 };
 
 /* The rules of a role that is being changed. */
@@ -41,6 +43,8 @@ static const struct argp_option options[] = {
      "View status and plan; drain nodes, transfer leaders, pause", 0},
     {"keyspaces", KEY + RIGHT_KEYSPACES, 0, 0,
      "Create, alter and drop keyspaces, with all their keys", 0},
+    {"commands", KEY_COMMANDS, "RULES", 0,
+     "Deny commands with Redis ACL rules, such as '-@dangerous +info'", 0},
     {0},
 };
 
@@ -63,6 +67,22 @@ static void take_rule(struct role_args *a, struct argp_state *state,
         argp_error(state, "a role can have at most 64 rules");
     else
         a->rules[a->n_rules++] = g;
+}
+
+static void take_commands(struct role_args *a, struct argp_state *state,
+                          const char *text)
+{
+    struct slice list = slice_str(text), rule;
+    const char *fault = NULL;
+
+    while (!fault && command_rules_next(&list, &rule))
+        if (rule.size)
+            fault = command_rules_add(&a->commands, rule);
+    if (fault)
+        argp_error(state, "'%.*s': %s; rules look like -flushall, "
+                          "-config|set, -@dangerous or +info",
+                   (int)MIN_OF(rule.size, (size_t)100), (const char *)rule.data,
+                   fault);
 }
 
 static void take_word(struct role_args *a, struct argp_state *state,
@@ -88,12 +108,14 @@ static void take_word(struct role_args *a, struct argp_state *state,
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct role_args *a = state->input;
-    bool any = a->rights || a->n_rules;
+    bool any = a->rights || a->n_rules || a->commands.size;
 
     if (key > KEY && key <= KEY + RIGHTS_OF_KEYS)
         take_rule(a, state, (unsigned)(key - KEY), arg);
     else if (key == KEY + RIGHT_OPERATE || key == KEY + RIGHT_KEYSPACES)
         a->rights |= (unsigned)(key - KEY);
+    else if (key == KEY_COMMANDS)
+        take_commands(a, state, arg);
     else if (key == ARGP_KEY_ARG)
         take_word(a, state, arg);
     else if (key == ARGP_KEY_NO_ARGS)
@@ -161,6 +183,36 @@ static const char *change_rule(struct rules *rules, const struct given *g,
     return NULL;
 }
 
+static bool has_rule(struct slice list, struct slice wanted)
+{
+    struct slice rule;
+
+    while (command_rules_next(&list, &rule))
+        if (slice_equal(rule, wanted))
+            return true;
+    return false;
+}
+
+/* Writes the role's new command rules to `out`. Returns NULL, or an error. */
+static const char *change_commands(const struct role_args *a,
+                                   struct slice before, struct buf *out)
+{
+    struct slice given = buf_slice(&a->commands), rest = before, rule;
+    const char *fault = NULL;
+
+    while (command_rules_next(&rest, &rule))
+        if (!has_rule(given, rule)) {
+            buf_append(out, " ", out->size != 0);
+            buf_append(out, rule.data, rule.size);
+        }
+    while (!fault && command_rules_next(&given, &rule))
+        if (a->verb != REVOKE)
+            fault = command_rules_add(out, rule);
+        else if (!has_rule(before, rule))
+            fault = "the role has no such rule: see `coatcheck role list`";
+    return fault;
+}
+
 static void encode(struct access_role *role, const struct rules *rules,
                    struct buf *body)
 {
@@ -204,6 +256,8 @@ static int plan(struct cli *cli, const struct users *all,
     const char *missing = before || a->verb == ADD ? NULL
                                                    : "there is no such role";
     struct rules rules = {0};
+    struct buf commands = {0};
+    const char *fault;
 
     if (a->verb == ADD && before)
         return cli_error(cli, EXIT_REFUSED, "%s: refused: the role already "
@@ -223,7 +277,13 @@ static int plan(struct cli *cli, const struct users *all,
                               a->verb == REVOKE);
     if (missing)
         return cli_error(cli, EXIT_NOT_FOUND, "%s: %s", c->what, missing);
+    fault = change_commands(a, role.commands, &commands);
+    role.commands = buf_slice(&commands);
     encode(&role, &rules, body);
+    buf_release(&commands);
+    if (fault)
+        return cli_error(cli, a->verb == REVOKE ? EXIT_NOT_FOUND : EXIT_REFUSED,
+                         "%s: %s", c->what, fault);
     return 0;
 }
 
@@ -238,7 +298,10 @@ int cmd_role(struct cli *cli, int argc, char **argv)
         "default that begin with cart:, `carts` means all keys in keyspace "
         "carts, and `*/cart:` means that prefix in every keyspace. A rule ends "
         "when its keyspace is dropped: it does not apply to a new keyspace "
-        "with the same name.",
+        "with the same name.\n\n"
+        "grant appends RULES to the role's command rules, and revoke removes "
+        "them. The last rule that matches a command decides. A command that "
+        "one role denies is denied whatever the user's other roles allow.",
         cli_common, NULL, NULL};
     struct role_args a = {0};
     char what[ACCESS_NAME_MAX + 32];
@@ -246,13 +309,16 @@ int cmd_role(struct cli *cli, int argc, char **argv)
                              .kind = ACCESS_ROLE_PUT};
     int code;
 
-    if (cli_parse(cli, &argp, argc, argv, &a))
+    if (cli_parse(cli, &argp, argc, argv, &a)) {
+        buf_release(&a.commands);
         return EXIT_USAGE;
+    }
     if (a.verb == LIST)
         return user_list_roles(cli);
     snprintf(what, sizeof what, "role %s %s", verbs[a.verb], a.name);
     for (unsigned i = 0; i < a.n_rules; i++)
         c.names_keyspaces |= !slice_equal(a.rules[i].keyspace, slice_str("*"));
     code = users_change(cli, &c);
+    buf_release(&a.commands);
     return code ? code : users_done(cli, &c);
 }

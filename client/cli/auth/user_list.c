@@ -106,6 +106,14 @@ static void rule_items(struct buf *cell, const struct cluster_map *map,
     }
 }
 
+static void commands_item(struct buf *cell, struct slice commands)
+{
+    if (!commands.size)
+        return;
+    word(cell, "commands ");
+    buf_append(cell, commands.data, commands.size);
+}
+
 /* ---- users ---- */
 
 static void words(struct buf *cell, const json_t *list)
@@ -131,6 +139,7 @@ static void user_row(struct listing *l, const struct access_user *u)
     if (access_user_rights(&l->users.access, u) & u->own & RIGHT_ADMIN)
         word(&l->cells[4], "admin");
     rule_items(&l->cells[4], l->users.survey.map, &u->rules, u->own);
+    commands_item(&l->cells[4], u->commands);
     end_row(l, j);
 }
 
@@ -208,6 +217,7 @@ static void role_row(struct listing *l, const struct access_role *role,
     word(&l->cells[1], text);
     words(&l->cells[2], json_object_get(j, "rights"));
     rule_items(&l->cells[2], l->users.survey.map, &role->rules, RIGHTS_OF_KEYS);
+    commands_item(&l->cells[2], role->commands);
     end_row(l, j);
 }
 

@@ -15,9 +15,10 @@ import { Choices, commandCard, live, noAccess, operands } from "./parts.js";
  * @typedef {{right: string, keyspace: string, prefix?: string,
  *   prefix_base64?: string}} Rule
  * @typedef {{name: string, enabled: boolean, admin: boolean, roles: string[],
- *   passwords: number, tokens: string[], rules: Rule[]}} User
+ *   passwords: number, tokens: string[], rules: Rule[],
+ *   commands?: string}} User
  * @typedef {{name: string, ready_made: boolean, users: number,
- *   rights: string[], rules: Rule[]}} Role
+ *   rights: string[], rules: Rule[], commands?: string}} Role
  * @typedef {{users: User[], roles: Role[]}} Access
  * @typedef {import("../cluster/feed.js").Feed} Feed
  */
@@ -33,6 +34,10 @@ const ruleList = (rules) => rules.length ? rules.map((rule) =>
 const badges = (names) =>
   names.length ? inline(names.map((name) => badge("info", name))) : "–";
 
+/** @param {{commands?: string}} owner a user or a role */
+const commandRules = (owner) => owner.commands
+  ? inline(owner.commands.split(" ").map((rule) => h("code", {}, rule))) : "–";
+
 /** @param {User[]} users */
 const userTable = (users) => table("Users", users, (u) => u.name, [
   ["Name", (u) => inline(h("strong", {}, u.name),
@@ -45,6 +50,7 @@ const userTable = (users) => table("Users", users, (u) => u.name, [
     ...u.tokens.map((label) => `token ${label}`),
   ].join(", ") || "–"],
   ["Own key rights", (u) => ruleList(u.rules)],
+  ["Own command rules", commandRules],
 ]);
 
 /** @param {Role[]} roles */
@@ -54,6 +60,7 @@ const roleTable = (roles) => table("Roles", roles, (r) => r.name, [
   ["Cluster rights", (r) => badges(r.rights)],
   ["Key rights", (r) =>
     r.rights.includes("admin") ? "All keys" : ruleList(r.rules)],
+  ["Command rules", commandRules],
   ["Users", (r) => count(r.users), "num"],
 ]);
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/machine/calls/script_scan.h"
+#include "proto/auth/denials.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/call_level.h"
@@ -401,6 +402,21 @@ static const struct other *other_named(struct slice name)
 
 /* ---- commands ---- */
 
+/* Appends an error and returns true if the sender's rules deny the command. */
+static bool deny(struct script_context *c, const struct slice *words,
+                 uint32_t n, struct buf *answer)
+{
+    struct slice user;
+    const char *name = denials_in_script(c->eval, words, n, &user);
+    char text[200];
+
+    if (!name)
+        return false;
+    c->denied |= EVAL_DENIED;
+    return fail(answer, denials_text("ERR ACL failure in script: ", user, name,
+                                     text, sizeof text));
+}
+
 bool script_context_command(struct script_context *c, const struct slice *words,
                             uint32_t n, bool read_only, struct buf *answer)
 {
@@ -414,6 +430,8 @@ bool script_context_command(struct script_context *c, const struct slice *words,
     if (other ? other->words && other->words != n : !call_arity_fits(w.kind, n))
         return fail(answer, "ERR Wrong number of args calling Redis command "
                             "from script");
+    if (c->eval->flags & EVAL_RULES && deny(c, words, n, answer))
+        return true;
     if (other && !other->run)
         return fail(answer, not_allowed);
     if (read_only && (other ? other->run == publish
@@ -448,6 +466,7 @@ enum script_context_access script_context_allows(const struct script_context *c,
 {
     const struct call_words w = {call_kind_named(words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
+    struct slice user;
     bool may;
 
     if (other)
@@ -456,6 +475,7 @@ enum script_context_access script_context_allows(const struct script_context *c,
         may = fault_of(c, &w) != script_context_no_right;
     else
         return SCRIPT_CONTEXT_NO_COMMAND;
+    may = may && !denials_in_script(c->eval, words, n, &user);
     return may ? SCRIPT_CONTEXT_ALLOWED : SCRIPT_CONTEXT_DENIED;
 }
 

@@ -7,6 +7,7 @@
 #include "node/front/audit.h"
 #include "node/front/redis/admin/acl_rules.h"
 #include "node/front/redis/admin/rights.h"
+#include "proto/auth/denials.h"
 #include "rpc/tls/secret.h"
 
 enum { GENPASS_BITS = 256, GENPASS_BITS_MAX = 4096, LOG_ENTRIES = 10 };
@@ -40,10 +41,19 @@ static void append_digest(struct buf *out, const struct access_secret *s)
     append(out, text);
 }
 
-static void append_role(struct buf *out, struct slice role)
+/* Appends "role:NAME", or "role:NAME(-keys,-sort)" if it has command rules. */
+static void append_role(struct buf *out, const struct access *all,
+                        struct slice role)
 {
+    struct slice list = access_role_find(all, role)->commands, rule;
+
     append(out, "role:");
     buf_append(out, role.data, role.size);
+    append(out, list.size ? "(" : "");
+    while (command_rules_next(&list, &rule)) {
+        buf_append(out, rule.data, rule.size);
+        append(out, list.size ? "," : ")");
+    }
 }
 
 /* ---- users ---- */
@@ -68,13 +78,14 @@ static void users(struct redis_client *c, const struct redis_args *a,
         resp_bulk(out, all->users[i].name);
 }
 
-static void append_user(struct buf *line, const struct access_user *u)
+static void append_user(struct buf *line, const struct access *all,
+                        const struct access_user *u)
 {
     append(line, "user ");
     buf_append(line, u->name.data, u->name.size);
     append(line, u->disabled ? " off " : " on ");
     for (unsigned i = 0; i < u->n_roles; i++) {
-        append_role(line, u->roles[i]);
+        append_role(line, all, u->roles[i]);
         append(line, " ");
     }
     for (unsigned i = 0; i < u->n_secrets; i++) {
@@ -98,7 +109,7 @@ static void list(struct redis_client *c, const struct redis_args *a,
     if (!all->guarded)
         resp_bulk_text(out, "user default on nopass ~* &* +@all");
     for (unsigned i = 0; i < all->n_users; i++) {
-        append_user(&line, &all->users[i]);
+        append_user(&line, all, &all->users[i]);
         reply_text(out, &line);
     }
     buf_release(&line);
@@ -120,7 +131,7 @@ static void getuser(struct redis_client *c, const struct redis_args *a,
     resp_set(out, c->protocol, 1 + u->n_roles);
     resp_bulk_text(out, u->disabled ? "off" : "on");
     for (unsigned i = 0; i < u->n_roles; i++) {
-        append_role(&text, u->roles[i]);
+        append_role(&text, users_of(c), u->roles[i]);
         reply_text(out, &text);
     }
     resp_bulk_text(out, "passwords");
@@ -160,6 +171,7 @@ static void dryrun(struct redis_client *c, const struct redis_args *a,
     const struct redis_args asked = {&rest, a->n - 3};
     const struct redis_command *what;
     struct buf text = {0};
+    char denial[200];
     uint32_t key;
 
     rest.args += 3;
@@ -170,6 +182,10 @@ static void dryrun(struct redis_client *c, const struct redis_args *a,
         resp_error(out, buf_slice(&text));
     } else if (!redis_arity_fits(what, asked.n)) {
         redis_arity_error(out, what->name);
+    } else if (redis_denied(h, what, &asked)) {
+        resp_bulk_text(out, denials_text("", h->user->name,
+                                         redis_denied(h, what, &asked), denial,
+                                         sizeof denial));
     } else if (!redis_lack(h, redis_keyspace_id(c), what, &asked, &key)) {
         resp_simple(out, "OK");
     } else {
@@ -184,31 +200,38 @@ static void dryrun(struct redis_client *c, const struct redis_args *a,
     buf_release(&text);
 }
 
-static void cat(struct redis_client *c, const struct redis_args *a,
+/* Returns true if `row` is in `category`, and we support its command. */
+static bool is_listed(const struct command_row *row, uint32_t category)
+{
+    return row->categories & category &&
+           redis_command_find(slice_of(row->name, strcspn(row->name, "|")));
+}
+
+static void cat(struct redis_client *c UNUSED, const struct redis_args *a,
                 struct buf *out)
 {
-    unsigned flag, n = 0;
+    uint32_t category = a->n > 2 ? command_category_find(redis_arg(a, 2)) : 0;
+    struct buf text = {0};
+    unsigned n = 0;
 
-    (void)c;
     if (a->n == 2) {
-        resp_array(out, 2);
-        resp_bulk_text(out, "read");
-        resp_bulk_text(out, "write");
-        return;
+        resp_array(out, COMMAND_CATEGORIES);
+        for (unsigned i = 0; i < COMMAND_CATEGORIES; i++)
+            resp_bulk_text(out, command_categories[i]);
+    } else if (a->n > 3) {
+        redis_arity_error(out, "acl|cat");
+    } else if (!category) {
+        quote(&text, "ERR Unknown category '", redis_arg(a, 2), "'");
+        resp_error(out, buf_slice(&text));
+        buf_release(&text);
+    } else {
+        for (unsigned i = 0; i < command_table_rows; i++)
+            n += is_listed(&command_table[i], category);
+        resp_array(out, n);
+        for (unsigned i = 0; i < command_table_rows; i++)
+            if (is_listed(&command_table[i], category))
+                resp_bulk_text(out, command_table[i].name);
     }
-    flag = redis_arg_is(a, 2, "READ")    ? REDIS_READONLY
-           : redis_arg_is(a, 2, "WRITE") ? REDIS_WRITE
-                                         : 0;
-    if (!flag || a->n > 3) {
-        redis_error(out, "ERR Unknown category: use read or write");
-        return;
-    }
-    for (unsigned i = 0; i < redis_commands_count; i++)
-        n += (redis_commands[i].flags & flag) != 0;
-    resp_array(out, n);
-    for (unsigned i = 0; i < redis_commands_count; i++)
-        if (redis_commands[i].flags & flag)
-            resp_bulk_text(out, redis_commands[i].name);
 }
 
 static void genpass(struct redis_client *c, const struct redis_args *a,

@@ -123,6 +123,10 @@ static void propose(struct acl_job *j, enum access_change_kind kind,
         fail(j, st, why);
     } else if (!c->door->l->shard) {
         fail(j, STATUS_NOT_INITIALISED, NULL);
+    } else if (access_change_check_level(
+                   &change, shard_map(c->door->l->shard)->level) != STATUS_OK) {
+        fail(j, STATUS_INVALID, "command rules need feature level 7: upgrade "
+                                "all nodes, then run `coatcheck upgrade`");
     } else {
         buf_clear(&value);
         access_change_encode(&change, &value);

@@ -3,11 +3,18 @@
 
 #include <strings.h>
 
+#include "proto/auth/command_rules.h"
+
 enum { OWN_ALL = RIGHTS_OF_KEYS | RIGHT_ADMIN };
 
 static const char has_roles[] =
     "The user has roles, which would still grant rights: use `coatcheck user`, "
     "or begin with 'reset'";
+
+static void append(struct buf *out, const char *text)
+{
+    buf_append(out, text, strlen(text));
+}
 
 void acl_edit_init(struct acl_edit *e, struct slice name,
                    const struct access_user *before)
@@ -18,11 +25,18 @@ void acl_edit_init(struct acl_edit *e, struct slice name,
     buf_reserve(&e->rules, 1);
     buf_append(&e->rules, e->user.rules.bytes.data, e->user.rules.bytes.size);
     e->user.rules.bytes = buf_slice(&e->rules);
+    if (e->user.commands.size)
+        buf_append(&e->commands, e->user.commands.data, e->user.commands.size);
+    else if (e->user.own == OWN_ALL)
+        append(&e->commands, "+@all");
+    else if (!e->user.own && !e->user.n_roles)
+        append(&e->commands, "-@all");
 }
 
 void acl_edit_release(struct acl_edit *e)
 {
     buf_release(&e->rules);
+    buf_release(&e->commands);
 }
 
 static bool is(struct slice word, const char *text)
@@ -103,16 +117,53 @@ static void reset_keys(struct acl_edit *e)
 
 /* ---- commands ---- */
 
-static const char *revoke_rights(struct acl_edit *e, unsigned rights)
+static bool is_complete(struct slice list)
 {
-    if (e->user.n_roles)
-        return has_roles;
-    e->user.own &= ~rights;
-    return NULL;
+    struct slice first;
+
+    return command_rules_next(&list, &first) &&
+           (is(first, "+@all") || is(first, "-@all"));
+}
+
+/* Derives the user's rights from a complete list. Many writes also read. */
+static void derive_rights(struct access_user *u)
+{
+    const struct command_set denied = command_rules_denied(u->commands);
+    uint32_t allowed = 0;
+
+    for (unsigned i = 0; i < command_table_rows; i++)
+        if (!command_set_has(&denied, &command_table[i]))
+            allowed |= command_table[i].categories;
+    u->own &= RIGHT_ADMIN;
+    if (command_set_has(&denied, command_row_find(slice_str("acl"),
+                                                  slice_str("setuser"))))
+        u->own = 0;
+    if (allowed & (CATEGORY_READ | CATEGORY_TRANSACTION))
+        u->own |= RIGHT_READ;
+    if (allowed & (CATEGORY_WRITE | CATEGORY_PUBSUB | CATEGORY_SCRIPTING))
+        u->own |= RIGHTS_OF_KEYS;
+}
+
+/* Returns true if the last rule of an incomplete list allows a command for
+ * which the user has no right. Adding the right would allow too much. */
+static bool exceeds_rights(const struct access_user *u)
+{
+    uint32_t missing = (u->own & RIGHT_READ ? 0 : CATEGORY_READ) |
+                       (u->own & RIGHT_WRITE ? 0 : CATEGORY_WRITE);
+    struct slice list = u->commands, rule = list;
+
+    while (command_rules_next(&list, &rule))
+        continue;
+    for (unsigned i = 0; rule.data[0] == '+' && i < command_table_rows; i++)
+        if (command_table[i].categories & missing &&
+            command_rule_matches(rule, &command_table[i]))
+            return true;
+    return false;
 }
 
 static const char *change_commands(struct acl_edit *e, struct slice word)
 {
+    struct access_user *u = &e->user;
     struct slice name = slice_of(word.data + 1, word.size - 1);
     bool add = word.data[0] == '+';
     unsigned rights = is(name, "@all")             ? OWN_ALL
@@ -120,14 +171,25 @@ static const char *change_commands(struct acl_edit *e, struct slice word)
                       : is(name, "@write")         ? RIGHT_WRITE
                       : !add && is(name, "@admin") ? RIGHT_ADMIN
                                                    : 0;
+    bool coarse = rights || is(word, "+@connection");
+    const char *fault = rights && !add && u->n_roles
+                            ? has_roles
+                            : command_rules_add(&e->commands, word);
 
-    if (add && is(name, "@connection"))
-        return NULL; /* nothing to grant: every user may run these commands */
-    if (!rights)
-        return "Commands can be granted only as @read, @write or @all";
-    if (!add)
-        return revoke_rights(e, rights | RIGHT_ADMIN);
-    e->user.own |= rights;
+    if (fault)
+        return fault;
+    if (rights)
+        u->own = add ? u->own | rights : u->own & ~(rights | RIGHT_ADMIN);
+    if (rights == OWN_ALL || (coarse && !u->commands.size)) {
+        u->commands = slice_of("", 0);
+        return NULL;
+    }
+    u->commands = buf_slice(&e->commands);
+    if (is_complete(u->commands))
+        derive_rights(u);
+    else if (!u->n_roles && exceeds_rights(u))
+        return "To add this to a user with only @read or @write, list all its "
+               "commands after -@all";
     return NULL;
 }
 
@@ -146,14 +208,16 @@ static const char *by_name(struct acl_edit *e, struct slice word)
             return has_roles;
         reset_keys(e);
     } else if (is(word, "allcommands")) {
-        u->own = OWN_ALL;
+        return change_commands(e, slice_str("+@all"));
     } else if (is(word, "nocommands")) {
-        return revoke_rights(e, OWN_ALL);
+        return change_commands(e, slice_str("-@all"));
     } else if (is(word, "resetpass")) {
         u->n_secrets = 0;
     } else if (is(word, "reset")) {
-        *u = (struct access_user){.name = u->name, .disabled = true};
+        *u = (struct access_user){.name = u->name, .disabled = true,
+                                  .limits = u->limits};
         reset_keys(e);
+        return change_commands(e, slice_str("-@all"));
     } else if (is(word, "nopass")) {
         return "Every user needs a password or a token";
     } else if (!is(word, "allchannels") && !is(word, "resetchannels")) {
@@ -189,11 +253,6 @@ const char *acl_edit_word(struct acl_edit *e, struct slice word)
 
 /* ---- formatting ---- */
 
-static void append(struct buf *out, const char *text)
-{
-    buf_append(out, text, strlen(text));
-}
-
 void acl_keys_text(const struct access_user *u, struct buf *out)
 {
     struct reader r = reader_of(u->rules.bytes);
@@ -219,11 +278,13 @@ void acl_keys_text(const struct access_user *u, struct buf *out)
 
 void acl_commands_text(const struct access_user *u, struct buf *out)
 {
-    if (u->own == OWN_ALL) {
+    if (!u->commands.size && u->own == OWN_ALL) {
         append(out, "+@all");
-        return;
+    } else if (!is_complete(u->commands)) {
+        append(out, "-@all");
+        append(out, u->own & RIGHT_READ ? " +@read" : "");
+        append(out, u->own & RIGHT_WRITE ? " +@write" : "");
+        append(out, u->commands.size ? " " : "");
     }
-    append(out, "-@all");
-    append(out, u->own & RIGHT_READ ? " +@read" : "");
-    append(out, u->own & RIGHT_WRITE ? " +@write" : "");
+    buf_append(out, u->commands.data, u->commands.size);
 }

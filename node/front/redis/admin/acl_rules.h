@@ -1,9 +1,14 @@
 /* acl_rules.h - converts between Redis ACL syntax and a user's record.
  *
  * The syntax covers the user's own rules (proto/auth/access.h), which apply to
- * every database. Finer-grained rules are refused with a specific error, never
+ * every database. Unsupported rules are refused with a specific error, never
  * ignored. Redis has no syntax for roles, so they are shown as "role:NAME".
- * Revoking rights is refused while a role would still grant some. Pure. */
+ * Revoking rights is refused while a role would still grant some.
+ *
+ * COARSE rules, such as +@read and -@all, only set the user's rights, and work
+ * at any feature level. Once there is another rule, all are also stored as a
+ * list (command_rules.h). A COMPLETE list begins with +@all or -@all, and means
+ * what it does in Redis. Any other list amends the user's rights. Pure. */
 #ifndef NODE_FRONT_REDIS_ADMIN_ACL_RULES_H
 #define NODE_FRONT_REDIS_ADMIN_ACL_RULES_H
 
@@ -11,8 +16,9 @@
 
 /* A user that is being changed. */
 struct acl_edit {
-    struct access_user user; /* borrows from the original and from `rules` */
+    struct access_user user; /* borrows from the original and the buffers */
     struct buf rules;
+    struct buf commands; /* also has coarse rules that are not stored yet */
 };
 
 /* If `before` is NULL, starts a new user: disabled and without rights, as in

@@ -105,6 +105,7 @@ static const char *login_refusal(struct redis_client *c,
     if (needs_no_login(what) ||
         (c->door->l->rights_unknown && !c->pass.stranger && has_keys(what)))
         return NULL;
+    redis_audit_flush(c, what, false);
     if (authorize_deny(&c->pass, LACK_ADMIN, what->name, &why) ==
         STATUS_UNAVAILABLE)
         snprintf(text, size, "LOADING %s", why);
@@ -128,9 +129,14 @@ const char *redis_refusal(struct redis_client *c,
         return NULL; /* Sentinel discovery needs no rights */
     if (!h)
         return login_refusal(c, what, text, size);
-    if (has_keys(what) && (h->rights & RIGHTS_OF_KEYS) == RIGHTS_OF_KEYS)
+    if (has_keys(what) && (h->rights & RIGHTS_OF_KEYS) == RIGHTS_OF_KEYS &&
+        !(h->denied && redis_denied(h, what, a)))
         return NULL;
     lack = redis_lack(h, redis_keyspace_id(c), what, a, &key);
+    if (lack)
+        redis_audit_flush(c, what, false);
+    if (lack == LACK_COMMAND)
+        return redis_deny(c, redis_denied(h, what, a), text, size);
     if (!lack || authorize_deny(&c->pass, lack, what->name, &why) == STATUS_OK)
         return NULL;
     if (key && !has_keys(what) && !(what->flags & REDIS_SCRIPT))

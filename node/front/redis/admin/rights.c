@@ -1,7 +1,9 @@
 /* rights.c - see rights.h. */
 #include "node/front/redis/admin/rights.h"
 
+#include "node/front/audit.h"
 #include "node/front/redis/call.h"
+#include "proto/auth/denials.h"
 #include "proto/base/glob.h"
 #include "proto/call/call_names.h"
 #include "proto/call/key_event.h"
@@ -224,6 +226,78 @@ static bool is_unprivileged(struct slice sub)
            redis_is(sub, "GENPASS") || redis_is(sub, "HELP");
 }
 
+/* ---- command rules ---- */
+
+static struct slice first_argument(const struct redis_args *a)
+{
+    return a->n > 1 ? redis_arg(a, 1) : slice_of("", 0);
+}
+
+const char *redis_denied(const struct holder *h,
+                         const struct redis_command *what,
+                         const struct redis_args *a)
+{
+    if (!h->denied || what->now == redis_auth || what->now == redis_hello ||
+        what->now == redis_quit || what->now == redis_reset)
+        return NULL;
+    return denials_command(h, redis_arg(a, 0), first_argument(a));
+}
+
+const char *redis_deny(struct redis_client *c, const char *name, char *text,
+                       size_t size)
+{
+    const char *why;
+
+    return authorize_deny(&c->pass, LACK_COMMAND, name, &why) == STATUS_OK
+               ? NULL
+               : denials_text("NOPERM ", redis_user(c), name, text, size);
+}
+
+enum status redis_recheck(struct redis_cmd *cmd)
+{
+    struct login_context *p = &cmd->client->pass;
+    const struct call_kind *k = cmd->what->call;
+    const char *name = NULL, *why;
+
+    /* A command with a subcommand before its key is always sent as a call. */
+    if (k && k->first != 2)
+        name = denials_command(p->who, slice_str(k->name), slice_of("", 0));
+    else if (k && (cmd->op.op == OP_CALL || cmd->op.op == OP_LOOK))
+        name = denials_operation(p->who, &cmd->op);
+    return name ? authorize_deny(p, LACK_COMMAND, name, &why) : STATUS_OK;
+}
+
+/* Returns true if the user's own rules allow the command by its name, as in
+ * +config|get. That takes the place of the right to operate. */
+static bool is_granted(const struct holder *h, const struct redis_args *a)
+{
+    const struct command_row *row =
+        command_row_find(redis_arg(a, 0), first_argument(a));
+    struct slice rule = {0};
+
+    if (row && h->user)
+        rule = command_rules_last(h->user->commands, row);
+    return rule.size && rule.data[0] == '+' && rule.data[1] != '@';
+}
+
+void redis_audit_flush(const struct redis_client *c,
+                       const struct redis_command *what, bool allowed)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+    struct slice keyspace = slice_of("", 0);
+
+    if (what->start == redis_flushdb)
+        keyspace = c->database
+                       ? redis_keyspace_in(c->door->l, c->database, name)
+                       : slice_str("default");
+    else if (what->start != redis_flushall)
+        return;
+    audit_flush(login_context_name(&c->pass), c->pass.from, what->name,
+                keyspace, allowed);
+}
+
+/* ---- the whole check ---- */
+
 enum lack redis_lack(const struct holder *h, uint64_t keyspace,
                      const struct redis_command *what,
                      const struct redis_args *a, uint32_t *key)
@@ -232,6 +306,8 @@ enum lack redis_lack(const struct holder *h, uint64_t keyspace,
     const enum need *need;
 
     *key = 0;
+    if (redis_denied(h, what, a))
+        return LACK_COMMAND;
     if (names_keys(what))
         return for_keys(h, keyspace, what, a, key);
     need = need_of(what);
@@ -239,7 +315,7 @@ enum lack redis_lack(const struct holder *h, uint64_t keyspace,
     case NEED_LOGIN:
         return LACK_NOTHING;
     case NEED_OPERATE:
-        return rights_lack(h, RIGHT_OPERATE);
+        return is_granted(h, a) ? LACK_NOTHING : rights_lack(h, RIGHT_OPERATE);
     case NEED_MATCHES:
         return for_matches(h, keyspace, what, a);
     case NEED_READ_ALL:

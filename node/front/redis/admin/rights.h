@@ -14,6 +14,20 @@
 enum lack redis_lack(const struct holder *h, uint64_t keyspace,
                      const struct redis_command *what,
                      const struct redis_args *a, uint32_t *key);
+/* Returns the static name of the command or subcommand if a command rule of `h`
+ * denies it, else NULL. redis_lack() includes this check. */
+const char *redis_denied(const struct holder *h,
+                         const struct redis_command *what,
+                         const struct redis_args *a);
+/* Audits the denial of the command `name`, and returns its error in `text`. */
+const char *redis_deny(struct redis_client *c, const char *name, char *text,
+                       size_t size);
+/* Checks the command rules again before an attempt of a command on keys, which
+ * may have waited since they changed. The user must have denials. */
+MUST_CHECK enum status redis_recheck(struct redis_cmd *cmd);
+/* Audits the command if it is FLUSHDB or FLUSHALL. */
+void redis_audit_flush(const struct redis_client *c,
+                       const struct redis_command *what, bool allowed);
 /* Returns true if the command has an explicit rule. Used by tests. */
 bool redis_has_rule(const struct redis_command *what);
 

@@ -1,8 +1,10 @@
 /* exec.c - sends an EXEC's operation, and writes its reply; see multi.h. */
+#include "node/front/redis/admin/rights.h"
 #include "node/front/redis/commands/multi.h"
 
 #include "node/front/redis/call.h"
 #include "node/front/redis/retry_private.h"
+#include "proto/auth/denials.h"
 #include "proto/call/eval.h"
 
 enum {
@@ -219,8 +221,8 @@ static const char *keyless_refusal(struct redis_client *c, char *text,
     struct resp_parser parser = {0};
     const char *refusal = NULL;
 
-    if (c->pass.who && c->pass.who->rights & RIGHT_ADMIN)
-        return NULL; /* admins may run anything */
+    if (rights_allow_all(c->pass.who))
+        return NULL;
     while (!refusal && reader_left(&r)) {
         struct redis_args a = {.parser = &parser};
         struct reader rest;
@@ -236,6 +238,28 @@ static const char *keyless_refusal(struct redis_client *c, char *text,
     }
     resp_parser_release(&parser);
     return refusal;
+}
+
+/* Returns an error in `text` if the user's command rules deny EXEC, or have
+ * changed to deny a queued script or command on keys. Else returns NULL. */
+static const char *rules_refusal(struct redis_client *c, char *text,
+                                 size_t size)
+{
+    const struct holder *h = c->pass.who;
+    const struct slice none = slice_of("", 0);
+    const char *name = denials_command(h, slice_str("exec"), none);
+    struct reader r = reader_of(buf_slice(&c->multi->calls));
+    struct operation o;
+
+    while (!name && operation_decode(&r, &o) == STATUS_OK) {
+        const char *sha =
+            o.argument & EVAL_READ_ONLY ? "evalsha_ro" : "evalsha";
+        /* A queued EVALSHA looks like an EVAL, so either permission counts. */
+        if (o.op != OP_EVAL || o.argument & EVAL_FUNCTION ||
+            denials_command(h, slice_str(sha), none))
+            name = denials_operation(h, &o);
+    }
+    return name ? redis_deny(c, name, text, size) : NULL;
 }
 
 /* Aborts the EXEC locally with `error` or, if that is NULL, as if a watched key
@@ -268,6 +292,9 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
     refusal = m->n_keyless && !redis_batch_covers(c)
                   ? keyless_refusal(c, text, sizeof text)
                   : NULL;
+    if (!refusal && c->pass.who && c->pass.who->denied &&
+        !redis_batch_covers(c))
+        refusal = rules_refusal(c, text, sizeof text);
     if (refusal || m->watches.broken)
         return abort_exec(c, a, refusal);
     if (m->watches.n && !m->writes)

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "node/front/redis/admin/rights.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "proto/base/glob.h"
 
@@ -331,6 +332,7 @@ static void flush(struct redis_cmd *cmd, const struct redis_args *a,
     map = redis_walk_map(cmd);
     if (!map)
         return;
+    redis_audit_flush(cmd->client, cmd->what, true);
     w = redis_walk_all(cmd, map, databases, false);
     w->flags = SCAN_KEYS_ONLY;
     w->keys_max = FLUSH_KEYS;

@@ -69,7 +69,7 @@ static bool is_allowed(const struct scan *s)
 
     if (c->over_http && redis_gateway_refusal(c, s->what, &s->a))
         return false;
-    return c->pass.who->rights & RIGHT_ADMIN ||
+    return rights_allow_all(c->pass.who) ||
            !redis_lack(c->pass.who, redis_keyspace_id(c), s->what, &s->a, &key);
 }
 

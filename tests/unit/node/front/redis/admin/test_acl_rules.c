@@ -9,6 +9,7 @@
 
 #include "node/front/redis/admin/acl_rules.h"
 #include "node/front/redis/admin/rights.h"
+#include "proto/auth/command_rules.h"
 
 /* Applies space-separated rules. Returns the first error, or NULL. */
 static const char *words(struct acl_edit *e, const char *text)
@@ -60,12 +61,34 @@ static void rules_mean_what_they_do_in_redis(void **state UNUSED)
     becomes("~* +@all reset", "|-@all", false);
 }
 
+/* Breaks if -@dangerous leaves an admin, or if one denial takes more from an
+ * existing user than it names. */
+static void command_rules_are_kept_in_order(void **state UNUSED)
+{
+    const struct access_user reader = {.name = slice_str("u"),
+                                       .own = RIGHT_READ};
+    struct acl_edit e;
+
+    becomes("~* +@all -@dangerous +INFO", "~*|+@all -@dangerous +info", false);
+    becomes("~* +@all -flushall", "~*|+@all -flushall", true);
+    becomes("~* +@all -acl", "~*|+@all -acl", false);
+    becomes("~* +@all -keys allcommands", "~*|+@all", true);
+    becomes("~* +get +set -get", "~*|-@all +set -get", false);
+    becomes("~* +@all -keys reset +get", "|-@all +get", false);
+    acl_edit_init(&e, reader.name, &reader);
+    assert_null(words(&e, "-keys"));
+    assert_true(slice_equal(e.user.commands, slice_str("-keys")));
+    assert_int_equal(e.user.own, RIGHT_READ);
+    assert_non_null(words(&e, "+set"));
+    acl_edit_release(&e);
+}
+
 /* Breaks if an unsupported restriction is accepted and ignored. */
 static void what_is_finer_is_refused(void **state UNUSED)
 {
     static const char *const refused[] = {
         "~key", "~a*b*", "~a?*", "~[ab]*", "~a\\*", "~", "%~a*", "%X~a*", "%R",
-        "-flushall", "+get", "-@dangerous", "+@admin", "+", "nopass", "#00",
+        "-flushal", "+get|x", "-@danger", "-config|x", "+", "nopass", "#00",
         "(~a*)", ">", "enabled"};
     const struct access_user with_role = {.name = slice_str("u"), .n_roles = 1};
     struct acl_edit e;
@@ -95,12 +118,23 @@ static void every_command_has_a_rule(void **state UNUSED)
             fail_msg("%s is not in rights.c", redis_commands[i].name);
 }
 
+/* Breaks if a new command escapes -@all, because it has no categories. */
+static void every_command_can_be_denied(void **state UNUSED)
+{
+    redis_table_init();
+    for (unsigned i = 0; i < redis_commands_count; i++)
+        if (!command_row_find(slice_str(redis_commands[i].name), slice_str("")))
+            fail_msg("%s is not in command_table.c", redis_commands[i].name);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rules_mean_what_they_do_in_redis),
         cmocka_unit_test(what_is_finer_is_refused),
         cmocka_unit_test(every_command_has_a_rule),
+        cmocka_unit_test(every_command_can_be_denied),
+        cmocka_unit_test(command_rules_are_kept_in_order),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
