@@ -6,6 +6,7 @@ import {
 
 await run(async (admin, newPage) => {
   await call("cli", "role", "add", "shop", "--read", `default/${HOSTILE}`);
+  await call("cli", "role", "grant", "shop", "--commands=-@dangerous +info");
   allow(/status of 401/);
   await admin.goto("/console/#/users");
   await logIn(admin, { ...login, password: "wrong" });
@@ -13,6 +14,7 @@ await run(async (admin, newPage) => {
   await screenshot(admin, "login");
   await logIn(admin, login);
   await sees(admin, `default/${HOSTILE}*`);
+  await sees(admin, "-@dangerous");
   await hasCount(admin.locator("main img"), 0);
 
   const ann = { user: "ann", password: `it's "Ann"` };

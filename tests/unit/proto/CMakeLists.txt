@@ -2,6 +2,7 @@
 coat_unit_tests(
   alarm given_up identity slot slot_set
   auth/access auth/login auth/rights auth/rights_required
+  auth/command_rules auth/denials
   backup/backup backup/backup_file backup/copy_item backup/restore
   base/crc base/decimal base/glob
   text/base64 text/json_scan text/utf8
