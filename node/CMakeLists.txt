@@ -130,6 +130,7 @@ include(front/http/console/console.cmake)
 
 # The REST API for keys is built on the client library.
 target_sources(coat_front PRIVATE
+  front/http/kv/backlog.c
   front/http/kv/format.c front/http/kv/key.c front/http/kv/openapi.c
   front/http/kv/pool.c front/http/kv/query.c front/http/kv/scan.c
   front/http/kv/streams.c front/http/kv/watch.c front/http/kv/keyed_write.c)

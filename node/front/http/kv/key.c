@@ -164,7 +164,7 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
 }
 
 /* Starts the request. Returns false if `k` is no longer needed, because an
- * error was sent or kv_keyed_write() has taken over. */
+ * error was sent, the request must wait, or kv_keyed_write() took over. */
 static bool start(struct key_request *k, const struct http_request *r,
                   struct kv_query *q)
 {
@@ -184,8 +184,7 @@ static bool start(struct key_request *k, const struct http_request *r,
         kv_keyed_write(k->x, idempotency_key, q, &o);
         return false;
     }
-    k->client = kv_pool_acquire(k->x, kv_query_string(q, KV_KEYSPACE),
-                                !q->text[KV_TIMEOUT_MS].data);
+    k->client = kv_pool_acquire(k->x, r, k->operation, q);
     if (!k->client)
         return false;
     st = submit(k, q, r->body);

@@ -8,6 +8,7 @@
 #include "node/core/txn/progress.h"
 #include "node/front/authorize.h"
 #include "node/front/doors.h"
+#include "node/front/http/kv/backlog.h"
 
 enum {
     /* Below this pool size, each source host gets a client of its own. From
@@ -15,6 +16,7 @@ enum {
     BY_HOST_MAX = 64,
     POOLED_MAX = 256,
     REQUESTS_MAX = 4096, /* the native frontend's limit per connection */
+    RUNNING_SCANS_MAX = 64, /* per client */
     IDLE_TICKS = 300,
 };
 
@@ -28,6 +30,7 @@ struct pooled {
     char keyspace[KEYSPACE_NAME_MAX + 1];
     bool patient;
     unsigned users, idle_ticks;
+    struct kv_queue waiting;
     TAILQ_ENTRY(pooled) link;
 };
 
@@ -36,7 +39,59 @@ struct pool {
     TAILQ_HEAD(pooled_list, pooled) clients; /* most recently used first */
     unsigned count;
     instant ticked;
+    struct kv_backlog backlog;
+    struct kv_queue waiting; /* requests that need a new client */
+    uv_idle_t wakeup;        /* resumes requests outside library callbacks */
 };
+
+static bool is_unused(const struct pooled *c)
+{
+    return !c->users && TAILQ_EMPTY(&c->waiting);
+}
+
+static bool has_room(const struct pooled *c)
+{
+    return c->keyspace[0] ? c->users < REQUESTS_MAX
+                          : c->client.scans < RUNNING_SCANS_MAX;
+}
+
+static struct pooled *oldest_unused(struct pool *pool)
+{
+    struct pooled *c;
+
+    TAILQ_FOREACH_REVERSE(c, &pool->clients, pooled_list, link)
+        if (is_unused(c))
+            return c;
+    return NULL;
+}
+
+static bool can_add(struct pool *pool)
+{
+    return pool->count < POOLED_MAX || oldest_unused(pool);
+}
+
+/* Returns a queue whose first request can run, or NULL. The least recently used
+ * client goes first, so the clients take turns. */
+static struct kv_queue *ready_queue(struct pool *pool)
+{
+    struct pooled *c;
+
+    TAILQ_FOREACH_REVERSE(c, &pool->clients, pooled_list, link)
+        if (!TAILQ_EMPTY(&c->waiting) && has_room(c))
+            return &c->waiting;
+    if (!TAILQ_EMPTY(&pool->waiting) && can_add(pool))
+        return &pool->waiting;
+    return NULL;
+}
+
+static void on_wakeup(uv_idle_t *wakeup)
+{
+    struct kv_queue *queue;
+
+    while ((queue = ready_queue(wakeup->data)))
+        kv_backlog_resume(queue);
+    uv_idle_stop(wakeup);
+}
 
 static void on_closed(void *user)
 {
@@ -61,6 +116,9 @@ static void *make(struct loop *l)
     pool->l = l;
     pool->ticked = node_now();
     TAILQ_INIT(&pool->clients);
+    TAILQ_INIT(&pool->waiting);
+    uv_idle_init(l->uv, &pool->wakeup);
+    pool->wakeup.data = pool;
     return pool;
 }
 
@@ -73,9 +131,9 @@ static bool waits_for_transaction(const struct pooled *c, instant now)
                    .ms < UINT64_C(2) * PROGRESS_EVERY_MS;
 }
 
-/* Suspends timeouts during long transactions, and closes idle clients. An
- * unused client is also closed after a disconnect, as its login may be
- * invalid. */
+/* Suspends timeouts during long transactions, ends overdue waits, and closes
+ * idle clients. An unused client is also closed after a disconnect, as its
+ * login may be invalid. */
 static void tick(void *state)
 {
     struct pool *pool = state;
@@ -90,9 +148,20 @@ static void tick(void *state)
         if (waits_for_transaction(c, now))
             embedded_client_postpone(c->client.library, passed);
         coat_client_counters(c->client.library, &counters);
-        if (!c->users && (++c->idle_ticks > IDLE_TICKS || counters.disconnects))
+        kv_backlog_expire(&c->waiting, now,
+                          "timed out waiting for earlier requests of this user "
+                          "and host");
+        if (is_unused(c) &&
+            (++c->idle_ticks > IDLE_TICKS || counters.disconnects))
             discard(c);
     }
+    kv_backlog_expire(&pool->waiting, now,
+                      "too many logins and keyspaces are in use at once");
+}
+
+static void on_wakeup_closed(uv_handle_t *wakeup)
+{
+    free(wakeup->data);
 }
 
 static void stop(void *state)
@@ -104,7 +173,7 @@ static void stop(void *state)
         next = TAILQ_NEXT(c, link);
         discard(c);
     }
-    free(pool);
+    uv_close((uv_handle_t *)&pool->wakeup, on_wakeup_closed);
 }
 
 static const struct exchange_module module = {
@@ -145,19 +214,6 @@ static struct pooled *find(struct pool *pool, const struct login_context *login,
     return NULL;
 }
 
-static bool evict(struct pool *pool)
-{
-    struct pooled *c;
-
-    TAILQ_FOREACH_REVERSE(c, &pool->clients, pooled_list, link) {
-        if (!c->users) {
-            discard(c);
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct pooled *add(struct pool *pool, const struct login_context *login,
                           const char *address, const char *keyspace)
 {
@@ -165,9 +221,10 @@ static struct pooled *add(struct pool *pool, const struct login_context *login,
     const char *colon = strrchr(address, ':');
     struct pooled *c;
 
-    if (pool->count == POOLED_MAX && !evict(pool))
-        return NULL;
+    if (pool->count == POOLED_MAX)
+        discard(oldest_unused(pool));
     c = xcalloc(1, sizeof *c);
+    TAILQ_INIT(&c->waiting);
     c->pool = pool;
     c->login = *login;
     c->host_size = colon ? (size_t)(colon - address) + 1 : strlen(address);
@@ -184,13 +241,34 @@ static struct pooled *add(struct pool *pool, const struct login_context *login,
     return c;
 }
 
-struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace,
-                                  bool patient)
+/* Returns the queue in which a request for `c` must wait, or NULL if it can
+ * run. `c` is NULL if the request needs a new client. */
+static struct kv_queue *queue_for(struct pool *pool, struct pooled *c,
+                                  enum kv_operation operation)
 {
+    struct kv_queue *queue = c ? &c->waiting : &pool->waiting;
+
+    if (c && operation == KV_WATCH)
+        return NULL;
+    if (!TAILQ_EMPTY(queue) && !pool->backlog.resuming)
+        return queue;
+    return (c ? has_room(c) : can_add(pool)) ? NULL : queue;
+}
+
+struct kv_client *kv_pool_acquire(struct exchange *x,
+                                  const struct http_request *r,
+                                  enum kv_operation operation,
+                                  struct kv_query *q)
+{
+    const bool stream = operation == KV_SCAN || operation == KV_WATCH;
+    const bool patient = !stream && !q->text[KV_TIMEOUT_MS].data;
+    const char *keyspace = stream ? "" : kv_query_string(q, KV_KEYSPACE);
+    int64_t *timeout_ms = &q->number[KV_TIMEOUT_MS];
     struct pool *pool = exchange_loop_state(x, &module);
     const struct login_context *login = exchange_login(x);
     const char *address = login->from;
     struct pooled *c = find(pool, login, address, keyspace, patient);
+    struct kv_queue *queue;
 
     if (!pool->l->shard) {
         exchange_fail(x, STATUS_NOT_INITIALISED, NULL);
@@ -200,13 +278,17 @@ struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace,
         address = shared_address;
         c = find(pool, login, address, keyspace, patient);
     }
-    if (!c)
-        c = add(pool, login, address, keyspace);
-    if (!c) {
-        exchange_fail(x, STATUS_BUSY,
-                      "too many logins and keyspaces are in use at once");
+    queue = queue_for(pool, c, operation);
+    if (queue) {
+        kv_backlog_add(&pool->backlog, queue, x, r, MS((uint64_t)*timeout_ms));
         return NULL;
     }
+    if (pool->backlog.resuming && operation != KV_SCAN) {
+        duration left = instant_since(pool->backlog.deadline, node_now());
+        *timeout_ms = MAX_OF((int64_t)left.ms, INT64_C(1));
+    }
+    if (!c)
+        c = add(pool, login, address, keyspace);
     TAILQ_REMOVE(&pool->clients, c, link);
     TAILQ_INSERT_HEAD(&pool->clients, c, link);
     c->patient = patient;
@@ -217,5 +299,9 @@ struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace,
 
 void kv_pool_release(struct kv_client *client)
 {
-    CONTAINER_OF(client, struct pooled, client)->users--;
+    struct pooled *c = CONTAINER_OF(client, struct pooled, client);
+
+    c->users--;
+    if (c->pool && c->pool->backlog.bytes)
+        uv_idle_start(&c->pool->wakeup, on_wakeup);
 }

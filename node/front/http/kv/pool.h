@@ -3,12 +3,17 @@
  * Requests share a client if they have the same login, keyspace and source
  * host. Scans and watches have clients of their own, so their pages never delay
  * a single-key request. A client always reads its connection: a slow HTTP
- * reader pauses only its own stream. */
+ * reader pauses only its own stream.
+ *
+ * Each client has its own queue for the requests beyond its limit, so a burst
+ * from one login does not make another wait. A further queue holds the requests
+ * that need a new client while the pool is full. */
 #ifndef NODE_FRONT_HTTP_KV_POOL_H
 #define NODE_FRONT_HTTP_KV_POOL_H
 
 #include "client/embedded.h"
 #include "node/front/http/exchange.h"
+#include "node/front/http/kv/query.h"
 
 struct kv_client {
     struct coat_client *library;
@@ -17,12 +22,17 @@ struct kv_client {
     struct buf fields; /* scratch space for a response's headers */
 };
 
-/* Returns a client with the login of `x`, or sends an error response and
- * returns NULL. `keyspace` is a valid name, or "" for scans and watches. If
- * `patient` is set, timeouts are suspended while a long transaction in that
- * keyspace makes progress (node/core/txn/progress.h). */
-struct kv_client *kv_pool_acquire(struct exchange *x, const char *keyspace,
-                                  bool patient);
+/* Returns a client with the login of `x`, for the request `r` that was parsed
+ * into `q`. Returns NULL if an error was sent, or if the request must wait: its
+ * handler is then called again (backlog.h). The wait is deducted from the
+ * timeout in `q`, except for a scan, whose timeout applies to each page.
+ *
+ * The default timeout of a single-key request is suspended while a long
+ * transaction in its keyspace makes progress (node/core/txn/progress.h). */
+struct kv_client *kv_pool_acquire(struct exchange *x,
+                                  const struct http_request *r,
+                                  enum kv_operation operation,
+                                  struct kv_query *q);
 void kv_pool_release(struct kv_client *client);
 
 #endif

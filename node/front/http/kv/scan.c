@@ -12,7 +12,6 @@
 #include "node/shell/node.h"
 
 enum {
-    SCANS_MAX = 64,        /* per pooled client */
     PAGES_BYTES = 1 << 20, /* total size of one page from every group */
     PAGE_BYTES_MIN = 4096,
 };
@@ -163,10 +162,11 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     return o;
 }
 
-static void start(struct exchange *x, const struct kv_query *q)
+static void start(struct exchange *x, const struct http_request *r,
+                  struct kv_query *q)
 {
     static const struct exchange_events events = {on_cancel, on_drain};
-    struct kv_client *client = kv_pool_acquire(x, "", false);
+    struct kv_client *client = kv_pool_acquire(x, r, KV_SCAN, q);
     struct coat_scan_options o;
     struct scan_stream *s;
     enum coat_status st;
@@ -179,10 +179,7 @@ static void start(struct exchange *x, const struct kv_query *q)
                               .limit = (uint64_t)q->number[KV_LIMIT]};
     s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};
     kv_streams_add(x, &s->stream);
-    if (++client->scans > SCANS_MAX) {
-        on_end(COAT_BUSY, "too many scans of this user and host", s);
-        return;
-    }
+    client->scans++;
     o = options_of(s, q);
     st = coat_scan_start(client->library, &o, on_entry, on_end, s, &s->scan);
     if (st)
@@ -196,7 +193,7 @@ void kv_scan(struct exchange *x, const struct http_request *r)
     struct kv_query q;
 
     if (kv_query_parse(r, KV_SCAN, &q))
-        start(x, &q);
+        start(x, r, &q);
     else
         kv_fail(x, COAT_INVALID, q.error);
     buf_release(&q.storage);

@@ -219,10 +219,11 @@ static void on_drain(void *user)
     embedded_watch_resume(s->watch);
 }
 
-static void start(struct exchange *x, const struct kv_query *q)
+static void start(struct exchange *x, const struct http_request *r,
+                  struct kv_query *q)
 {
     static const struct exchange_events events = {on_cancel, on_drain};
-    struct kv_client *client = kv_pool_acquire(x, "", false);
+    struct kv_client *client = kv_pool_acquire(x, r, KV_WATCH, q);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct watch_stream *s;
     enum coat_status st;
@@ -258,7 +259,7 @@ void kv_watch(struct exchange *x, const struct http_request *r)
     struct kv_query q;
 
     if (kv_query_parse(r, KV_WATCH, &q))
-        start(x, &q);
+        start(x, r, &q);
     else
         kv_fail(x, COAT_INVALID, q.error);
     buf_release(&q.storage);
