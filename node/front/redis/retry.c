@@ -19,6 +19,7 @@
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/pieces.h"
@@ -35,6 +36,7 @@ enum {
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
     EXTENDED_MAX_MS = 600000, /* the long transaction may be its own */
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
+    HANDOVER_SEARCH_MAX = 64, /* commands that hand_over_page() examines */
 };
 
 bool redis_was_not_executed(enum status st)
@@ -537,6 +539,31 @@ static bool waits_for_session(struct redis_cmd *cmd, uint32_t part,
     return true;
 }
 
+/* A shard refuses scan pages beyond a fixed number in flight. When one is done,
+ * this requests a page of the listing that has waited longest. With the timer
+ * alone, a burst would get only that many pages per RETRY_EVERY_MS. */
+static void hand_over_page(struct redis *d)
+{
+    struct redis_cmd *cmd = TAILQ_FIRST(&d->retrying);
+
+    for (unsigned i = 0; cmd && i < HANDOVER_SEARCH_MAX;
+         i++, cmd = TAILQ_NEXT(cmd, in_retrying)) {
+        struct operation o;
+        uint32_t part;
+        if (cmd->refused != STATUS_BUSY || !redis_walk_is_listing(cmd) ||
+            cmd->client->count > 1 || redis_first_without_room(cmd->client))
+            continue;
+        if (cmd->n_again <= 1) {
+            redis_retry_client(cmd->client);
+            return;
+        }
+        part = cmd->again[--cmd->n_again];
+        redis_part_operation(cmd, part, &o);
+        redis_submit(cmd, part, &o);
+        return;
+    }
+}
+
 void redis_result(struct redis_cmd *cmd, uint32_t part,
                   const struct operation_reply *r)
 {
@@ -544,6 +571,8 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     bool early = redis_is_early(cmd, part);
     enum status why = early ? STATUS_UNAVAILABLE : r->status;
     struct operation_reply failed = {.status = why};
+    struct redis *d = cmd->client->door;
+    bool paged = cmd->part_of && why == STATUS_OK && redis_walk_is_listing(cmd);
 
     if (early || (why != STATUS_OK && status_retry(why) != RETRY_NO))
         extend_time(cmd, r->status);
@@ -559,7 +588,6 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
         return;
     }
     if (w && w->voided && is_decided(r)) {
-        struct redis *d = cmd->client->door;
         if (!begins_anew(cmd, part, w, r))
             finish_part(cmd, part, r);
         redis_retry_soon(d); /* others have waited for it */
@@ -583,4 +611,6 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     if (redis_refuses(cmd->client->door) && redis_was_not_executed(why))
         failed.status = STATUS_CANCELLED; /* says who stops */
     finish_part(cmd, part, failed.status == r->status ? r : &failed);
+    if (paged)
+        hand_over_page(d);
 }

@@ -57,6 +57,11 @@ struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
     return w;
 }
 
+bool redis_walk_is_listing(const struct redis_cmd *cmd)
+{
+    return cmd->release == walk_release && cmd->what->flags & REDIS_READONLY;
+}
+
 /* Creates a part for each database and group that the walk must read. */
 static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
                       const struct cluster_map *map)

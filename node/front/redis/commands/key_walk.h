@@ -64,6 +64,8 @@ const struct cluster_map *redis_walk_map(struct redis_cmd *cmd);
 /* Allocates the command's state for a walk over keys, with `n` zeroed per-group
  * positions. */
 struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n);
+/* Returns true if `cmd` is a walk that only reads. For retry.c. */
+bool redis_walk_is_listing(const struct redis_cmd *cmd);
 /* Creates a walk with one part per group that holds keys of the command's
  * database, or of all `databases`. With `visible`, includes only the groups
  * visible to the client. */
