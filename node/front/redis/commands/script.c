@@ -238,16 +238,14 @@ void redis_eval_publish(struct loop *l, const struct effect *e)
     const struct map_keyspace *k =
         map_keyspace_find(shard_map(l->shard), e->publish.keyspace);
     struct reader r = reader_of(e->publish.messages);
-    char name[REDIS_KEYSPACE_SIZE];
-    unsigned database = 0;
+    unsigned database;
 
-    while (database < REDIS_DATABASES &&
-           map_keyspace_named(shard_map(l->shard),
-                              redis_keyspace(database, name)) != k)
-        database++;
-    /* Publish only if the keyspace is a numbered Redis database, because
-     * subscribers' rights are checked by database number. */
-    while (k && database < REDIS_DATABASES && reader_left(&r)) {
+    /* This node's map may lag behind the group and lack the keyspace. Its ID is
+     * enough to check the subscribers' rights. */
+    if (!k || k->state != KEYSPACE_ACTIVE ||
+        !redis_database_named(l, slice_str(k->name), &database))
+        database = REDIS_DATABASES + e->publish.keyspace;
+    while (reader_left(&r)) {
         bool sharded = reader_u8(&r);
         struct slice channel = eval_word(&r);
         redis_publish(redis_of(l), database, sharded, channel, eval_word(&r));

@@ -4,6 +4,18 @@
 #include <assert.h>
 
 enum { AT_CUT = 1, AT_N = 4, AT_ID = 8 };
+enum { NAMED_KEYSPACE = 255 };
+
+static bool is_named(const struct broadcast_message_row *row)
+{
+    return row->database >= BROADCAST_MESSAGE_DATABASES;
+}
+
+size_t broadcast_message_row_size(const struct broadcast_message_row *row)
+{
+    return BROADCAST_MESSAGE_ROW_BYTES + row->name.size + row->text.size +
+           (is_named(row) ? sizeof(uint32_t) : 0);
+}
 
 void broadcast_message_begin(struct buf *out, enum broadcast_message_kind kind)
 {
@@ -17,10 +29,12 @@ void broadcast_message_add(struct buf *out,
                            const struct broadcast_message_row *row)
 {
     buf_u8(out, (uint8_t)row->space);
-    buf_u8(out, (uint8_t)row->database);
+    buf_u8(out, is_named(row) ? NAMED_KEYSPACE : (uint8_t)row->database);
     buf_u16(out, row->silent);
     buf_u32(out, (uint32_t)row->name.size);
     buf_u32(out, (uint32_t)row->text.size);
+    if (is_named(row))
+        buf_u32(out, row->database - BROADCAST_MESSAGE_DATABASES);
     buf_append(out, row->name.data, row->name.size);
     buf_append(out, row->text.data, row->text.size);
     put_u32(out->data + AT_N, get_u32(out->data + AT_N) + 1);
@@ -44,11 +58,15 @@ bool broadcast_message_next(struct reader *r, struct broadcast_message_row *out)
     silent = reader_u16(r);
     out->silent = silent;
     if (silent > 1 || space >= SPACES ||
-        out->database >= BROADCAST_MESSAGE_DATABASES)
+        (is_named(out) && out->database != NAMED_KEYSPACE))
         r->failed = true;
     out->space = (enum space)space;
     name_size = reader_u32(r);
     text_size = reader_u32(r);
+    if (is_named(out)) {
+        out->database = reader_u32(r) + BROADCAST_MESSAGE_DATABASES;
+        r->failed |= !is_named(out); /* the sum has wrapped around */
+    }
     out->name = reader_bytes(r, name_size);
     out->text = reader_bytes(r, text_size);
     return !r->failed;

@@ -7,6 +7,9 @@
  *   row:  u8 space | u8 database | u16 silent | u32 name size |
  *         u32 text size | name | text
  *
+ * From feature level 7 on, database 255 means a named keyspace. Its u32 ID then
+ * precedes the name.
+ *
  *   PUBLISH   deliver each row's text to the subscribers of its channel
  *             -> COUNTS: the number of receivers, for each row. Those of a
  *             silent row (feature level 6) are only counted
@@ -60,12 +63,13 @@ enum {
     BROADCAST_MESSAGE_HEADER_BYTES = 16,
     BROADCAST_MESSAGE_ROW_BYTES = 12, /* header before name and text */
     BROADCAST_MESSAGE_DATABASES = 16,
+    LEVEL_OF_KEYSPACE_MESSAGES = 7,
     TALLY_BYTES_MAX = 8 << 20, /* limit for a NAMES reply */
 };
 
 struct broadcast_message_row {
     enum space space;
-    unsigned database; /* the publisher's selected database */
+    unsigned database; /* the publisher's database; see database.h */
     struct slice name, text;
     bool silent;
 };
@@ -95,6 +99,8 @@ static inline bool broadcast_message_lists(enum broadcast_message_kind kind)
 void broadcast_message_begin(struct buf *out, enum broadcast_message_kind kind);
 void broadcast_message_add(struct buf *out,
                            const struct broadcast_message_row *row);
+/* Returns the number of bytes that broadcast_message_add() appends. */
+size_t broadcast_message_row_size(const struct broadcast_message_row *row);
 void broadcast_message_set_id(struct buf *out, uint64_t id);
 
 /* Validates the header and all rows, or returns BAD_MESSAGE. `out` borrows from

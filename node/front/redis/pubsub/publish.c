@@ -35,18 +35,14 @@ struct publishing *redis_publishing_new(void)
     return p;
 }
 
-static size_t bytes_of(const struct broadcast_message_row *row)
-{
-    return BROADCAST_MESSAGE_ROW_BYTES + row->name.size + row->text.size;
-}
-
 static void add(struct redis *d, const struct broadcast_message_row *row,
                 uint64_t id)
 {
     struct publishing *p = d->publishing;
     struct batch_of_messages *b = p->open;
+    size_t size = broadcast_message_row_size(row);
 
-    if (!b || b->question.size + bytes_of(row) > BATCH_BYTES ||
+    if (!b || b->question.size + size > BATCH_BYTES ||
         b->ids.size == BATCH_ROWS * sizeof id) {
         b = p->open = xcalloc(1, sizeof *b);
         broadcast_message_begin(&b->question, BROADCAST_MESSAGE_PUBLISH);
@@ -54,7 +50,7 @@ static void add(struct redis *d, const struct broadcast_message_row *row,
     }
     broadcast_message_add(&b->question, row);
     buf_u64(&b->ids, id);
-    p->bytes += bytes_of(row);
+    p->bytes += size;
     redis_hurry(d);
 }
 
@@ -66,6 +62,10 @@ static const char *fault_of(const struct redis *d,
         row->text.size > VALUE_BYTES_MAX)
         return "ERR not executed: a channel name is limited to 65551 bytes, "
                "and a message to 16 MiB";
+    if (row->database >= REDIS_DATABASES && d->l->shard &&
+        shard_map(d->l->shard)->level < LEVEL_OF_KEYSPACE_MESSAGES)
+        return "ERR publishing outside databases 0 to 15 needs feature level "
+               "7: upgrade all nodes, then run `coatcheck upgrade`";
     return d->publishing->bytes > budget(BUDGET_PUBLISHED)
                ? "TRYAGAIN not executed: too many messages are waiting to be "
                  "sent"
@@ -98,13 +98,11 @@ static void start(struct redis_cmd *cmd, const struct redis_args *a,
 
     if (redis_fail_without_messages(cmd))
         return;
-    if (cmd->database >= REDIS_DATABASES)
-        fault = "ERR messages can be published only in databases 0 to 15";
     if (fault) {
         redis_fail(cmd, fault);
         return;
     }
-    redis_count_kept(cmd, bytes_of(&row));
+    redis_count_kept(cmd, broadcast_message_row_size(&row));
     add(d, &row, redis_cmd_id(cmd));
 }
 

@@ -49,8 +49,8 @@ bool redis_fail_without_messages(struct redis_cmd *cmd);
 struct publishing *redis_publishing_new(void);
 redis_start redis_publish_command, redis_spublish_command;
 /* Publishes a copy of an already authorized message from a script, without
- * counting receivers. The message is dropped if the channel name is too long or
- * too many messages are pending. */
+ * counting receivers. A message that PUBLISH would refuse is dropped, and
+ * logged as messages_lost. */
 void redis_publish(struct redis *d, unsigned database, bool sharded,
                    struct slice channel, struct slice message);
 void redis_publish_turn(struct redis *d);

@@ -101,7 +101,9 @@ static bool may_read(struct pushing *p, const struct holder *h)
 
     if (!h || h->rights & RIGHT_READ)
         return h;
-    if (!p->known)
+    if (p->message->database >= REDIS_DATABASES)
+        p->keyspace = p->message->database - REDIS_DATABASES;
+    else if (!p->known)
         p->keyspace = authorize_keyspace(
             p->door->l, redis_keyspace(p->message->database, name));
     p->known = true;

@@ -48,6 +48,33 @@ static void the_format_is_fixed_and_truncation_fails(void **state UNUSED)
     buf_release(&b);
 }
 
+/* Breaks if a message is checked against the rights of another keyspace. */
+static void a_named_keyspace_is_sent_as_its_id(void **state UNUSED)
+{
+    static const char bytes[] = "\0\377\0\0\1\0\0\0\2\0\0\0\7\0\0\200chi";
+    const unsigned database = BROADCAST_MESSAGE_DATABASES + 0x80000007u;
+    struct reader r = reader_of(slice_of(bytes, sizeof bytes - 1));
+    struct broadcast_message_row row;
+    struct broadcast_message q;
+    struct buf b = {0};
+
+    assert_true(broadcast_message_next(&r, &row));
+    assert_int_equal(row.database, database);
+    assert_int_equal(broadcast_message_row_size(&row), sizeof bytes - 1);
+    one_row(&b, BROADCAST_MESSAGE_PUBLISH, row);
+    assert_memory_equal(decoded(&b).body.data, bytes, sizeof bytes - 1);
+
+    b.data[BROADCAST_MESSAGE_HEADER_BYTES + 1] = BROADCAST_MESSAGE_DATABASES;
+    assert_int_equal(broadcast_message_decode(buf_slice(&b), &q),
+                     STATUS_BAD_MESSAGE);
+    one_row(&b, BROADCAST_MESSAGE_PUBLISH, row);
+    put_u32(b.data + BROADCAST_MESSAGE_HEADER_BYTES +
+                BROADCAST_MESSAGE_ROW_BYTES, UINT32_MAX);
+    assert_int_equal(broadcast_message_decode(buf_slice(&b), &q),
+                     STATUS_BAD_MESSAGE);
+    buf_release(&b);
+}
+
 /* Breaks if a value from a peer indexes past the end of a table. */
 static void rows_that_make_no_sense_are_refused(void **state UNUSED)
 {
@@ -58,7 +85,6 @@ static void rows_that_make_no_sense_are_refused(void **state UNUSED)
     } wrong[] = {
         {BROADCAST_MESSAGE_PUBLISH, {.space = SPACES}},
         {BROADCAST_MESSAGE_PUBLISH, {.space = SPACE_PATTERNS}},
-        {BROADCAST_MESSAGE_PUBLISH, {.database = BROADCAST_MESSAGE_DATABASES}},
         {BROADCAST_MESSAGE_PUBLISH, {.name = {filler, sizeof filler}}},
         {BROADCAST_MESSAGE_CHANNELS, {.name = {filler, PATTERN_BYTES_MAX + 1}}},
         {BROADCAST_MESSAGE_SETTLED, {.text = {filler, 3}}},
@@ -118,6 +144,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_format_is_fixed_and_truncation_fails),
+        cmocka_unit_test(a_named_keyspace_is_sent_as_its_id),
         cmocka_unit_test(rows_that_make_no_sense_are_refused),
         cmocka_unit_test(answers_add_up_to_a_bound),
     };
