@@ -184,14 +184,20 @@ static bool read_authority(struct http_request *r, struct slice text)
                                   "or without a port");
 }
 
+/* Bytes above 127 stand for themselves: curl sends a query as it was typed. */
+static bool check_bytes(struct http_request *r, struct slice target)
+{
+    for (size_t i = 0; i < target.size; i++)
+        if (target.data[i] <= ' ' || target.data[i] == 0x7f)
+            return refuse(r, 400,
+                          "the target has a byte that must be percent-encoded");
+    return true;
+}
+
 static bool read_target(struct http_request *r, struct slice target)
 {
     struct slice path;
 
-    for (size_t i = 0; i < target.size; i++)
-        if (target.data[i] <= ' ' || target.data[i] >= 0x7f)
-            return refuse(r, 400,
-                          "the target has a byte that must be percent-encoded");
     path = http_cut(&target, '?');
     r->query = target;
     if (skip(&path, "http://") || skip(&path, "https://")) { /* absolute form */
@@ -228,7 +234,8 @@ static bool read_request_line(struct http_request *r, struct slice line)
            !slice_equal(method, slice_str(methods[i])))
         i++;
     r->method = (enum http_method)i;
-    return read_target(r, target);
+    /* Read the path first, because it selects the format of an error. */
+    return read_target(r, target) && check_bytes(r, target);
 }
 
 /* Rejects other protocols by their first bytes, as they may send no newline. */

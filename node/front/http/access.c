@@ -191,7 +191,9 @@ bool access_login(const struct http_request *r, struct basic_login *out)
     struct slice value;
     size_t n = 0;
 
-    if (field_after(r, "authorization", "bearer ", &value)) {
+    if (field_after(r, "authorization", "bearer ", &value) ||
+        (!http_field(r, "authorization", &value) &&
+         field_after(r, "x-api-key", "", &value))) {
         split_login(value, out);
         return value.size <= sizeof out->bytes;
     }

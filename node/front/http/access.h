@@ -55,8 +55,9 @@ struct basic_login {
 };
 
 /* Parses the Authorization header: Basic (RFC 7617), "Bearer USER:SECRET", or
- * "Bearer TOKEN", which leaves `user` empty. Returns false if the header is
- * missing, malformed, too long or of another scheme. */
+ * "Bearer TOKEN", which leaves `user` empty. Without that header, X-API-Key is
+ * read like the text after "Bearer". Returns false if the login is missing,
+ * malformed, too long or of another scheme. */
 bool access_login(const struct http_request *r, struct basic_login *out);
 
 #endif

@@ -56,7 +56,7 @@ static void forget_login(struct exchange *x)
     x->on_login = NULL;
 }
 
-/* ---- Authorization ---- */
+/* ---- Authorization and X-API-Key ---- */
 
 /* The name of the token's user, or an empty name. */
 static struct slice owner_of(const struct access *a, struct slice token)
@@ -90,18 +90,21 @@ static enum status try_secret(struct exchange *x, struct slice user,
 }
 
 static enum status by_header(struct exchange *x, const struct http_request *r,
-                             struct slice header, const char **why)
+                             struct slice header, bool api_key,
+                             const char **why)
 {
     enum status st = STATUS_UNAUTHENTICATED;
     uint8_t digest[ACCESS_DIGEST_BYTES];
     struct basic_login b;
 
     secret_digest(header, digest);
+    digest[0] ^= api_key; /* the two headers read the same text differently */
     if (x->login_cached && !x->session && secret_same(digest, x->login))
         return STATUS_OK;
     forget_login(x);
     memcpy(x->login, digest, sizeof digest);
-    *why = "Authorization is not a valid Basic or Bearer login";
+    *why = api_key ? "X-API-Key is empty or too long"
+                   : "Authorization is not a valid Basic or Bearer login";
     if (access_login(r, &b))
         st = try_secret(x, b.user, b.secret, why);
     explicit_bzero(&b, sizeof b);
@@ -178,7 +181,10 @@ enum status authenticate(struct exchange *x, const struct http_request *r,
     if (!users_of(x)->guarded)
         return without_users(x, why);
     if (http_field(r, "authorization", &value))
-        return by_header(x, r, value, why);
+        return by_header(x, r, value, false, why);
+    /* X-API-Key ranks last, because an API gateway may pass on its own key. */
+    if (http_field(r, "x-api-key", &value) && !(x->route && session_of(x, r)))
+        return by_header(x, r, value, true, why);
     if (!x->route) {
         *why = "metrics need a user with the right operate: send its name and "
                "token with HTTP Basic authentication";
@@ -187,8 +193,8 @@ enum status authenticate(struct exchange *x, const struct http_request *r,
     by_cookie(x, r);
     st = authorize_allows(&x->pass, 0, "HTTP", why);
     if (st == STATUS_UNAUTHENTICATED)
-        *why = "this cluster has users: send a Bearer token, use Basic "
-               "authentication, or log in to the console";
+        *why = "this cluster has users: send a Bearer token or X-API-Key, use "
+               "Basic authentication, or log in to the console";
     if (st != STATUS_OK || r->method == HTTP_GET || r->method == HTTP_HEAD ||
         http_field(r, "origin", &value))
         return st;

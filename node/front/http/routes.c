@@ -9,6 +9,7 @@
 #include "node/front/http/console/files.h"
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/redis/handler.h"
+#include "node/front/http/redis/request.h"
 
 enum {
     GET = 1 << HTTP_GET,
@@ -108,16 +109,27 @@ static enum page refuse_method(struct http_response *out, unsigned methods)
     return PAGE_NONE;
 }
 
+static bool matches(const char *pattern, struct slice path)
+{
+    size_t n = strlen(pattern);
+    bool prefix = n && pattern[n - 1] == '*';
+
+    n -= prefix;
+    return (prefix ? path.size >= n : path.size == n) &&
+           !memcmp(path.data, pattern, n);
+}
+
 const struct route *routes_match(const struct http_request *r)
 {
-    for (const struct route *t = routes; t < routes + ARRAY_LEN(routes); t++) {
-        size_t n = strlen(t->path);
-        bool prefix = t->path[n - 1] == '*';
-        n -= prefix;
-        if ((prefix ? r->raw_path.size >= n : r->raw_path.size == n) &&
-            !memcmp(r->raw_path.data, t->path, n))
+    /* The routes of /redis also exist below the URL of each keyspace. */
+    struct upstash_selector s;
+    bool selects = upstash_selector_parse(r->raw_path, &s);
+
+    for (const struct route *t = routes; t < routes + ARRAY_LEN(routes); t++)
+        if (selects && t->kind == ROUTE_REDIS
+                ? matches(t->path + strlen("/redis"), s.rest)
+                : matches(t->path, r->raw_path))
             return t;
-    }
     return NULL;
 }
 

@@ -101,7 +101,7 @@ def redis_over_http_reaches_every_keyspace():
             same(run(h, "EVAL", "return redis.call('INCR', 'a')", 0,
                      query=query), 2)
             same(sorted(run(h, "KEYS", "*", query=query)), ["a", "b"])
-        fails(post(h, named, ["PUBLISH", "a", 1]), 400, "0 to 15")
+        same(run(h, "PUBLISH", "a", 1, query=named), 0)
         fails(post(h, named, ["FLUSHALL"]), 400, "use FLUSHDB")
         run(h, "FLUSHDB", query=named)
         same([run(h, "DBSIZE", query=q) for q in ("", "?keyspace=db2", named)],
@@ -243,10 +243,10 @@ def upstash_libraries_work_unmodified():
     if not os.path.isdir(os.path.join(CLIENTS, "node_modules/@upstash")):
         skip("@upstash/redis is missing: see deploy/setup test")
 
-    def libraries(node, token):
+    def libraries(node, token, base=""):
         ran = subprocess.run(
             ["node", os.path.join(CLIENTS, "upstash.mjs"),
-             f"http://{node.host}:{node.http_port}/redis", token],
+             f"http://{node.host}:{node.http_port}/redis{base}", token],
             capture_output=True, text=True, timeout=300, check=False)
         expect(ran.returncode == 0, ran.stdout + ran.stderr)
 
@@ -272,3 +272,8 @@ def upstash_libraries_work_unmodified():
         add(c, "web", "writer")
         token = done(c, "token", "create", "web", "t").text.strip()
         libraries(c.nodes[2], token)
+        libraries(c.nodes[2], token, "/db/3")
+        done(c, "role", "add", "tenant", "--read-write", "named")
+        add(c, "tenant", "tenant")
+        token = done(c, "token", "create", "tenant", "t").text.strip()
+        libraries(c.nodes[3], token, "/keyspace/named")

@@ -60,6 +60,10 @@ static bool take_keyspace(struct upstash_request *q, bool by_number,
 
     if (q->keyspace[0])
         return refuse(q, 400, "give only one db or keyspace");
+    /* A client library has appended "/pipeline" to a URL with a query. */
+    if (value.size && memchr(value.data, '/', value.size))
+        return refuse(q, 400, "a db or keyspace has no slash: give a client "
+                              "the URL /redis/keyspace/NAME or /redis/db/N");
     if (by_number) {
         if (!resp_to_integer(value, &n) || n < 0 || n >= DATABASES)
             return refuse(q, 400, "db must be a number from 0 to 15");
@@ -170,24 +174,61 @@ static bool from_json(struct upstash_request *q, struct slice body)
     return false;
 }
 
+bool upstash_selector_parse(struct slice path, struct upstash_selector *out)
+{
+    static const char root[] = "/redis/";
+    const size_t n = sizeof root - 1;
+    struct slice word, rest;
+
+    if (path.size < n || memcmp(path.data, root, n) != 0)
+        return false;
+    path = slice_of(path.data + n, path.size - n);
+    word = http_cut(&path, '/');
+    out->by_number = http_is(word, "db");
+    if (!out->by_number && !http_is(word, "keyspace"))
+        return false;
+    rest = path;
+    out->value = http_cut(&rest, '/');
+    out->rest =
+        slice_of(path.data + out->value.size, path.size - out->value.size);
+    return true;
+}
+
+/* Consumes "/redis/" and the segments that select a keyspace, if any. */
+static bool take_base(struct upstash_request *q, struct url_command *w,
+                      struct slice *path)
+{
+    struct upstash_selector s;
+
+    if (!upstash_selector_parse(*path, &s)) {
+        (void)http_cut(path, '/');
+        (void)http_cut(path, '/');
+        return true;
+    }
+    *path = s.rest;
+    (void)http_cut(path, '/');
+    return decode(q, w, s.value, false) &&
+           take_keyspace(q, s.by_number, buf_slice(&w->decoded));
+}
+
 bool upstash_request_parse(const struct http_request *r,
                            struct upstash_request *out)
 {
-    struct slice path = r->raw_path, skipped;
+    struct slice path = r->raw_path;
     struct url_command w = {0};
     bool ok;
 
     *out = (struct upstash_request){.read_only = r->method == HTTP_GET ||
                                                  r->method == HTTP_HEAD};
-    split(&path, '/', &skipped);
-    split(&path, '/', &skipped); /* skip "redis" */
+    ok = take_base(out, &w, &path);
     if (http_is(path, "pipeline"))
         out->format.kind = UPSTASH_PIPELINE;
     if (http_is(path, "multi-exec"))
         out->format.kind = UPSTASH_TRANSACTION;
-    ok = path.size && out->format.kind == UPSTASH_COMMAND
-             ? from_url(out, &w, r, path)
-             : take_query(out, &w, r->query) && from_json(out, r->body);
+    if (ok)
+        ok = path.size && out->format.kind == UPSTASH_COMMAND
+                 ? from_url(out, &w, r, path)
+                 : take_query(out, &w, r->query) && from_json(out, r->body);
     ok = ok && take_headers(out, r);
     buf_release(&w.resp);
     buf_release(&w.decoded);

@@ -16,6 +16,16 @@ struct upstash_request {
     char error[200];
 };
 
+/* A path of the form /redis/keyspace/NAME... or /redis/db/N... */
+struct upstash_selector {
+    bool by_number;
+    struct slice value; /* NAME or N, not decoded */
+    struct slice rest;  /* empty, or begins with '/' */
+};
+
+/* Returns false if `path` does not select a keyspace. */
+bool upstash_selector_parse(struct slice path, struct upstash_selector *out);
+
 /* Parses a request whose path is "/redis" or below it. On success the caller
  * owns `out->resp`. Otherwise `code` and `error` are set. */
 MUST_CHECK bool upstash_request_parse(const struct http_request *r,

@@ -123,7 +123,7 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {"GET / HTTP/1.1\r\nHost: [::1\r\n\r\n", 400, "the host is not"},
         {"GET /a%0 HTTP/1.1\r\n", 400, "hexadecimal"},
         {"GET /a%g0 HTTP/1.1\r\n", 400, "hexadecimal"},
-        {"GET /\xff HTTP/1.1\r\n", 400, "percent-encoded"},
+        {"GET /?\x7f HTTP/1.1\r\n", 400, "percent-encoded"},
         {"GET a HTTP/1.1\r\n", 400, "begin with /"},
         {"GET  / HTTP/1.1\r\n", 400, "first line"},
         {"PING\r\n", 400, "not HTTP"},

@@ -204,6 +204,21 @@ static void without_users_only_loopback_is_served(void **state)
         access_denies_anonymous(&(struct arrival){.encrypted = true}));
 }
 
+static const struct route *route_of(const char *path)
+{
+    return routes_match(&(struct http_request){.raw_path = slice_str(path)});
+}
+
+/* Breaks if a keyspace's URL has other methods or body limits than /redis. */
+static void a_keyspace_has_the_routes_of_redis(void **state)
+{
+    (void)state;
+    assert_ptr_equal(route_of("/redis/keyspace/a"), route_of("/redis"));
+    assert_ptr_equal(route_of("/redis/db/1/pipeline"),
+                     route_of("/redis/pipeline"));
+    assert_ptr_equal(route_of("/redis/db/1/v1/kv"), route_of("/redis/get/a"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +229,7 @@ int main(void)
         cmocka_unit_test(the_redirect_keeps_a_path_prefix),
         cmocka_unit_test(metrics_are_for_loopback_unless_they_are_open),
         cmocka_unit_test(the_api_is_off_by_default_and_closed_to_other_sites),
+        cmocka_unit_test(a_keyspace_has_the_routes_of_redis),
         cmocka_unit_test(without_users_only_loopback_is_served),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -77,6 +77,24 @@ static void a_url_is_a_command(void **state UNUSED)
     assert_int_equal(q.format.kind, UPSTASH_EVENTS);
 }
 
+/* Breaks if a client that appends to its URL ends up in another keyspace. */
+static void the_path_may_select_a_keyspace(void **state UNUSED)
+{
+    gives("/redis/keyspace/pipeline", "[1]", "1;");
+    assert_string_equal(q.keyspace, "pipeline");
+    gives("/redis/keyspace/%61/", "[1]", "1;");
+    assert_string_equal(q.keyspace, "a");
+    gives("/redis/db/3/multi-exec", "[[1]]", "MULTI;1;EXEC;");
+    assert_string_equal(q.keyspace, "db3");
+    gives("/redis/keyspace/a/pipeline", "[[1],[2]]", "1;2;");
+    gives("/redis/keyspace/a/set/db/1?NX", "", "set|db|1|NX;");
+    refused("/redis/keyspace", "[1]", "invalid");
+    refused("/redis/keyspace//pipeline", "[[1]]", "invalid");
+    refused("/redis/db/", "[1]", "0 to 15");
+    refused("/redis/keyspace/a?keyspace=b", "[1]", "only one");
+    refused("/redis?keyspace=a/pipeline", "[[1]]", "/redis/keyspace/NAME");
+}
+
 static void mistakes_are_named(void **state UNUSED)
 {
     static const char *const bodies[][2] = {
@@ -121,6 +139,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(arguments_keep_their_text),
         cmocka_unit_test(a_url_is_a_command),
+        cmocka_unit_test(the_path_may_select_a_keyspace),
         cmocka_unit_test(mistakes_are_named),
         cmocka_unit_test(requests_are_bounded),
     };
