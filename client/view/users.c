@@ -51,6 +51,18 @@ static json_t *with_commands(json_t *j, struct slice commands)
     return j;
 }
 
+/* Adds the member "limits" to a limited user's object, and returns `user`. */
+static json_t *with_limits(json_t *user, const struct access_limits *l)
+{
+    if (access_has_limits(l))
+        json_object_set_new(
+            user, "limits",
+            json_pack("{so so so}", "requests", json_u64(l->requests), "bytes",
+                      json_u64(l->bytes), "connections",
+                      json_u64(l->connections)));
+    return user;
+}
+
 json_t *user_json(const struct access *a, const struct cluster_map *map,
                   const struct access_user *u)
 {
@@ -69,7 +81,7 @@ json_t *user_json(const struct access *a, const struct cluster_map *map,
                   "enabled", !u->disabled, "admin", admin, "roles", roles,
                   "passwords", passwords, "tokens", tokens, "rules",
                   rules_json(map, &u->rules, u->own));
-    return with_commands(j, u->commands);
+    return with_commands(with_limits(j, &u->limits), u->commands);
 }
 
 json_t *role_json(const struct access *a, const struct cluster_map *map,

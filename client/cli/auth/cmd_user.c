@@ -10,10 +10,11 @@
 #include "rpc/types.h"
 
 enum { KEY_ROLE = 300, KEY_NEW_FILE, KEY_NO_PASSWORD, KEY_KEEP, KEY_TTL };
+enum { KEY_REQUESTS = 310, KEY_BYTES, KEY_CONNECTIONS };
 
 enum verb {
-    ADD, REMOVE, PASSWORD, ENABLE, DISABLE, GRANT, REVOKE, LIST, WHOAMI,
-    TOKEN_CREATE, TOKEN_REVOKE, TOKEN_LIST, VERBS,
+    ADD, REMOVE, PASSWORD, ENABLE, DISABLE, GRANT, REVOKE, LIMIT, LIST, SHOW,
+    WHOAMI, TOKEN_CREATE, TOKEN_REVOKE, TOKEN_LIST, VERBS,
 };
 
 static const struct {
@@ -29,11 +30,18 @@ static const struct {
     [DISABLE] = {"disable", 1, 1, "NAME"},
     [GRANT] = {"grant", 2, 1 + ACCESS_USER_ROLES_MAX, "NAME ROLE..."},
     [REVOKE] = {"revoke", 2, 1 + ACCESS_USER_ROLES_MAX, "NAME ROLE..."},
+    [LIMIT] = {"limit", 1, 1, "NAME"},
     [LIST] = {"list", 0, 0, "nothing"},
+    [SHOW] = {"show", 1, 1, "NAME"},
     [WHOAMI] = {"whoami", 0, 0, "nothing"},
     [TOKEN_CREATE] = {"create", 2, 2, "USER LABEL"},
     [TOKEN_REVOKE] = {"revoke", 2, 2, "USER LABEL"},
     [TOKEN_LIST] = {"list", 0, 1, "at most one USER"},
+};
+
+struct limit_option {
+    bool given;
+    uint64_t value; /* 0 removes the limit */
 };
 
 struct user_args {
@@ -46,6 +54,7 @@ struct user_args {
     const char *new_file;
     bool role_given, no_password, keep;
     uint64_t ttl, expires;
+    struct limit_option requests, bytes, connections;
     char hash[ACCESS_HASH_MAX + 1]; /* new password's hash, or "" */
     uint8_t digest[ACCESS_DIGEST_BYTES]; /* new token's digest */
 };
@@ -89,18 +98,38 @@ static void take_word(struct user_args *a, struct argp_state *state,
     }
 }
 
+static error_t take_limit(struct limit_option *o, struct argp_state *state,
+                          const char *text, bool is_size)
+{
+    bool parsed;
+
+    *o = (struct limit_option){.given = true};
+    if (!strcmp(text, "none"))
+        return 0;
+    parsed = is_size ? parse_size(text, &o->value) : parse_u64(text, &o->value);
+    if (!parsed || !o->value || o->value > ACCESS_LIMIT_MAX)
+        argp_error(state, "a limit must be 'none' or %s, not '%.50s'",
+                   is_size ? "a size from 1 to 1T" : "a number from 1 to 2^40",
+                   text);
+    return 0;
+}
+
 static void check_args(const struct user_args *a, struct argp_state *state)
 {
     bool sets = a->verb == ADD || a->verb == PASSWORD;
+    bool limits = a->requests.given || a->bytes.given || a->connections.given;
 
     if (a->n_words < verbs[a->verb].least)
         argp_error(state, "%s takes %s", verbs[a->verb].name,
                    verbs[a->verb].takes);
     if ((a->role_given && a->verb != ADD) || (a->keep && a->verb != PASSWORD) ||
         ((a->new_file || a->no_password) && !sets) ||
+        (limits && a->verb != ADD && a->verb != LIMIT) ||
         (a->ttl && a->verb != TOKEN_CREATE))
         argp_error(state, "one of the options does not apply to %s",
                    verbs[a->verb].name);
+    if (a->verb == LIMIT && !limits)
+        argp_error(state, "limit needs --requests, --bytes or --connections");
     if (a->no_password && (a->new_file || a->keep))
         argp_error(state, "--no-password cannot be combined with other "
                    "password options");
@@ -129,6 +158,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "--ttl must be a time such as 90d, not '%.50s'",
                        arg);
         return 0;
+    case KEY_REQUESTS:
+        return take_limit(&a->requests, state, arg, false);
+    case KEY_BYTES:
+        return take_limit(&a->bytes, state, arg, true);
+    case KEY_CONNECTIONS:
+        return take_limit(&a->connections, state, arg, false);
     case ARGP_KEY_ARG:
         take_word(a, state, arg);
         return 0;
@@ -219,7 +254,15 @@ static const char *edit(struct access_user *u, const struct user_args *a)
 {
     const char *fault;
 
+    if (a->requests.given)
+        u->limits.requests = a->requests.value;
+    if (a->bytes.given)
+        u->limits.bytes = a->bytes.value;
+    if (a->connections.given)
+        u->limits.connections = a->connections.value;
     switch (a->verb) {
+    case LIMIT:
+        return NULL;
     case ADD:
     case PASSWORD:
         fault = set_password(u, a);
@@ -384,6 +427,13 @@ static const struct argp_option user_options[] = {
      "a certificate", 0},
     {"keep", KEY_KEEP, 0, 0,
      "With password: keep the old passwords valid as well", 0},
+    {"requests", KEY_REQUESTS, "N", 0,
+     "With add and limit: requests a second on each node, or none", 0},
+    {"bytes", KEY_BYTES, "SIZE", 0,
+     "With add and limit: bytes received and sent a second on each node, such "
+     "as 10M, or none", 0},
+    {"connections", KEY_CONNECTIONS, "N", 0,
+     "With add and limit: connections to each node, or none", 0},
     {0},
 };
 
@@ -392,14 +442,15 @@ int cmd_user(struct cli *cli, int argc, char **argv)
     static const struct argp argp = {
         user_options, take,
         "add|remove|password|enable|disable NAME\ngrant|revoke NAME ROLE...\n"
-        "list|whoami",
+        "limit|show NAME\nlist|whoami",
         "Manage the cluster's users. Once a user exists, every client must log "
         "in, so the first user must be an admin: coatcheck user add NAME "
         "--role admin\v"
         "A user may do anything that one of their roles allows; see `coatcheck "
         "role --help`. The command returns after every reachable node has "
         "applied the change. Removing or disabling a user closes their "
-        "connections. The last enabled admin cannot be removed or disabled.",
+        "connections. The last enabled admin cannot be removed or disabled. "
+        "Requests above a user's limits are delayed, and then refused.",
         cli_common, NULL, NULL};
     struct user_args a = {0};
 
@@ -407,7 +458,8 @@ int cmd_user(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     if (a.verb == WHOAMI)
         return whoami(cli);
-    return a.verb == LIST ? user_list(cli) : change(cli, &a);
+    return a.verb == LIST || a.verb == SHOW ? user_list(cli, a.name)
+                                            : change(cli, &a);
 }
 
 static const struct argp_option token_options[] = {

@@ -1,13 +1,14 @@
 /* user_list.c - see user_list.h. */
 #include "client/cli/auth/user_list.h"
 
+#include <inttypes.h>
 #include <time.h>
 
 #include "client/cli/admin/current_map.h"
 #include "client/cli/report.h"
 #include "client/view/users.h"
 
-enum { CELLS = 5, NAME_SIZE = ACCESS_NAME_MAX + 1 };
+enum { CELLS = 6, NAME_SIZE = ACCESS_NAME_MAX + 1 };
 
 struct listing {
     struct users users;
@@ -122,6 +123,15 @@ static void words(struct buf *cell, const json_t *list)
         word(cell, json_string_value(json_array_get(list, i)));
 }
 
+static void limit_item(struct buf *cell, uint64_t limit, const char *unit)
+{
+    char text[48];
+
+    snprintf(text, sizeof text, "%" PRIu64 " %s", limit, unit);
+    if (limit)
+        word(cell, text);
+}
+
 static void user_row(struct listing *l, const struct access_user *u)
 {
     json_t *j = user_json(&l->users.access, l->users.survey.map, u);
@@ -139,22 +149,31 @@ static void user_row(struct listing *l, const struct access_user *u)
     if (access_user_rights(&l->users.access, u) & u->own & RIGHT_ADMIN)
         word(&l->cells[4], "admin");
     rule_items(&l->cells[4], l->users.survey.map, &u->rules, u->own);
+    limit_item(&l->cells[5], u->limits.requests, "requests/s");
+    limit_item(&l->cells[5], u->limits.bytes, "bytes/s");
+    limit_item(&l->cells[5], u->limits.connections, "connections");
     commands_item(&l->cells[4], u->commands);
     end_row(l, j);
 }
 
-int user_list(struct cli *cli)
+int user_list(struct cli *cli, const char *user)
 {
     static const struct report_column columns[] = {
         {"USER", false},    {"STATE", false},      {"ROLES", false},
-        {"SECRETS", false}, {"OWN RIGHTS", false}};
+        {"SECRETS", false}, {"OWN RIGHTS", false}, {"LIMITS", false}};
+    const char *what = user ? "user show" : "user list";
     struct listing l;
-    int code = begin(cli, &l, "user list", columns, ARRAY_LEN(columns));
+    int code = begin(cli, &l, what, columns, ARRAY_LEN(columns));
+    const struct access *a = &l.users.access;
 
+    if (!code && user && !access_user_find(a, slice_str(user)))
+        code = cli_error(cli, EXIT_NOT_FOUND, "user show %s: there is no such "
+                         "user", user);
     if (!code)
-        renew_names(cli, &l, "user list");
-    for (unsigned i = 0; !code && i < l.users.access.n_users; i++)
-        user_row(&l, &l.users.access.users[i]);
+        renew_names(cli, &l, what);
+    for (unsigned i = 0; !code && i < a->n_users; i++)
+        if (!user || slice_equal(a->users[i].name, slice_str(user)))
+            user_row(&l, &a->users[i]);
     return end(cli, &l, code);
 }
 

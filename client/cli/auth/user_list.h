@@ -5,7 +5,8 @@
 
 #include "client/cli/auth/users.h"
 
-int user_list(struct cli *cli);
+/* Lists all users, or only `user` if it is not NULL. */
+int user_list(struct cli *cli, const char *user);
 /* Lists the tokens of `user`, or of all users if it is NULL. */
 int user_list_tokens(struct cli *cli, const char *user);
 int user_list_roles(struct cli *cli);

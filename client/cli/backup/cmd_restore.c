@@ -71,6 +71,10 @@ static uint64_t number_of(const struct backup_chain *chain)
 static int check_conflicts(struct cli *cli, const struct cluster_map *map,
                            const struct backup_manifest *m)
 {
+    if (m->access.size && m->access.data[0] == ACCESS_FORMAT_EXTENDED &&
+        map->level < ACCESS_EXTENDED_LEVEL)
+        return cli_error(cli, EXIT_REFUSED, "restore: refused: the backup's "
+                         "users need feature level 7: run `coatcheck upgrade`");
     if (map->recovered)
         return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster "
                          "was recovered before its restore finished: create a "

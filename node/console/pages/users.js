@@ -2,7 +2,7 @@
 
 import { ApiError } from "../api.js";
 import { h } from "../dom.js";
-import { count, plural } from "../format.js";
+import { bytes, count, plural } from "../format.js";
 import { fromField, toEscaped } from "../keys/bytes.js";
 import { poll } from "../poll.js";
 import {
@@ -14,9 +14,11 @@ import { Choices, commandCard, live, noAccess, operands } from "./parts.js";
 /**
  * @typedef {{right: string, keyspace: string, prefix?: string,
  *   prefix_base64?: string}} Rule
+ * @typedef {{requests: number, bytes: number, connections: number}} Limits
  * @typedef {{name: string, enabled: boolean, admin: boolean, roles: string[],
  *   passwords: number, tokens: string[], rules: Rule[],
- *   commands?: string}} User
+ *   commands?: string,
+ *   limits?: Limits}} User
  * @typedef {{name: string, ready_made: boolean, users: number,
  *   rights: string[], rules: Rule[], commands?: string}} Role
  * @typedef {{users: User[], roles: Role[]}} Access
@@ -38,6 +40,14 @@ const badges = (names) =>
 const commandRules = (owner) => owner.commands
   ? inline(owner.commands.split(" ").map((rule) => h("code", {}, rule))) : "–";
 
+/** @param {Limits} [limits] */
+const limitList = (limits) => limits ? [
+  limits.requests > 0 && h("p", {}, `${plural(limits.requests, "request")}/s`),
+  limits.bytes > 0 && h("p", {}, `${bytes(limits.bytes)}/s`),
+  limits.connections > 0 &&
+    h("p", {}, plural(limits.connections, "connection")),
+] : "–";
+
 /** @param {User[]} users */
 const userTable = (users) => table("Users", users, (u) => u.name, [
   ["Name", (u) => inline(h("strong", {}, u.name),
@@ -50,6 +60,7 @@ const userTable = (users) => table("Users", users, (u) => u.name, [
     ...u.tokens.map((label) => `token ${label}`),
   ].join(", ") || "–"],
   ["Own key rights", (u) => ruleList(u.rules)],
+  ["Limits per node", (u) => limitList(u.limits)],
   ["Own command rules", commandRules],
 ]);
 

@@ -160,6 +160,8 @@ SOURCE(logins)
 NUMBER(log_dropped, v->log_drops.lines)
 NUMBER(audit_dropped, v->log_drops.audit_lines)
 NUMBER(denied, v->meter.denied)
+NUMBER(limit_delayed, v->meter.limit_delayed)
+NUMBER(limit_refused, v->meter.limit_refused)
 NUMBER(notifications_missing, v->meter.notifications_missing)
 
 /* ---- requests ---- */
@@ -465,6 +467,10 @@ static const struct metric metrics[] = {
     {"coatcheck_logins_total", "counter", logins, "Completed login attempts."},
     {"coatcheck_denied_total", "counter", denied,
      "Requests denied for lack of a login or a right."},
+    {"coatcheck_limit_delayed_total", "counter", limit_delayed,
+     "Requests that waited because of their user's limits."},
+    {"coatcheck_limit_refused_total", "counter", limit_refused,
+     "Requests refused because of their user's limits."},
     {"coatcheck_log_lines_dropped_total", "counter", log_dropped,
      "Log lines dropped because the log's reader was too slow."},
     {"coatcheck_audit_lines_dropped_total", "counter", audit_dropped,

@@ -110,6 +110,8 @@ void meter_merge(struct meter *to, const struct meter *from)
     for (unsigned i = 0; i < METER_LOGINS; i++)
         to->logins[i] += from->logins[i];
     to->denied += from->denied;
+    to->limit_delayed += from->limit_delayed;
+    to->limit_refused += from->limit_refused;
     to->scripts_on_loop += from->scripts_on_loop;
     to->scripts_on_threads += from->scripts_on_threads;
     to->script_fallbacks += from->script_fallbacks;

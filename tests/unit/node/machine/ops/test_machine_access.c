@@ -75,6 +75,39 @@ static void before_its_level_nothing_changes(void **state UNUSED)
     rig_release(&r);
 }
 
+/* Would break: replicas of two releases disagree about a user with limits, or
+ * an earlier release cannot read the users after the last limit is removed. */
+static void limits_wait_for_their_level(void **state UNUSED)
+{
+    struct access_user u = sample_user("root", "admin");
+    struct access a = {.guarded = true, .n_users = 1, .users = &u};
+    struct buf value = {0};
+
+    begin();
+    u.limits = (struct access_limits){1, ACCESS_LIMIT_MAX, 3};
+    r.m.map->level = ACCESS_EXTENDED_LEVEL - 1;
+    sample_put(&u, 0, &value);
+    assert_int_equal(apply(&value)->status, STATUS_INVALID);
+    access_change_encode(&(struct access_change){.kind = ACCESS_REPLACE},
+                         &value);
+    access_encode(&a, &value);
+    assert_int_equal(apply(&value)->status, STATUS_WRONG_VERSION);
+    r.m.map->level = ACCESS_EXTENDED_LEVEL;
+    sample_put(&u, 0, &value);
+    assert_int_equal(apply(&value)->status, STATUS_OK);
+    assert_int_equal(r.m.access.data[0], ACCESS_FORMAT_EXTENDED);
+    assert_int_equal(access_decode(buf_slice(&r.m.access), &a, NULL),
+                     STATUS_OK);
+    assert_memory_equal(&a.users[0].limits, &u.limits, sizeof u.limits);
+    u.limits.bytes++;
+    sample_put(&u, a.epoch, &value);
+    assert_int_equal(apply(&value)->status, STATUS_INVALID);
+    assert_int_equal(put("root", a.epoch)->status, STATUS_OK);
+    assert_int_equal(r.m.access.data[0], ACCESS_FORMAT);
+    access_release(&a);
+    rig_release(&r);
+}
+
 static enum status restored(const char *role)
 {
     const struct access_change c = {.kind = ACCESS_RESTORED,
@@ -112,6 +145,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_is_stored_and_the_map_tells_of_it),
         cmocka_unit_test(before_its_level_nothing_changes),
+        cmocka_unit_test(limits_wait_for_their_level),
         cmocka_unit_test(a_restore_ends_with_its_users_or_not),
     };
 
