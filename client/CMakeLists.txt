@@ -18,6 +18,7 @@ add_library(coat_client STATIC
   engine/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
   engine/failover.c engine/fallback.c engine/handshake.c
   engine/leave.c engine/link.c engine/login.c engine/map_fetch.c engine/order.c
+  engine/outcome/reporter.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
   engine/settle.c engine/sleep.c
   stream/cursor.c stream/flow.c stream/listing.c stream/merge.c

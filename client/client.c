@@ -230,6 +230,7 @@ static void postpone(void *context, uint64_t id UNUSED, void *user)
     struct request *r = user;
 
     r->deadline = instant_add(r->deadline, *time);
+    r->began = instant_add(r->began, *time);
     r->since = instant_add(r->since, *time);
     r->moved_at = instant_add(r->moved_at, *time);
 }

@@ -6,6 +6,7 @@
 #include "client/engine/across.h"
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
+#include "client/engine/outcome/reporter.h"
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
 
@@ -249,6 +250,8 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     unsigned lane, group;
 
     assert(r->place == REQUEST_READY);
+    if (!r->began.ms)
+        r->began = engine_now(c);
     if (is_overtaken(r)) {
         finish_overtaken(c, r, (struct outcome){.status = r->refusal});
         return;
@@ -388,6 +391,7 @@ void engine_finish(struct coat_client *c, struct request *r,
         settle_ended(c, r, o);
         return;
     }
+    reporter_ended(c, r, status);
     if (request_is_write(r))
         leave_order(c, r, status);
     leave_identity(c, r, status, o);
@@ -515,6 +519,7 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
         map_fetch_failed(c, o);
         return;
     }
+    reporter_replied(r, o->status);
     if (o->clock && r->by) {
         identity_told(r->by, engine_now(c), o->clock);
         identity_told(&c->identities.time, engine_now(c), o->clock);
@@ -620,6 +625,9 @@ void engine_on_tick(uv_timer_t *timer)
     c->sleep.until = 0;
     c->ticks++;
     calls_expire(&c->calls, engine_now(c), on_deadline, c);
+    if (c->reported) /* a session's loop may not run again for a long time */
+        conn_set_flush(c->set);
+    c->reported = false;
     if (c->closing)
         return;
     tls_renewal_check(&c->renewal, c->tls, engine_now(c));

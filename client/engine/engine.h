@@ -11,6 +11,7 @@
  * fail_fast.c  ends what nobody is left to answer
  * leave.c      groups need not remember a client that has ended
  * sleep.c      an idle client skips ticks
+ * outcome/     tells nodes how requests ended, for their metrics
  * client.c     the public functions
  *
  * Callbacks of the caller run only from loop callbacks, at points where no list
@@ -58,6 +59,7 @@ struct link {
     bool up;             /* ... and logged in */
     bool shut_out;       /* its last login was wrong */
     bool heard;          /* a frame since it came up */
+    bool reports;        /* REPORT_ERRORS was sent */
     instant hurried_at;  /* when its pause was cut short */
     enum status refused; /* the node refused the whole connection */
     uint8_t cluster[ID_BYTES]; /* whose it has said to be, or 0 */
@@ -188,6 +190,7 @@ struct coat_client {
 
     uv_timer_t tick;
     bool ticking;
+    bool reported; /* a request's end was reported since the last tick */
     uint64_t ticks;
     struct sleep sleep;
     instant submitted_at;  /* see engine_read_clock() */

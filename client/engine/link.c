@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/engine/engine.h"
+#include "client/engine/outcome/reporter.h"
 #include "client/stream/watch.h"
 #include "proto/codec/codec.h"
 #include "proto/codec/relay.h"
@@ -85,6 +86,7 @@ static bool link_send(struct link *l, struct request *r)
     parts[n++] = r->order.doubtful && order_wants_void(&r->order)
                      ? settle_void_of(c, r)
                      : buf_slice(&r->payload);
+    reporter_sending(l, r, now);
     if (conn_send(conn, &header, parts, n, CONN_NORMAL))
         return false;
     c->counters.retries += r->attempts > 0 && r->op != REQUEST_MAP;
@@ -322,7 +324,7 @@ static void on_up(struct dialer *d, struct conn *conn)
 {
     struct link *l = dialer_user(d);
 
-    l->heard = l->shut_out = false;
+    l->heard = l->shut_out = l->reports = false;
     l->refused = STATUS_OK;
     l->progress = (struct link_progress){0};
     l->failing_since = (instant){0};

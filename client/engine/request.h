@@ -59,6 +59,9 @@ struct request {
     unsigned pauses;   /* times delayed */
     unsigned quick;    /* times sent elsewhere at once */
     instant deadline;
+    instant began;     /* when it was submitted */
+    bool announced;    /* the node does not count its attempt: reporter.h */
+    bool counted;      /* a node has counted it */
     uint64_t born;     /* behind this failure of the client's: fail_fast.c */
     instant since;   /* in this place; of QUEUED and SENT */
     instant moved_at; /* of SENT: its silence counts from here; link.c */

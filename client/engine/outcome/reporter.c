@@ -1,0 +1,82 @@
+/* reporter.c - see reporter.h. */
+#include "client/engine/outcome/reporter.h"
+
+#include "proto/codec/report.h"
+#include "proto/levels.h"
+
+/* A shorter wait before the first attempt is not worth two more frames. */
+enum { LATE_MS = 100 };
+
+static bool is_reportable(const struct coat_client *c, const struct request *r)
+{
+    return r->op != REQUEST_MAP && r->op != REQUEST_WATCH && c->routes.map &&
+           c->routes.map->level >= LEVEL_OF_REPORTS;
+}
+
+static bool send_report(const struct link *l, uint64_t id,
+                        struct client_report m)
+{
+    const struct frame_header header = {
+        .id = id, .type = MESSAGE_REPORT, .kind = FRAME_ONEWAY};
+    struct conn *conn = dialer_conn(l->dialer);
+    uint8_t bytes[REPORT_BYTES];
+    struct slice part = report_encode(m, bytes);
+
+    return conn && conn_send(conn, &header, &part, 1, CONN_NORMAL) == STATUS_OK;
+}
+
+void reporter_sending(struct link *l, struct request *r, instant now)
+{
+    struct client_report m = {.event = REPORT_ERRORS};
+
+    if (!is_reportable(l->client, r))
+        return;
+    if (!l->reports)
+        l->reports = send_report(l, UINT64_MAX, m);
+    if (r->attempts || r->op == REQUEST_VOID)
+        m.event = REPORT_RETRY;
+    else if (instant_since(now, r->began).ms >= LATE_MS)
+        m.event = REPORT_LATE;
+    else
+        return;
+    r->announced = send_report(l, r->id, m);
+}
+
+void reporter_replied(struct request *r, enum status status)
+{
+    r->counted |= !r->announced && !report_is_error(status);
+}
+
+/* Returns the connection that is most likely to deliver a report, or NULL. */
+static const struct link *link_for(const struct coat_client *c,
+                                   const struct request *r)
+{
+    const struct link *best = r->link && r->link->up ? r->link : NULL;
+
+    for (const struct peer *p = c->peers; p; p = p->next) {
+        const struct link *l = peer_up_link(p);
+        if (l && !p->foreign && !link_is_foreign(l) &&
+            (!best || p->liveness.heard_tick > best->peer->liveness.heard_tick))
+            best = l;
+    }
+    return best;
+}
+
+void reporter_ended(struct coat_client *c, const struct request *r,
+                    enum status status)
+{
+    const struct link *l;
+    uint64_t ms;
+
+    /* The HTTP frontend counts the requests of an embedded client. */
+    if (r->counted || !is_reportable(c, r) || c->open || c->closing ||
+        c->cancelled)
+        return;
+    l = link_for(c, r);
+    ms = MAX_OF(instant_since(engine_now(c), r->began).ms, 1);
+    c->reported |= l && send_report(l, UINT64_MAX, (struct client_report){
+        .event = REPORT_ENDED,
+        .op = (uint8_t)(r->op == REQUEST_SCAN ? OP_SCAN : r->operation),
+        .status = (uint8_t)status,
+        .elapsed_ms = (uint32_t)MIN_OF(ms, UINT32_MAX)});
+}
