@@ -103,7 +103,7 @@ static bool is_in_step(const struct survey *s, const struct map_group *g,
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r =
             survey_replica(s, g->replicas[i].node, g->id);
-        if (!r || !r->leader ||
+        if (!r || !r->leader || slice_equal(r->role, slice_str("candidate")) ||
             r->last_index > r->applied_index + IN_STEP_ENTRIES)
             return false;
     }

@@ -56,8 +56,9 @@ struct survey_group survey_group(const struct survey *s, unsigned index)
         if (!r)
             continue;
         leads = slice_equal(r->role, slice_str("leader"));
-        out.replicas_up += leads || slice_equal(r->role,
-                                                slice_str("follower"));
+        out.replicas_up += leads ||
+                           slice_equal(r->role, slice_str("follower")) ||
+                           slice_equal(r->role, slice_str("candidate"));
         out.applied_min = MIN_OF(out.applied_min, r->applied_index);
         out.bytes = MAX_OF(out.bytes, r->store_bytes);
         out.keys = MAX_OF(out.keys, r->keys_estimate);

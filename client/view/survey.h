@@ -51,7 +51,7 @@ struct survey_group {
     uint32_t leader;      /* node id, 0: none known */
     uint64_t term, commit, last, applied_min, lag, bytes, keys;
     bool lag_known;       /* the leader knows the progress of all followers */
-    unsigned replicas_up; /* replicas that are leader or follower */
+    unsigned replicas_up; /* leaders, followers and candidates */
 };
 struct survey_group survey_group(const struct survey *s, unsigned index);
 
