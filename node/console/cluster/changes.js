@@ -54,7 +54,9 @@ function* groupChanges(before, now) {
   const removed = onlyIn(before.groups, now.groups, "group");
   if (added.length) yield ["info", `${capital(names(added))} added`];
   if (removed.length) yield ["info", `${capital(names(removed))} removed`];
-  for (const { move, slots, to } of onlyIn(now.moves, before.moves, "move"))
+  const [running, ran] = [now, before].map(({ moves }) =>
+    moves.filter(({ state }) => ["copying", "finishing"].includes(state)));
+  for (const { move, slots, to } of onlyIn(running, ran, "move"))
     yield ["info",
       `Move ${move} started: ${plural(slots, "slot")} to group ${to}`];
   for (const { move } of onlyIn(before.moves, now.moves, "move"))

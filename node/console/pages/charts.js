@@ -1,9 +1,11 @@
-// The overview's charts of the cluster's load.
+// The overview's charts of the load of the cluster, or of one node.
 
 import { h, patch } from "../dom.js";
 import { clock, compact, duration } from "../format.js";
 import { poll } from "../poll.js";
-import { dot, failure, inline, muted, segmented, spread } from "../widgets.js";
+import {
+  dot, failure, inline, muted, segmented, select, spread,
+} from "../widgets.js";
 import { Choices } from "./parts.js";
 
 /**
@@ -171,8 +173,9 @@ function addChart(parent, plot, { feed, signal }) {
       return inline(dot(name), muted(label),
         h("strong", {}, value === null ? "–" : plot.format(value)));
     }));
-    idle.textContent =
-      points.length ? "No activity in this period" : "No data yet";
+    idle.textContent = !points.length ? "No data yet"
+      : points.at(-1)?.requests === null ? "The node does not respond"
+        : "No activity in this period";
     idle.hidden = points.some((p) => plot.lines.some(([field]) => p[field]));
     chart.options = options(plot, min, max);
     chart.data.datasets = datasets(plot, points).map((fresh, i) =>
@@ -182,12 +185,12 @@ function addChart(parent, plot, { feed, signal }) {
 }
 
 /**
- * Polls the node's load history, by sample or by minute, into the returned
- * object.
+ * Polls the load history, by sample or by minute, into the returned object.
+ * @param {number} node 0 for the whole cluster.
  * @param {boolean} byMinute @param {AbortSignal} signal
  * @param {() => void} changed
  */
-function follow(byMinute, signal, changed) {
+function follow(node, byMinute, signal, changed) {
   /** @type {{points: Point[], error?: Error}} */
   const series = { points: [] };
   const last = () => series.points.at(-1)?.time_ms ?? 0;
@@ -202,7 +205,7 @@ function follow(byMinute, signal, changed) {
     changed();
   }
 
-  poll(() => `/console/api/series?after=${last()}${step}`,
+  poll(() => `/console/api/series?after=${last()}&node=${node}${step}`,
     byMinute ? 5000 : 1000, signal, receive);
   return series;
 }
@@ -213,25 +216,40 @@ function follow(byMinute, signal, changed) {
  */
 export function mountCharts(root, context) {
   const { feed, params, signal } = context;
-  const choices = new Choices(params, render);
+  const choices = new Choices(params, restart);
   const header = h("div", { class: "stack tight" });
   const grid = h("div", { class: "charts" });
   root.append(header, grid);
   const charts = PLOTS.map((plot) => addChart(grid, plot, context));
   const span = () => SPANS_MS.get(choices.get("range")) ?? 60_000;
   const byMinute = () => span() > HISTORY_MS;
-  const samples = follow(false, signal, () => byMinute() || render());
-  /** @type {typeof samples | undefined} */
-  let minutes;
+  const node = () => Number(/^\d{1,9}$/.exec(choices.get("node"))?.[0] ?? 0);
+  let polling = new AbortController();
+  /** @type {ReturnType<typeof follow>} */
+  let series = { points: [] };
+
+  function restart() {
+    polling.abort();
+    polling = new AbortController();
+    series = follow(node(), byMinute(), polling.signal, render);
+    render();
+  }
+
+  function nodeChoice() {
+    const known = feed.cluster?.nodes.map((n) => n.node) ?? [];
+    return select("Charts of", [...new Set([0, ...known, node()])].map((id) =>
+      (id ? [String(id), `Node ${id}`] : ["", "All nodes"])),
+    ...choices.bind("node"));
+  }
 
   function render() {
-    const { points, error } =
-      byMinute() ? minutes ??= follow(true, signal, render) : samples;
+    const { points, error } = series;
     const max = points.at(-1)?.time_ms ?? Date.now();
     const min = max - span();
     const shown = points.filter((point) => point.time_ms >= min);
     patch(header, spread(h("h2", {}, "Load"),
-      segmented("Time range", RANGES, ...choices.bind("range"))),
+      h("div", { class: "inline scope" }, nodeChoice(),
+        segmented("Time range", RANGES, ...choices.bind("range")))),
     byMinute() && muted("Each point is a minute: its average rate, and the " +
       "highest p50 and p99 sampled in it."),
     error && !feed.error && failure(error));
@@ -239,5 +257,6 @@ export function mountCharts(root, context) {
   }
 
   window.addEventListener("themechange", render, { signal });
-  render();
+  signal.addEventListener("abort", () => polling.abort());
+  restart();
 }

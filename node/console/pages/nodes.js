@@ -80,6 +80,7 @@ function nodeCard(feed, cluster, node) {
       h("a", { href: `#/groups?node=${id}` },
         plural(sum(cluster.groups, (group) => isOn(group, id)), "replica"),
         `, leads ${ledBy(cluster, id).length}`),
+      " · ", h("a", { href: `#/overview?node=${id}` }, "Charts"),
       node.not_leading_detail && h("p", { class: "muted" },
         `Not meant to lead: ${node.not_leading_detail}`)),
     h("div", { class: "stack tight" },

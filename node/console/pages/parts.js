@@ -128,13 +128,16 @@ export function moveProgress(move, more) {
   // bar becomes indeterminate.
   const within = copied < total;
   const value = move.state === "finishing" ? 1 : within && copied / total;
+  const waiting = move.state === "waiting";
   return h("div", { class: "stack tight", "data-key": move.move },
     spread(
       h("strong", {}, `${plural(move.slots, "slot")} from group ${move.from} `,
         `to group ${move.to}`),
       badge(move.state === "cancelled" ? "warn" : "info", capital(move.state))),
-    h("progress", { value, "aria-label": `Move ${move.move}` }),
-    muted(`Move ${move.move}: ${bytes(copied)}`,
+    waiting
+      ? muted(`Move ${move.move} starts after an earlier move of these groups`)
+      : h("progress", { value, "aria-label": `Move ${move.move}` }),
+    !waiting && muted(`Move ${move.move}: ${bytes(copied)}`,
       within && ` of about ${bytes(total)}`, " copied",
       move.pass ? `, pass ${move.pass}` : null),
     more);

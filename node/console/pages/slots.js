@@ -42,7 +42,8 @@ function ringCard(cluster, choices, group) {
   return h("section", { class: "card stack tight" },
     spread(h("h2", {}, "Distribution"), segmented("Owner",
       { "": "By group", leader: "By leader" }, ...choices.bind("by"))),
-    ring(shares, cluster.moves, chosen, group),
+    ring(shares, cluster.moves.filter(({ state }) => state !== "waiting"),
+      chosen, group),
     h("div", { class: "shares" }, shares.map((share) => h("button", {
       "data-key": share.name,
       "aria-pressed": String(share === chosen),
@@ -54,10 +55,11 @@ function ringCard(cluster, choices, group) {
 function movesCard(feed, { moves }, slots) {
   const planned = sum(slots.planned, (step) => step.slots);
   return card("Moves",
-    moves.length ? muted("Each move is an arrow in the ring.")
+    moves.length ? muted("Each running move is an arrow in the ring.")
       : empty("No slots are moving",
         "Slots move when you add, remove or rebalance groups."),
-    moves.map((move) => moveProgress(move, move.state === "copying" &&
+    moves.map((move) => moveProgress(move,
+      ["copying", "waiting"].includes(move.state) &&
       shellCommand(`Cancel move ${move.move}`,
         [...feed.cli(), "move", "cancel", move.move]))),
     planned > 0 && muted(`Still to move: ${plural(planned, "slot")}.`));

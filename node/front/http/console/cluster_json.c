@@ -6,6 +6,7 @@
 #include "client/view/plan.h"
 #include "client/view/status.h"
 #include "proto/codec/relay.h"
+#include "proto/map/map_move.h"
 
 static void set_if_known(json_t *j, const char *name, uint64_t v)
 {
@@ -110,12 +111,14 @@ static void extend_group(json_t *j, const struct survey *s, unsigned index)
 static json_t *move_json(const struct sample *now, const struct map_move *m)
 {
     unsigned count = slot_set_count(&m->slots);
+    bool queued = map_move_of(now->survey.map, m->from) != m;
     json_t *j;
 
     j = json_pack("{sI si si si ss so}", "move", (json_int_t)m->id,
                   "from", (int)m->from, "to", (int)m->to, "slots", (int)count,
                   "state", m->taken       ? "finishing"
                            : m->cancelled ? "cancelled"
+                           : queued       ? "waiting"
                                           : "copying",
                   "bytes_estimate",
                   json_u64(group_slots_bytes(

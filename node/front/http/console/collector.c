@@ -21,9 +21,16 @@ enum {
     IDLE_MS_PER_NODE = 500,
 };
 
+struct node_history {
+    LIST_ENTRY(node_history) link;
+    uint32_t node;
+    struct history history;
+};
+
 struct collector {
     struct sampler sampler;
     struct history history;
+    LIST_HEAD(, node_history) nodes; /* one for each node in the map */
     /* Cached documents of the latest sample, or NULL. */
     struct blob *texts[DOCUMENTS];
     LIST_HEAD(, collector_request) waiting; /* at most one per connection */
@@ -44,16 +51,68 @@ struct blob *document_text(json_t *j)
     return b;
 }
 
+/* Returns the history of a node, or of the cluster for 0; NULL if unknown. */
+static struct history *history_of(struct collector *c, uint64_t node)
+{
+    struct node_history *n;
+
+    if (!node)
+        return &c->history;
+    LIST_FOREACH(n, &c->nodes, link)
+        if (n->node == node)
+            return &n->history;
+    return NULL;
+}
+
+/* Frees the histories of the nodes that are not in `map`, which may be NULL. */
+static void forget_nodes(struct collector *c, const struct cluster_map *map)
+{
+    for (struct node_history *n = LIST_FIRST(&c->nodes), *next; n; n = next) {
+        next = LIST_NEXT(n, link);
+        if (map && map_node_find(map, n->node))
+            continue;
+        LIST_REMOVE(n, link);
+        free(n);
+    }
+}
+
+static void record_node(struct collector *c, struct node_activity *a)
+{
+    const struct sampler *s = &c->sampler;
+    const struct cluster_activity alone = {.nodes = a, .n_nodes = 1};
+    const struct history_point p = {
+        s->now.wall_ms, cluster_load_of(&s->before.activity, &alone)};
+    struct history *h = history_of(c, a->node);
+
+    if (!h) {
+        struct node_history *n = xcalloc(1, sizeof *n);
+        n->node = a->node;
+        LIST_INSERT_HEAD(&c->nodes, n, link);
+        h = &n->history;
+    }
+    history_add(h, &p, s->now.began_ms - s->before.began_ms);
+}
+
+static json_t *series_json(struct collector *c,
+                           const struct collector_request *q)
+{
+    const struct history *h = history_of(c, q->node);
+
+    if (!h)
+        return json_pack("{s[]}", "points");
+    return history_json(
+        q->document == DOCUMENT_SERIES ? &h->samples : &h->minutes,
+        q->after_ms);
+}
+
 static struct blob *text_for(struct collector *c,
                              const struct collector_request *q)
 {
     const struct sampler *s = &c->sampler;
     enum document d = q->document;
 
-    if (d == DOCUMENT_SERIES)
-        return document_text(history_json(&c->history.samples, q->after_ms));
-    if (d == DOCUMENT_MINUTES)
-        return document_text(history_json(&c->history.minutes, q->after_ms));
+    if (d == DOCUMENT_SERIES || d == DOCUMENT_MINUTES)
+        return document_text(series_json(c, q));
     if (!c->texts[d])
         c->texts[d] = document_text(
             d == DOCUMENT_STATUS ? status_json(&s->now.survey, true)
@@ -99,6 +158,9 @@ static void on_sampled(struct sampler *s)
 
     if (p.load.nodes)
         history_add(&c->history, &p, s->now.began_ms - s->before.began_ms);
+    for (unsigned i = 0; p.load.nodes && i < s->now.activity.n_nodes; i++)
+        record_node(c, &s->now.activity.nodes[i]);
+    forget_nodes(c, s->now.survey.map);
     forget_texts(c);
     if (s->now.full)
         answer_all(c);
@@ -158,6 +220,7 @@ struct collector *collector_new(struct loop *main)
 void collector_free(struct collector *c)
 {
     sampler_release(&c->sampler);
+    forget_nodes(c, NULL);
     forget_texts(c);
     free(c);
 }

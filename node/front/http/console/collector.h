@@ -24,6 +24,7 @@ struct loop;
 struct collector_request {
     enum document document;
     uint64_t after_ms; /* history documents contain only later points */
+    uint64_t node;     /* whose history; 0 for the whole cluster */
     /* Receives the borrowed document, or NULL if the node is stopping. May be
      * called synchronously. */
     void (*done)(struct collector_request *q, const struct blob *text);

@@ -9,7 +9,7 @@
 #include "node/front/http/server.h"
 #include "proto/slot.h"
 
-enum { TIME_DIGITS_MAX = 18 };
+enum { DIGITS_MAX = 18 };
 
 /* Checks for `right`, or just for a login if it is 0. On failure, sends the
  * error response and returns false. */
@@ -51,8 +51,7 @@ static void on_document(struct collector_request *q, const struct blob *text)
     free(p);
 }
 
-static void serve_document(struct exchange *x, enum document document,
-                           uint64_t after_ms)
+static void serve_document(struct exchange *x, struct collector_request q)
 {
     static const struct exchange_events events = {.cancel = on_cancel};
     struct pending *p;
@@ -61,48 +60,59 @@ static void serve_document(struct exchange *x, enum document document,
         return;
     p = xmalloc(sizeof *p);
     p->x = x;
-    p->request = (struct collector_request){
-        .document = document, .after_ms = after_ms, .done = on_document};
+    p->request = q;
+    p->request.done = on_document;
     exchange_defer(x, &events, p);
     collector_submit(server_of(exchange_loop(x))->collector, &p->request);
 }
 
 void console_status(struct exchange *x, const struct http_request *r UNUSED)
 {
-    serve_document(x, DOCUMENT_STATUS, 0);
+    serve_document(x, (struct collector_request){.document = DOCUMENT_STATUS});
 }
 
 void console_cluster(struct exchange *x, const struct http_request *r UNUSED)
 {
-    serve_document(x, DOCUMENT_CLUSTER, 0);
+    serve_document(x, (struct collector_request){.document = DOCUMENT_CLUSTER});
 }
 
 void console_slow(struct exchange *x, const struct http_request *r UNUSED)
 {
-    serve_document(x, DOCUMENT_SLOW, 0);
+    serve_document(x, (struct collector_request){.document = DOCUMENT_SLOW});
+}
+
+/* Returns false if the parameter is present, and is not a number. */
+static bool read_number(const struct http_request *r, const char *name,
+                        uint64_t *n)
+{
+    struct slice text;
+
+    if (!http_parameter(r, name, &text))
+        return true;
+    for (size_t i = 0; i < text.size; i++) {
+        if (i == DIGITS_MAX || text.data[i] < '0' || text.data[i] > '9')
+            return false;
+        *n = *n * 10 + (unsigned)(text.data[i] - '0');
+    }
+    return true;
 }
 
 void console_series(struct exchange *x, const struct http_request *r)
 {
-    struct slice text;
-    uint64_t after = 0;
+    struct slice step;
+    bool has_step = http_parameter(r, "step", &step);
+    struct collector_request q = {
+        .document = has_step ? DOCUMENT_MINUTES : DOCUMENT_SERIES};
 
-    if (!http_parameter(r, "after", &text))
-        text = slice_str("0");
-    for (size_t i = 0; i < text.size; i++) {
-        if (i == TIME_DIGITS_MAX || text.data[i] < '0' || text.data[i] > '9') {
-            exchange_fail(x, STATUS_INVALID,
-                          "after must be a Unix time in milliseconds");
-            return;
-        }
-        after = after * 10 + (unsigned)(text.data[i] - '0');
-    }
-    if (!http_parameter(r, "step", &text))
-        serve_document(x, DOCUMENT_SERIES, after);
-    else if (slice_equal(text, slice_str("minute")))
-        serve_document(x, DOCUMENT_MINUTES, after);
-    else
+    if (!read_number(r, "after", &q.after_ms))
+        exchange_fail(x, STATUS_INVALID,
+                      "after must be a Unix time in milliseconds");
+    else if (!read_number(r, "node", &q.node))
+        exchange_fail(x, STATUS_INVALID, "node must be a node's number");
+    else if (has_step && !slice_equal(step, slice_str("minute")))
         exchange_fail(x, STATUS_INVALID, "step must be minute, or absent");
+    else
+        serve_document(x, q);
 }
 
 /* ---- from this loop's copies of the map and the users ---- */

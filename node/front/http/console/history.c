@@ -76,15 +76,23 @@ static json_t *latency(double us)
     return us > 0 ? json_integer(llround(us)) : json_null();
 }
 
+/* A node that has not answered is not known to be idle. */
+static json_t *rate(const struct cluster_load *l, double per_second)
+{
+    return l->nodes || l->requests > 0 ? json_real(per_second) : json_null();
+}
+
 static json_t *point_json(const struct history_point *p)
 {
     const struct cluster_load *l = &p->load;
 
-    return json_pack("{sI si sf sf sf sf so so so so so so}",
+    return json_pack("{sI si so so so so so so so so so so}",
                      "time_ms", (json_int_t)p->time_ms,
                      "nodes_up", (int)l->nodes,
-                     "requests", l->requests, "reads", l->reads,
-                     "writes", l->writes, "errors", l->errors,
+                     "requests", rate(l, l->requests),
+                     "reads", rate(l, l->reads),
+                     "writes", rate(l, l->writes),
+                     "errors", rate(l, l->errors),
                      "read_p50_us", latency(l->read.p50_us),
                      "read_p99_us", latency(l->read.p99_us),
                      "write_p50_us", latency(l->write.p50_us),
