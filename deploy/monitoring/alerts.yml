@@ -275,11 +275,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: its groups have had {{ $value | humanize }} new leaders each within 15 minutes"
           description: "look for nodes that restart or lack CPU, slow disks and lost packets; raise election-ms if the cause cannot be removed"
-      # Counts only the cluster's faults; clients retry NOT_LEADER and MOVED immediately.
+      # Counts only the cluster's faults, once per request. PINGs would dilute the ratio.
       - alert: CoatcheckRequestsFail
         expr: >
-          sum without (status) (rate(coatcheck_request_errors_total{status=~"BUSY|UNAVAILABLE|TIMEOUT|UNKNOWN|DISK_FULL|CORRUPT|IO_ERROR|NO_MEMORY|QUARANTINED|INTERNAL|STALLED"}[5m]))
-          / sum without (door, op) (rate(coatcheck_requests_total[5m])) > 0.01
+          sum without (door, kind, outcome) (rate(coatcheck_client_requests_total{kind!="other", outcome="failed"}[5m]))
+          / sum without (door, kind, outcome) (rate(coatcheck_client_requests_total{kind!="other"}[5m])) > 0.01
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -126,11 +126,13 @@ tests:
   - name: failures of the cluster, beside mistakes of clients
     interval: 1m
     input_series:
-      - {series: 'coatcheck_requests_total{instance="bad", door="native", op="get"}', values: '0+1000x20'}
-      - {series: 'coatcheck_request_errors_total{instance="bad", status="UNAVAILABLE"}', values: '0+20x20'}
-      - {series: 'coatcheck_requests_total{instance="good", door="native", op="get"}', values: '0+1000x20'}
-      - {series: 'coatcheck_request_errors_total{instance="good", status="TIMEOUT"}', values: '0+5x20'}
-      - {series: 'coatcheck_request_errors_total{instance="good", status="NOT_A_NUMBER"}', values: '0+500x20'}
+      - {series: 'coatcheck_client_requests_total{instance="bad", door="redis", kind="read", outcome="ok"}', values: '0+1000x20'}
+      - {series: 'coatcheck_client_requests_total{instance="bad", door="redis", kind="other", outcome="ok"}', values: '0+9000x20'}
+      - {series: 'coatcheck_client_requests_total{instance="bad", door="redis", kind="write", outcome="failed"}', values: '0+20x20'}
+      - {series: 'coatcheck_client_requests_total{instance="good", door="redis", kind="read", outcome="ok"}', values: '0+1000x20'}
+      - {series: 'coatcheck_client_requests_total{instance="good", door="redis", kind="write", outcome="failed"}', values: '0+5x20'}
+      - {series: 'coatcheck_client_requests_total{instance="good", door="redis", kind="write", outcome="rejected"}', values: '0+500x20'}
+      - {series: 'coatcheck_request_errors_total{instance="good", status="UNAVAILABLE"}', values: '0+400x20'}
     promql_expr_test:
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 15m
