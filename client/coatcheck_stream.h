@@ -243,6 +243,10 @@ enum coat_watch_flag {
     COAT_WATCH_PREVIOUS = 1 << 0,
     /* coat_watch_next() returns COAT_EVENT_PROGRESS, too. */
     COAT_WATCH_PROGRESS = 1 << 1,
+    /* Changes come without values. From feature level 7, a value that is too
+     * large for the history does not end the watch. Cannot be combined with
+     * COAT_WATCH_PREVIOUS. */
+    COAT_WATCH_KEYS_ONLY = 1 << 2,
 };
 
 /* Which changes. Begin with COAT_WATCH_OPTIONS, which means all, and set one of

@@ -32,8 +32,6 @@ static struct slice slice_from(struct coat_bytes b)
     return slice_of(b.data, b.size);
 }
 
-enum { FLAGS = COAT_WATCH_PREVIOUS | COAT_WATCH_PROGRESS };
-
 /* What is wrong with them, or NULL. */
 static const char *check(const struct coat_watch_options *o)
 {
@@ -42,8 +40,11 @@ static const char *check(const struct coat_watch_options *o)
 
     if (kinds > 1)
         return "a watch takes only one of a key, a prefix and a range";
-    if (o->flags & ~(unsigned)FLAGS)
+    if (o->flags & ~(unsigned)(COAT_WATCH_PREVIOUS | COAT_WATCH_PROGRESS |
+                               COAT_WATCH_KEYS_ONLY))
         return "a flag does not apply to a watch";
+    if (o->flags & COAT_WATCH_PREVIOUS && o->flags & COAT_WATCH_KEYS_ONLY)
+        return "a watch of keys only cannot have previous values";
     if (o->progress && (o->progress < WATCH_PROGRESS_MIN_MS ||
                         o->progress > WATCH_PROGRESS_MAX_MS))
         return "the progress interval must be 100 to 60000 ms";
@@ -97,6 +98,7 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
         begin = slice_from(o->begin);
     }
     w->flags = o->flags & COAT_WATCH_PREVIOUS ? WATCH_PREVIOUS : 0;
+    w->keys_only = o->flags & COAT_WATCH_KEYS_ONLY;
     w->tells_progress = o->flags & COAT_WATCH_PROGRESS;
     w->progress = o->progress ? o->progress : WATCH_PROGRESS_DEFAULT_MS;
     buf_append(&w->begin, begin.data, begin.size);
@@ -294,6 +296,8 @@ static void ask(struct strand *x)
     m.group = x->place.group;
     leader = routes_leader(&w->flow.client->routes, m.group);
     x->leader = leader ? leader : x->leader;
+    if (w->keys_only && w->flow.client->routes.map->level >= SINCE_7)
+        m.flags |= WATCH_KEYS_ONLY; /* otherwise show() drops the values */
     x->follows = watch_follows(w);
     if (x->follows) {
         m.flags |= WATCH_FOLLOWS;
@@ -417,7 +421,7 @@ static void show(const struct strand *x, const struct watch_event *e,
         .group = x->place.group,
         .version = e->version,
         .key = {e->key.data, e->key.size},
-        .value = {e->value.data, e->value.size},
+        .value = {e->value.data, x->watch->keys_only ? 0 : e->value.size},
         .type = e->key_event == KEY_EVENT_EVICTED ? COAT_DELETE_EVICTED
                                                   : e->type,
         .previous = {e->previous.data, e->previous.size},

@@ -70,6 +70,7 @@ struct coat_watch {
     char keyspace[KEYSPACE_NAME_MAX + 1];
     enum watch_kind kind;
     unsigned flags;         /* watch_flag */
+    bool keys_only;
     bool tells_progress;    /* to who waits for the next event */
     unsigned progress;
     struct buf begin, end, tag;

@@ -30,6 +30,8 @@ static enum status check(const struct watch_request *m)
         return STATUS_INVALID;
     if (m->flags & WATCH_OWNER && m->slot == WATCH_ANY_SLOT)
         return STATUS_INVALID;
+    if (m->flags & WATCH_KEYS_ONLY && m->flags & WATCH_PREVIOUS)
+        return STATUS_INVALID;
     switch (m->kind) {
     case WATCH_KEY:
         if (m->end.size)

@@ -45,6 +45,9 @@
  * whoever leads by then. A watch that comes to a change of its range that was
  * made when nobody asked is COMPACTED: no event comes without what was before.
  *
+ * KEYS_ONLY: changes come without values, so the watch continues past a value
+ * that the history lacks.
+ *
  * SLOTS THAT MOVE. A group tells what it changes itself, so who watches has to
  * go from group to group with the slots. Where it gave some away, or got some,
  * each group's history has a MARK, in its place among the changes. A watch that
@@ -81,8 +84,9 @@ enum watch_flag {
     WATCH_OWNER = 1u << 3,    /* with FOLLOWS and a slot: MOVED unless the group
                                  owns it */
     WATCH_DEEDS = 1u << 4,    /* since feature level 5 */
+    WATCH_KEYS_ONLY = 1u << 5, /* since feature level 7; not with PREVIOUS */
 };
-enum { WATCH_FLAGS_ALL = (1u << 5) - 1 };
+enum { WATCH_FLAGS_ALL = (1u << 6) - 1 };
 
 enum watch_kind {
     WATCH_KEY = 1,    /* begin: the key */

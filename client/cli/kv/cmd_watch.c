@@ -10,10 +10,10 @@
 #include "client/cli/parse.h"
 
 enum { KEY_PREFIX = 300, KEY_FROM, KEY_TO, KEY_TAG, KEY_CURSOR, KEY_AFTER,
-       KEY_PREVIOUS };
+       KEY_PREVIOUS, KEY_KEYS };
 struct watch_args {
     const char *key, *prefix, *from, *to, *tag, *cursor;
-    bool previous;
+    bool previous, keys;
     uint64_t count, after;
 };
 
@@ -27,6 +27,7 @@ static const struct argp_option options[] = {
     {"after", KEY_AFTER, "VERSION", 0, "Start after this version, taken from "
      "get -o json or an event; requires a KEY or --tag", 0},
     {"previous", KEY_PREVIOUS, NULL, 0, "Print the previous value, too", 0},
+    {"keys", KEY_KEYS, NULL, 0, "Omit values", 0},
     {"count", 'n', "N", 0, "Exit after N events", 0},
     {0},
 };
@@ -95,6 +96,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_PREVIOUS:
         a->previous = true;
         return 0;
+    case KEY_KEYS:
+        a->keys = true;
+        return 0;
     case 'n':
         if (!parse_u64(arg, &a->count) || !a->count)
             argp_error(state, "--count must be a number above 0, not '%s'",
@@ -111,6 +115,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
         if ((a->key && (a->prefix || a->from || a->to)) ||
             (a->prefix && (a->from || a->to)))
             argp_error(state, "give only one of a key, a prefix and a range");
+        if (a->keys && a->previous)
+            argp_error(state, "use --keys or --previous, not both");
         if (a->after && a->cursor)
             argp_error(state, "use --after or --cursor, not both");
         if (a->after && !a->key && !a->tag)
@@ -155,7 +161,7 @@ static const char *name_of(const struct coat_event *e)
                                             : "delete";
 }
 
-static void event_json(struct cli *cli, const struct coat_event *e)
+static void event_json(struct cli *cli, const struct coat_event *e, bool keys)
 {
     static const char *const types[] = {"string", "hash", "set",
                                         "zset",   "list", "stream"};
@@ -167,7 +173,7 @@ static void event_json(struct cli *cli, const struct coat_event *e)
     json_object_set_new(j, "group", json_integer(e->group));
     if (e->kind == COAT_EVENT_PUT && e->type && e->type < ARRAY_LEN(types))
         json_object_set_new(j, "type", json_string(types[e->type]));
-    else if (e->kind == COAT_EVENT_PUT)
+    else if (e->kind == COAT_EVENT_PUT && !keys)
         json_set_bytes(j, "value", slice_of(e->value.data, e->value.size));
     if (e->before == COAT_BEFORE_VALUE)
         json_set_bytes(j, "previous",
@@ -179,14 +185,14 @@ static void event_json(struct cli *cli, const struct coat_event *e)
     json_print_line(j, cli->out);
 }
 
-static void event_print(struct cli *cli, const struct coat_event *e)
+static void event_print(struct cli *cli, const struct coat_event *e, bool keys)
 {
     if (cli->output == OUTPUT_JSON) {
-        event_json(cli, e);
+        event_json(cli, e, keys);
     } else {
         fprintf(cli->out, "%s\t", name_of(e));
         text_print(cli, slice_of(e->key.data, e->key.size));
-        fprintf(cli->out, "\t%" PRIu64 "\t", e->version);
+        fprintf(cli->out, "\t%" PRIu64 "%s", e->version, keys ? "" : "\t");
         text_print(cli, slice_of(e->value.data, e->value.size));
         if (e->before == COAT_BEFORE_VALUE) {
             fputc('\t', cli->out);
@@ -213,26 +219,27 @@ static struct coat_watch_options watch_options(const struct watch_args *a)
     o.begin = bytes_of(a->from);
     o.end = bytes_of(a->to);
     o.tag = bytes_of(a->tag);
-    o.flags = a->previous ? COAT_WATCH_PREVIOUS : 0;
+    o.flags = (a->previous ? COAT_WATCH_PREVIOUS : 0u) |
+              (a->keys ? COAT_WATCH_KEYS_ONLY : 0u);
     o.cursor = a->cursor;
     o.after = a->after;
     return o;
 }
 
 static enum coat_status follow(struct cli *cli, struct coat_watch *watch,
-                               uint64_t count)
+                               const struct watch_args *a)
 {
     uint64_t told = 0;
     struct coat_event event;
     enum coat_status rv;
 
-    while (!stopped && !ferror(cli->out) && (!count || told < count)) {
+    while (!stopped && !ferror(cli->out) && (!a->count || told < a->count)) {
         rv = coat_watch_next(watch, COAT_TIMEOUT_MAX, &event);
         if (rv == COAT_TIMEOUT || (rv == COAT_CANCELLED && stopped))
             continue;
         if (rv)
             return rv;
-        event_print(cli, &event);
+        event_print(cli, &event, a->keys);
         told++;
     }
     return COAT_OK;
@@ -286,7 +293,7 @@ int cmd_watch(struct cli *cli, int argc, char **argv)
         if (a.key && !a.cursor && !a.after)
             note_prefix(&k, a.key);
         following = k.session;
-        rv = follow(cli, watch, a.count);
+        rv = follow(cli, watch, &a);
         following = NULL;
         coat_session_resume(k.session);
         cursor_show(cli, watch);

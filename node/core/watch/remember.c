@@ -72,9 +72,9 @@ static bool take(struct allowance *a, uint64_t period, size_t max, size_t size)
     return true;
 }
 
-static void note_watched(void *arg, struct watch_range *range UNUSED)
+static void note_watched(void *arg, struct watch_range *range)
 {
-    *(bool *)arg = true;
+    *(bool *)arg |= !CONTAINER_OF(range, struct watch, range)->keys_only;
 }
 
 bool remember_wants_value(void *arg, uint32_t keyspace, struct slice key,

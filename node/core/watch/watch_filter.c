@@ -10,6 +10,11 @@ struct watch_event watch_filter_of(const struct watch *w,
 
     if (watch_is_mark(e->kind))
         return move_marks_view(e);
+    if (w->keys_only) {
+        out.value = slice_of(NULL, 0);
+        if (out.type == LAYOUT_TYPE_PAGED)
+            out.type = LAYOUT_TYPE_BYTES;
+    }
     if (!w->previous) {
         out.flags = 0;
         out.previous = slice_of(NULL, 0);
@@ -46,6 +51,8 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                    ? "slots have moved, and this client library cannot follow "
                      "them"
                    : NULL;
+    if (w->keys_only)
+        return NULL;
     if (kind == RECENT_LARGE)
         return "a value was too large for the history";
     return watch_filter_is_unlisted(w, e)

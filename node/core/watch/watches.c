@@ -249,6 +249,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->progress_ms = m.progress_ms;
     w->previous = m.flags & WATCH_PREVIOUS;
     w->key_events = m.flags & WATCH_DEEDS;
+    w->keys_only = m.flags & WATCH_KEYS_ONLY;
     w->follows = m.flags & WATCH_FOLLOWS;
     w->key_slot = move_marks_slot(keyspace, &m);
     w->of_owner =
@@ -471,7 +472,8 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
         if (!watch_filter_concerns(w, keyspace, &e))
             continue;
         w->untold = watch_filter_error(w, kind, &e);
-        if (e.type == LAYOUT_TYPE_PAGED) { /* for its client's next attempt */
+        if (w->untold && e.type == LAYOUT_TYPE_PAGED) {
+            /* for its client's next attempt */
             remember_want_key(w->replica, keyspace, e.key);
             remember_want(s);
         }

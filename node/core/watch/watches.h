@@ -21,7 +21,7 @@
  * One that asks what was before, from now on, begins when its group lists that
  * (remember.c); until then it waits. When it comes to a change of its range
  * that was not listed so, it is COMPACTED; so is one that is BEHIND when it
- * comes to a value that the history lacks.
+ * comes to a value that the history lacks, unless it asked for keys only.
  *
  * Where slots went away or came the history has a mark (move_marks.h). Watches
  * that follow are told and go on; others are COMPACTED there.
@@ -66,6 +66,7 @@ struct watch {
     enum watch_state state;
     bool previous;            /* wants to know what was before */
     bool key_events;               /* ... and what changes no value */
+    bool keys_only;           /* needs no values */
     bool follows;             /* is told of slots that move */
     bool of_owner;            /* begins only where its slot is */
     uint32_t key_slot;        /* of all its keys, or WATCH_ANY_SLOT */

@@ -59,6 +59,8 @@ static void what_is_out_of_range_is_refused(void **state)
     assert_int_equal(checked(ok), STATUS_OK);
     m = ok, m.group = 0;
     assert_int_equal(checked(m), STATUS_INVALID);
+    m = ok, m.flags = WATCH_KEYS_ONLY | WATCH_PREVIOUS;
+    assert_int_equal(checked(m), STATUS_INVALID);
     m = ok, m.flags = 8;
     assert_int_equal(checked(m), STATUS_INVALID);
     m = ok, m.kind = (enum watch_kind)9;

@@ -12,6 +12,7 @@ enum { CONN = 3000 };
 static struct trial t;
 static struct cluster_judge others;
 static unsigned compacted; /* watches that were */
+static unsigned bare_puts; /* events of strings that came without a value */
 
 static void on_replied(void *arg, struct sim_node *n, const struct effect *e)
 {
@@ -22,8 +23,15 @@ static void on_replied(void *arg, struct sim_node *n, const struct effect *e)
 }
 
 static uint64_t on_part(void *arg UNUSED, struct sim_node *n UNUSED,
-                        const struct effect *e UNUSED)
+                        const struct effect *e)
 {
+    struct watch_part part;
+    struct watch_event event;
+
+    assert_int_equal(watch_part_decode(e->watch.part, &part), STATUS_OK);
+    while (watch_part_event(&part, &event))
+        bare_puts += event.kind == CHANGE_PUT && !event.value.size &&
+                     event.type == LAYOUT_TYPE_BYTES;
     return 0;
 }
 
@@ -33,7 +41,7 @@ static void start(void)
 
     trial_start(&t, &o);
     others = t.c.judge;
-    compacted = 0;
+    compacted = bare_puts = 0;
     t.c.judge.replied = on_replied;
     t.c.judge.part = on_part;
 }
@@ -332,6 +340,31 @@ static void only_watched_strings_are_listed_beyond_the_reserve(void **state)
     stop();
 }
 
+/* Breaks if a watch of keys ends at a value that the history lacks, or makes
+ * the group assemble values for it. */
+static void a_watch_of_keys_needs_no_values(void **state UNUSED)
+{
+    struct watch_request m = {.group = 1, .kind = WATCH_PREFIX};
+    struct sim_node *leader;
+
+    start();
+    leader = trial_elect(&t, 1);
+    use_up_reserves(leader);
+    m.after = trial_replica(leader, 1)->watched->recent.through;
+    assert_int_equal(bytes_listed(leader, leader), 0);
+    m.flags = WATCH_KEYS_ONLY;
+    send_watch(leader, 1, m);
+    trial_run(&t, 500);
+    assert_int_equal(bytes_listed(leader, leader), 0);
+    assert_int_equal(bare_puts, 2);
+    assert_int_equal(compacted, 0);
+    m.flags = 0;
+    send_watch(leader, 2, m);
+    trial_run(&t, 500);
+    assert_int_equal(compacted, 1);
+    stop();
+}
+
 /* Broken: a watch ends if its key changes before it finds the new leader. */
 static void a_new_leader_lists_values_for_watches_that_resume(void **state)
 {
@@ -388,6 +421,7 @@ int main(void)
         cmocka_unit_test(who_begins_meanwhile_waits_for_it),
         cmocka_unit_test(it_is_proposed_once_until_it_is_decided),
         cmocka_unit_test(only_watched_strings_are_listed_beyond_the_reserve),
+        cmocka_unit_test(a_watch_of_keys_needs_no_values),
         cmocka_unit_test(a_new_leader_lists_values_for_watches_that_resume),
         cmocka_unit_test(a_watch_gets_the_values_of_a_busy_paged_string),
     };
