@@ -60,6 +60,29 @@ apt_step() { # TITLE ARGUMENT...
         "${@:2}"
 }
 
+disable_service() { # NAME
+    if [ -d /run/systemd/system ]; then
+        "${sudo[@]}" systemctl disable --quiet --now "$1.service"
+    elif [ -e "/etc/init.d/$1" ]; then
+        "${sudo[@]}" invoke-rc.d "$1" stop &&
+            "${sudo[@]}" update-rc.d "$1" disable
+    fi
+}
+
+# Installs packages, and turns off the services that test tools bring along. A
+# service that existed before, perhaps from another package, is left alone.
+apt_install() { # PACKAGE...
+    local name new=()
+    for name in "${TEST_SERVICES[@]}"; do
+        [[ " $* " != *" $name "* || -e /etc/init.d/$name ]] || new+=("$name")
+    done
+    apt_step "installing: $*" install -y --no-install-recommends "$@"
+    for name in "${new[@]}"; do
+        disable_service "$name" >>"$log" 2>&1 ||
+            say "cannot turn off the service $name, which the tests do not need"
+    done
+}
+
 # Prints the archive URL and signing key, if any, of each apt source for SUITE.
 # KIND is deb or deb-src. The key matters because apt rejects two sources of
 # one suite with different keys.

@@ -29,7 +29,7 @@ APT = {
             for p; do : >"$TOP/installed/${p%/*}"; done ;; esac""",
     "id": "echo 0",
     "node": "",  # succeeds, as if the npm packages were installed
-    "systemctl": "",
+    "systemctl": 'echo "$*" >>"$TOP/calls"',
 }
 
 
@@ -41,7 +41,8 @@ class Machine:
         self.link(BASIC)
         shutil.copytree(ROOT / "deploy", self.top / "deploy")
         apt = self.top / "deploy/deps/apt.sh"
-        apt.write_text(apt.read_text().replace("/etc/", f"{top}/etc/"))
+        apt.write_text(apt.read_text().replace("/etc/", f"{top}/etc/")
+                       .replace("/run/", f"{top}/run/"))
         (self.top / "tests/system/clients").mkdir(parents=True)
 
     def write(self, name, text=""):
@@ -147,6 +148,17 @@ def setup_installs_quietly_on_ubuntu_and_skips_tools_that_it_lacks():
         m.env["COAT_STRICT"] = "1"
         has(m.setup(1, "test"), "cannot install chromium")
         expect(m.calls() == calls, "apt ran again")
+
+
+@test
+def setup_turns_off_only_the_services_that_it_installed():
+    """Breaks if the tests leave a web server running, or stop the user's."""
+    with with_apt("ubuntu", "noble", {}) as m:
+        m.write("run/systemd/system/unit")
+        m.write("etc/init.d/haproxy")
+        m.setup(0, "test")
+        has(m.calls(), "disable --quiet --now nginx.service")
+        expect("haproxy.service" not in m.calls(), m.calls())
 
 
 @test
