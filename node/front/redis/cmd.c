@@ -8,6 +8,7 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/across.h"
+#include "node/front/redis/admin/rights.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
@@ -445,6 +446,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     /* A void changes nothing, and a script's key need not be its sender's. */
     if (write && redis_write_place(cmd, part)->voided)
         authorize_internal(l, &q, now);
+    else if (c->pass.who->denied && redis_recheck(cmd) != STATUS_OK)
+        refused.status = STATUS_DENIED;
     else
         refused.status = authorize_request(&c->pass, &q, now, &why);
     if (refused.status != STATUS_OK)

@@ -192,7 +192,7 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     if (has_too_many_words(what, a->n))
         return answer(c, NULL, a, "ERR too many arguments: a command that "
                                   "names no keys takes at most 4095");
-    if (fits && !covered && !(c->pass.who && c->pass.who->rights & RIGHT_ADMIN))
+    if (fits && !covered && !rights_allow_all(c->pass.who))
         refusal = redis_refusal(c, what, a, text, sizeof text);
     if (fits && !refusal && c->subscriber.all && c->protocol == 2 &&
         !redis_multi_is_replying(c))
