@@ -101,16 +101,28 @@ paths:
         - $ref: "#/components/parameters/keys_only"
         - $ref: "#/components/parameters/cursor"
         - {name: match, in: query, description: A glob., schema: {type: string}}
+        - name: delimiter
+          in: query
+          description: Groups keys that contain these bytes after the prefix.
+          schema: {type: string, maxLength: 64}
+        - name: type
+          in: query
+          schema: {type: string, enum: [string, hash, set, zset, list, stream]}
+        - name: budget_ms
+          in: query
+          description: Ends the scan with a cursor after about this time.
+          schema: {type: integer, minimum: 1, maximum: 60000}
         - {name: limit, in: query, schema: {type: integer, minimum: 1}}
         - {name: reverse, in: query, schema: {type: boolean}}
       responses:
         "200":
-          description: One Entry per line, then ScanEnd or Error.
+          description: One Entry or Prefix per line, then ScanEnd or Error.
           content:
             application/x-ndjson:
               schema:
                 oneOf:
                   - $ref: "#/components/schemas/Entry"
+                  - $ref: "#/components/schemas/Prefix"
                   - $ref: "#/components/schemas/ScanEnd"
                   - $ref: "#/components/schemas/Error"
         default: {$ref: "#/components/responses/Error"}
@@ -397,8 +409,16 @@ components:
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         size: {type: integer, description: Only in scans.}
+        length: {type: integer, description: Elements; only in scans.}
         expires_at_ms: {type: [integer, "null"], description: Only in scans.}
         evicted: {const: true, description: Only in delete events.}
+    Prefix:
+      type: object
+      oneOf: [{required: [prefix]}, {required: [prefix_base64]}]
+      additionalProperties: false
+      properties:
+        prefix: {type: string}
+        prefix_base64: {type: string, contentEncoding: base64}
     ScanEnd:
       type: object
       required: [done, count, cursor]

@@ -39,6 +39,9 @@ static const struct parameter {
     [KV_REVERSE] = {"reverse", KV_SCAN, BOOLEAN, 0, 0},
     [KV_KEYS_ONLY] = {"keys_only", RANGE, BOOLEAN, 0, 0},
     [KV_CURSOR] = {"cursor", RANGE, TEXT, 0, 0},
+    [KV_DELIMITER] = {"delimiter", KV_SCAN, BYTES, 0, 0},
+    [KV_TYPE] = {"type", KV_SCAN, TEXT, 0, 0},
+    [KV_BUDGET_MS] = {"budget_ms", KV_SCAN, INTEGER, 1, 60000},
 };
 
 /* ---- parameters ---- */

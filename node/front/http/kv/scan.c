@@ -24,7 +24,7 @@ struct scan_stream {
     bool keys_only;
     uint64_t limit, count;
     char *cursor; /* position after the last entry sent */
-    bool more;    /* an entry exists beyond the limit */
+    bool more;    /* the limit or the budget has ended the scan early */
     struct buf line;
 };
 
@@ -52,18 +52,15 @@ static void send_line(struct scan_stream *s)
     buf_clear(&s->line);
 }
 
-static void on_entry(const struct coat_entry *e, void *user)
+static void format_entry(struct scan_stream *s, const struct coat_entry *e)
 {
-    struct scan_stream *s = user;
     const char *type = coat_scan_type(s->scan);
     bool string = !strcmp(type, "string");
+    uint64_t length = coat_scan_length(s->scan);
 
-    if (s->limit && s->count == s->limit) {
-        s->more = true;
-        return;
-    }
-    if (!kv_streams_can_send(s->x, e->value.size)) {
-        shed(&s->stream);
+    if (!strcmp(type, "prefix")) {
+        buf_u8(&s->line, '{');
+        kv_format_bytes(&s->line, "prefix", e->key);
         return;
     }
     kv_format_key(&s->line, e->key, e->version);
@@ -78,6 +75,23 @@ static void on_entry(const struct coat_entry *e, void *user)
         buf_u8(&s->line, ',');
         kv_format_bytes(&s->line, "value", e->value);
     }
+    if (length)
+        kv_format_number(&s->line, ",\"length\":", length);
+}
+
+static void on_entry(const struct coat_entry *e, void *user)
+{
+    struct scan_stream *s = user;
+
+    if (s->limit && s->count == s->limit) {
+        s->more = true;
+        return;
+    }
+    if (!kv_streams_can_send(s->x, e->value.size)) {
+        shed(&s->stream);
+        return;
+    }
+    format_entry(s, e);
     send_line(s);
     s->count++;
     free(s->cursor);
@@ -96,6 +110,11 @@ static void on_end(enum coat_status st, const char *detail, void *user)
         kv_fail(s->x, st, detail);
         release(s);
         return;
+    }
+    if (!st && coat_scan_unfinished(s->scan)) {
+        s->more = true;
+        free(s->cursor);
+        s->cursor = coat_scan_cursor(s->scan);
     }
     if (st)
         kv_format_error(&s->line, st, detail);
@@ -152,7 +171,10 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     o.end = kv_bytes(q->text[KV_END]);
     o.pattern = kv_bytes(q->text[KV_MATCH]);
     o.cursor = kv_query_string(q, KV_CURSOR);
-    o.flags = (q->number[KV_REVERSE] ? COAT_REVERSE : 0) |
+    o.delimiter = kv_bytes(q->text[KV_DELIMITER]);
+    o.type = kv_query_string(q, KV_TYPE);
+    o.budget = (uint64_t)q->number[KV_BUDGET_MS];
+    o.flags = COAT_LENGTHS | (q->number[KV_REVERSE] ? COAT_REVERSE : 0) |
               (s->keys_only ? COAT_KEYS_ONLY : 0);
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
