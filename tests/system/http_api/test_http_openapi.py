@@ -23,6 +23,7 @@ REQUESTS = [
     ("POST", "/redis/multi-exec", COMMANDS),
     ("POST", "/redis/set/r", b"1"), ("GET", "/redis/get/r"),
     ("GET", "/redis/del/r"),
+    ("GET", "/v1/kv?delimiter=a"), ("GET", "/v1/kv?delimiter=%ff"),
     ("GET", "/v1/kv"), ("GET", "/v1/kv?limit=1"),
     ("DELETE", "/v1/kv/a"), ("DELETE", "/v1/kv/a"),
     ("GET", "/v1/status"), ("GET", "/v1/openapi.yaml"),
