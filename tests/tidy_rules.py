@@ -33,6 +33,7 @@ PURE = [
     "rpc/net/address.",
     "node/front/http/redis/commands.", "node/front/http/redis/reply.",
     "node/front/http/redis/request.", "node/front/http/json_text.",
+    "node/front/limits/pacing.",
     "node/front/redis/blocking/key_batches.",
     "node/front/redis/keys.", "node/front/redis/retry_order.",
     "node/front/redis/sentinel/names.", "node/front/redis/sentinel/report.",
@@ -62,6 +63,7 @@ _FOR_FRONTENDS = [
     "node/shell/", "node/store/", "node/front/audit.h",
     "node/front/authorize.h", "node/front/backpressure.h", "node/front/doors.h",
     "node/front/health.h", "node/front/logins.h", "node/front/throttle.h",
+    "node/front/limits/",
 ]
 
 # Which of our headers a folder may include: longest matching key wins.
@@ -216,6 +218,9 @@ UNTESTED |= {f"deploy/tarball/{name}.c":
              for name in ("isolate", "launcher")}
 UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
+UNTESTED |= {f"node/front/{name}.c":
+             "see tests/system/security/test_user_limits.py"
+             for name in ("limits/limiter", "redis/admin/limits")}
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"
