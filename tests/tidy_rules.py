@@ -227,6 +227,7 @@ UNTESTED["node/shell/query/script_query.c"] = \
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
+    "proto/auth/command_table.c": "command_rules",
     "node/core/receivers.c": "shard_cluster",
     "node/core/move/move_cleanup.c": "mover",
     "node/core/move/move_source.c": "mover",

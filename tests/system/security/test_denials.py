@@ -54,6 +54,7 @@ def denials_hold_on_every_port():
         replies = r.pipeline([["MULTI"], ["DEL", "k"], ["EXEC"]])
         expect(is_error(replies[2], "EXECABORT"), replies)
         fails(post(h, "", ["FLUSHDB"]), 403, "'flushdb'")
+        denied(post(h, "/multi-exec", [["DEL", "k"]]).body.decode(), "del")
         same(h.request("DELETE", "/v1/kv/k").status, 403)
         log_in(c, "app")
         for command in "append k x", "run APPEND k x", "del k":
