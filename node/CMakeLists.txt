@@ -28,7 +28,7 @@ add_library(coat_shell STATIC
   shell/resources/activity.c shell/resources/keyspace_meter.c
   shell/resources/cgroup.c shell/resources/memory_limit.c
   shell/resources/threads.c
-  shell/resources/slow_log.c
+  shell/resources/slow_log.c shell/resources/top_meter.c
   shell/resources/memory_share.c shell/resources/meter.c
   shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c
   shell/security/cert_reload.c shell/security/certificates.c
@@ -72,7 +72,8 @@ add_library(coat_front STATIC
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/relay.c front/native/relay_target.c front/native/replies.c
-  front/native/status.c front/native/translate.c front/native/watch.c
+  front/native/status.c front/native/traffic.c
+  front/native/translate.c front/native/watch.c
   front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c
   front/redis/reply/answer.c
@@ -114,6 +115,7 @@ add_library(coat_front STATIC
   front/redis/stats/monitor.c front/redis/stats/slowlog.c
   front/redis/stats/outcomes.c
   front/redis/stats/stats.c front/redis/stats/totals.c
+  front/redis/stats/traffic.c
   front/redis/pubsub/broadcast.c front/redis/pubsub/broadcast_message.c
   front/redis/pubsub/channels.c front/redis/pubsub/deliveries.c
   front/redis/pubsub/notify.c front/redis/pubsub/notify_flags.c

@@ -7,7 +7,7 @@ pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 add_library(coat_cli STATIC
   cli.c cmd_help.c operands.c parse.c password.c progress.c report.c shell.c
   suggest.c words.c
-  admin/activity.c admin/slow_rows.c
+  admin/activity.c admin/slow_rows.c admin/top_rows.c
   admin/alarms.c admin/ask.c admin/change_map.c admin/copy_progress.c
   admin/current_map.c admin/meta_request.c admin/plan.c
   admin/slot_locks.c admin/survey.c admin/wait_options.c admin/waiting.c

@@ -9,6 +9,7 @@ const PATHS = {
   groups: "M9 3h6v6H9zM3 15h6v6H3zM15 15h6v6h-6zM10 9l-4 6M14 9l4 6",
   slots: `${CIRCLE}v5a4 4 0 0 0 0 8 4 4 0 0 0 0-8M16 14l4 2M8 14l-4 2`,
   keys: "M11 12a4 4 0 0 0-8 0 4 4 0 0 0 8 0h10v4M17 12v3",
+  top: "M4 6h16M4 12h10M4 18h5",
   slow: `${CIRCLE}M12 7v5l4 2`,
   users: "M12 4a4 4 0 0 0 0 8 4 4 0 0 0 0-8M4 21c1-7 15-7 16 0",
   theme: `${CIRCLE}v18M12 9l4-4M12 14l7-7M12 19l8-8`,

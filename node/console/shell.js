@@ -15,6 +15,7 @@ import * as overview from "./pages/overview.js";
 import { banner, noAccess } from "./pages/parts.js";
 import * as slots from "./pages/slots.js";
 import * as slow from "./pages/slow.js";
+import * as top from "./pages/top.js";
 import * as users from "./pages/users.js";
 import { switchTheme } from "./theme.js";
 import {
@@ -33,6 +34,7 @@ const PAGES = [
   { id: "groups", title: "Groups", mount: groups.mount },
   { id: "slots", title: "Slots", mount: slots.mount },
   { id: "keys", title: "Keys", mount: keys.mount },
+  { id: "top", title: "Top", mount: top.mount },
   { id: "slow", title: "Slow log", mount: slow.mount },
   { id: "users", title: "Users", mount: users.mount },
 ];

@@ -566,6 +566,7 @@ static void on_tick(uv_timer_t *t)
     struct loop *l = t->data;
 
     l->ticks++;
+    top_meter_tick(&l->top, node_now());
     frontends_tick(l);
     if (l->shard)
         stores_tick(l);
@@ -599,6 +600,7 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     l->in_process = memory_hub_new(l->uv);
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
         node_die("users", "cannot begin without any");
+    top_meter_init(&l->top, (uint32_t)node_now_us().us, node_now());
     frontends_make(l);
     l->stores = stores_new(l);
     l->checkpoints = checkpoints_new(l);

@@ -19,6 +19,7 @@
 #include "node/shell/frontend.h"
 #include "node/shell/resources/keyspace_meter.h"
 #include "node/shell/resources/meter.h"
+#include "node/shell/resources/top_meter.h"
 #include "node/shell/turns.h"
 #include "raft/wal/wal.h"
 #include "rpc/net/mailbox.h"
@@ -71,6 +72,7 @@ struct loop {
     struct backups *backups;      /* store views held for running backups */
     struct conn_set *conns;       /* client connections */
     struct memory_hub *in_process; /* connections between frontends */
+    struct top_meter top;
     struct meter meter;
 
     struct turns turns;

@@ -186,6 +186,7 @@ static bool free_loop(struct loop *l)
         stores_close(l);
     shard_free(shard);
     frontends_release(l);
+    top_meter_release(&l->top);
     effects_release(&l->fx);
     return true;
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "proto/codec/codec_parts.h"
+#include "proto/codec/top.h"
 
 /* ---- fields that are a uint64_t or a slice of a struct ---- */
 
@@ -111,22 +112,87 @@ enum status slow_request_decode(struct slice bytes, struct slow_request *m)
     return status_of(&r);
 }
 
-/* ---- ActivityRequest ---- */
+/* ---- TopReport ---- */
 
-void activity_request_encode(uint32_t slow_max, struct buf *out)
+static const struct field top_fields[] = {
+    NUMBER(1, struct top_row, kind),
+    TEXT(2, struct top_row, name),
+    TEXT(3, struct top_row, keyspace),
+    NUMBER(4, struct top_row, keyspace_id),
+    TEXT(5, struct top_row, user),
+    NUMBER(6, struct top_row, size),
+    NUMBER(7, struct top_row, checksum),
+    NUMBER(8, struct top_row, slot),
+    NUMBER(9, struct top_row, group),
+    NUMBER(10, struct top_row, requests),
+    NUMBER(11, struct top_row, bytes_in),
+    NUMBER(12, struct top_row, bytes_out),
+};
+
+void top_encode(const struct top_report *t, struct buf *out)
 {
-    put_number(out, 1, slow_max);
+    struct buf row = {0};
+
+    for (unsigned i = 0; i < t->n; i++) {
+        buf_clear(&row);
+        put_fields(&row, top_fields, ARRAY_LEN(top_fields), &t->rows[i]);
+        put_bytes(out, 1, buf_slice(&row));
+    }
+    buf_release(&row);
 }
 
-enum status activity_request_decode(struct slice bytes, uint32_t *slow_max)
+/* Returns false if `bytes` is malformed. */
+static bool take_top_row(struct slice bytes, struct top_report *t)
 {
+    const struct slice none = slice_str("");
+    struct top_row row = {.name = none, .keyspace = none, .user = none};
     struct reader r = reader_of(bytes);
     struct wire_field f;
 
-    *slow_max = 0;
+    while (wire_next(&r, &f))
+        take_field(&r, &f, top_fields, ARRAY_LEN(top_fields), &row);
+    if (row.kind < TOP_KINDS)
+        top_add(t, &row);
+    return !r.failed;
+}
+
+enum status top_decode(struct slice bytes, struct top_report *t)
+{
+    struct reader r = reader_of(bytes);
+    unsigned before = t->n;
+    struct wire_field f;
+
+    while (wire_next(&r, &f))
+        if (f.number == 1 && wire_is(&r, &f, WIRE_BYTES))
+            r.failed = !take_top_row(f.bytes, t);
+    if (r.failed)
+        t->n = before;
+    return status_of(&r);
+}
+
+/* ---- ActivityRequest ---- */
+
+void activity_request_encode(struct activity_request m, struct buf *out)
+{
+    put_number(out, 1, m.slow_max);
+    if (m.top)
+        put_number(out, 2, 1);
+}
+
+enum status activity_request_decode(struct slice bytes,
+                                    struct activity_request *m)
+{
+    struct reader r = reader_of(bytes);
+    struct wire_field f;
+    uint64_t top = 0;
+
+    m->slow_max = 0;
     while (wire_next(&r, &f))
         if (f.number == 1)
-            wire_take_u32(&r, &f, slow_max);
+            wire_take_u32(&r, &f, &m->slow_max);
+        else if (f.number == 2)
+            wire_take_u64(&r, &f, &top);
+    m->top = top;
     return status_of(&r);
 }
 
@@ -134,7 +200,7 @@ enum status activity_request_decode(struct slice bytes, uint32_t *slow_max)
 
 enum {
     STATUS = 1, DURATIONS = 12, SYNCS = 13, KEYSPACES = 14, SLOW = 15,
-    READS = 16, WRITES = 17,
+    READS = 16, WRITES = 17, TOP = 30,
 };
 
 static const struct field activity_fields[] = {
@@ -206,7 +272,42 @@ void activity_encode(const struct activity *m, struct buf *out)
     }
     for (unsigned i = 0; i < m->n_slow; i++)
         put_bytes(out, SLOW, m->slow[i]);
+    if (m->has_top)
+        put_bytes(out, TOP, m->top);
     buf_release(&row);
+}
+
+void top_copy_reply(struct slice reply, const struct holder *viewer,
+                    struct buf *out)
+{
+    struct reader r = reader_of(reply);
+    struct wire_field f;
+
+    for (const uint8_t *at = r.at; wire_next(&r, &f); at = r.at) {
+        struct top_report t = {0};
+        struct buf hidden = {0};
+        if (f.number != TOP) {
+            buf_append(out, at, (size_t)(r.at - at));
+        } else if (wire_is(&r, &f, WIRE_BYTES) &&
+                   top_decode(f.bytes, &t) == STATUS_OK) {
+            top_hide(&t, viewer);
+            top_encode(&t, &hidden);
+            put_bytes(out, TOP, buf_slice(&hidden));
+        }
+        buf_release(&hidden);
+        top_release(&t);
+    }
+}
+
+/* Returns false if `bytes` is malformed. */
+static bool take_top(struct slice bytes, struct activity *m)
+{
+    struct top_report t = {0};
+
+    m->top = bytes;
+    m->has_top = top_decode(bytes, &t) == STATUS_OK;
+    top_release(&t);
+    return m->has_top;
 }
 
 /* Returns false if `bytes` is malformed. */
@@ -245,6 +346,8 @@ enum status activity_decode(struct slice bytes, struct activity *m)
             r.failed = !take_keyspace(f.bytes, m);
         else if (f.number == SLOW && wire_is(&r, &f, WIRE_BYTES))
             activity_add_slow(m, f.bytes);
+        else if (f.number == TOP && wire_is(&r, &f, WIRE_BYTES))
+            r.failed = !take_top(f.bytes, m);
         else
             take_field(&r, &f, activity_fields, ARRAY_LEN(activity_fields), m);
     }

@@ -41,6 +41,13 @@ struct activity {
     struct keyspace_requests *keyspaces;
     struct slice *slow; /* encoded SlowRequests, newest first */
     unsigned n_keyspaces, n_slow;
+    bool has_top;
+    struct slice top; /* an encoded TopReport (top.h) */
+};
+
+struct activity_request {
+    uint32_t slow_max;
+    bool top;
 };
 
 void slow_request_encode(const struct slow_request *m, struct buf *out);
@@ -48,10 +55,10 @@ void slow_request_encode(const struct slow_request *m, struct buf *out);
 MUST_CHECK enum status slow_request_decode(struct slice bytes,
                                            struct slow_request *m);
 
-void activity_request_encode(uint32_t slow_max, struct buf *out);
+void activity_request_encode(struct activity_request m, struct buf *out);
 /* Fails with BAD_MESSAGE. */
 MUST_CHECK enum status activity_request_decode(struct slice bytes,
-                                               uint32_t *slow_max);
+                                               struct activity_request *m);
 
 /* Append to the lists of `m`. The bytes are borrowed. */
 void activity_add_keyspace(struct activity *m, struct keyspace_requests k);

@@ -4,6 +4,7 @@
  * The hot messages are compared with protobuf-c; a map that is accepted has to
  * be valid and to read back as itself. */
 #include "proto/codec/activity.h"
+#include "proto/codec/top.h"
 #include "proto/codec/join.h"
 #include "proto/map/founding.h"
 #include "proto/map/map.h"
@@ -97,9 +98,12 @@ static void activity_messages(struct slice bytes)
 {
     struct slow_request slow;
     struct activity reply;
-    uint32_t slow_max;
+    struct activity_request request;
+    struct buf copy = {0};
 
-    (void)!activity_request_decode(bytes, &slow_max);
+    (void)!activity_request_decode(bytes, &request);
+    top_copy_reply(bytes, NULL, &copy);
+    buf_release(&copy);
     (void)!slow_request_decode(bytes, &slow);
     (void)!activity_decode(bytes, &reply);
     activity_release(&reply);

@@ -42,13 +42,13 @@ static void read_node(struct node_activity *n, struct ask *a, duration timeout)
         snprintf(n->trouble, sizeof n->trouble, "%s", why);
 }
 
-void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
+void cluster_activity_ask(const struct survey *s, struct activity_request q,
                           duration timeout, struct cluster_activity *out)
 {
     struct ask *asks = xcalloc(s->n_nodes + 1, sizeof *asks);
     struct buf question = {0};
 
-    activity_request_encode(slow_max, &question);
+    activity_request_encode(q, &question);
     for (unsigned i = 0; i < s->n_nodes; i++) {
         asks[i] = survey_ask(s, &s->nodes[i], MESSAGE_ACTIVITY);
         asks[i].payload = buf_slice(&question);
@@ -62,7 +62,7 @@ void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
         n->node = s->nodes[i].in_map->id;
         memcpy(n->address, s->nodes[i].text, sizeof n->address);
         read_node(n, &asks[i], timeout);
-        cluster_activity_read(out, n, slow_max);
+        cluster_activity_read(out, n, q.slow_max);
     }
     ask_release(asks, s->n_nodes);
     buf_release(&question);

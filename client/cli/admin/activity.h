@@ -7,8 +7,8 @@
 #include "client/view/activity.h"
 
 /* Queries the nodes of `s`, which must have a map, and keeps the newest
- * `slow_max` slow requests overall. Prints nothing. */
-void cluster_activity_ask(const struct survey *s, uint32_t slow_max,
+ * `q.slow_max` slow requests overall. Prints nothing. */
+void cluster_activity_ask(const struct survey *s, struct activity_request q,
                           duration timeout, struct cluster_activity *out);
 
 /* Returns 0 if any node has replied. Otherwise prints the reason and returns

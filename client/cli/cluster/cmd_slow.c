@@ -58,7 +58,9 @@ int cmd_slow(struct cli *cli, int argc, char **argv)
     if (!code && !s.map)
         code = cli_fail(cli, "slow", COAT_NOT_INITIALISED, "");
     if (!code) {
-        cluster_activity_ask(&s, (uint32_t)limit, MS(cli->timeout), &a);
+        cluster_activity_ask(
+            &s, (struct activity_request){.slow_max = (uint32_t)limit},
+            MS(cli->timeout), &a);
         code = cluster_activity_check(cli, "slow", &a);
     }
     if (!code && cli->output == OUTPUT_JSON)

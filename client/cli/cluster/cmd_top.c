@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "client/cli/admin/slow_rows.h"
+#include "client/cli/admin/top_rows.h"
 #include "client/cli/parse.h"
 #include "client/cli/words.h"
 #include "client/view/node_load.h"
@@ -15,6 +16,9 @@
 enum {
     KEY_ONCE = 300,
     KEY_INTERVAL,
+    KEY_BY,
+    KEY_SORT,
+    KEY_LIMIT,
     INTERVAL_MIN_MS = 100,
     INTERVAL_MAX_MS = 3600000,
     ANSWER_MS = 2000, /* limits the delay that a silent node causes */
@@ -25,17 +29,48 @@ enum {
 
 struct top {
     bool once;
+    bool by, needs_by; /* --by was given; --sort or --limit was */
+    struct top_choice choice;
     uint64_t interval_ms;
     struct survey survey;
     struct cluster_activity before, now;
 };
 
 static const struct argp_option options[] = {
-    {"once", KEY_ONCE, NULL, 0, "Measure for one interval, print, and exit", 0},
+    {"once", KEY_ONCE, NULL, 0, "Print once, and exit", 0},
     {"interval", KEY_INTERVAL, "DURATION", 0,
      "Time between refreshes (default: 1s)", 0},
+    {"by", KEY_BY, "key|user|keyspace|group", 0,
+     "List the busiest of these instead of the nodes", 0},
+    {"sort", KEY_SORT, "requests|bytes", 0,
+     "The order of --by (default: requests)", 0},
+    {"limit", KEY_LIMIT, "N", 0, "The rows of --by (default: 20)", 0},
     {0},
 };
+
+static void take_choice(int key, const char *arg, struct argp_state *state)
+{
+    struct top *t = state->input;
+    struct top_choice *c = &t->choice;
+
+    t->by |= key == KEY_BY;
+    t->needs_by |= key != KEY_BY;
+    if (key == KEY_BY) {
+        for (c->kind = 0; c->kind < TOP_KINDS; c->kind++)
+            if (!strcmp(arg, top_kind_names[c->kind]))
+                return;
+        argp_error(state, "--by must be key, user, keyspace or group");
+    } else if (key == KEY_LIMIT) {
+        if (!parse_u64(arg, &c->limit) || !c->limit || c->limit > TOP_ROWS)
+            argp_error(state, "--limit must be a number in 1..%d", TOP_ROWS);
+    } else if (!strcmp(arg, "bytes")) {
+        c->order = TOP_BY_BYTES;
+    } else if (!strcmp(arg, "requests")) {
+        c->order = TOP_BY_REQUESTS;
+    } else {
+        argp_error(state, "--sort must be requests or bytes");
+    }
+}
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
@@ -43,6 +78,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
     if (key == KEY_ONCE)
         t->once = true;
+    else if (key == KEY_BY || key == KEY_SORT || key == KEY_LIMIT)
+        take_choice(key, arg, state);
+    else if (key == ARGP_KEY_END && t->needs_by && !t->by)
+        argp_error(state, "--sort and --limit need --by");
     else if (key != KEY_INTERVAL)
         return ARGP_ERR_UNKNOWN;
     else if (!parse_duration(arg, &t->interval_ms) ||
@@ -61,7 +100,10 @@ static const struct argp argp = {
     "Show each node's load, the busiest keyspaces and the latest slow "
     "requests, until interrupted.\v"
     "On a terminal, each refresh replaces the previous one. Otherwise, it is "
-    "appended; with -o json, as one line.",
+    "appended; with -o json, as one line.\n\n"
+    "The figures of --by cover all nodes and ports over the last 5 to 10 "
+    "seconds. Busy nodes estimate them from samples. Keys that you may not "
+    "read are hidden.",
 };
 
 /* ---- tables ---- */
@@ -157,11 +199,15 @@ static void print_tables(const struct top *t,
         strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
     fprintf(out, "%s  %u of %u nodes answered\n", when, t->now.n_answered,
             t->now.n_nodes);
-    print_nodes(t, out);
-    fputc('\n', out);
-    print_keyspaces(keyspaces, n, out);
-    fputc('\n', out);
-    slow_rows_print(&t->now, true, out);
+    if (t->by) {
+        top_rows_print(&t->now, t->choice, out);
+    } else {
+        print_nodes(t, out);
+        fputc('\n', out);
+        print_keyspaces(keyspaces, n, out);
+        fputc('\n', out);
+        slow_rows_print(&t->now, true, out);
+    }
     if (!t->once)
         fputc('\n', out);
 }
@@ -241,6 +287,14 @@ static void print_json(const struct cli *cli, const struct top *t,
     json_print_line(j, cli->out);
 }
 
+static void print_rows_json(const struct cli *cli, const struct top *t)
+{
+    json_t *j = top_rows_json(&t->now, t->choice);
+
+    json_object_set_new(j, "time_ms", json_u64((uint64_t)time(NULL) * 1000));
+    json_print_line(j, cli->out);
+}
+
 /* ---- refreshing ---- */
 
 /* Refreshes the list of nodes if any node reports a newer map. Fetches the map
@@ -267,11 +321,12 @@ static void follow_map(const struct cli *cli, struct top *t)
 static void sample(const struct cli *cli, struct top *t)
 {
     unsigned ms = cli->timeout_given ? cli->timeout : ANSWER_MS;
+    const struct activity_request q = {t->by ? 0 : SLOW_SHOWN, t->by};
 
     follow_map(cli, t);
     cluster_activity_release(&t->before);
     t->before = t->now;
-    cluster_activity_ask(&t->survey, SLOW_SHOWN, MS(ms), &t->now);
+    cluster_activity_ask(&t->survey, q, MS(ms), &t->now);
 }
 
 /* Returns false if writing the output has failed. */
@@ -280,7 +335,9 @@ static bool print(const struct cli *cli, const struct top *t)
     unsigned n;
     struct keyspace_load *v = node_load_keyspaces(&t->before, &t->now, &n);
 
-    if (cli->output == OUTPUT_JSON)
+    if (cli->output == OUTPUT_JSON && t->by)
+        print_rows_json(cli, t);
+    else if (cli->output == OUTPUT_JSON)
         print_json(cli, t, v, n);
     else if (cli->out_is_terminal && !t->once)
         print_screen(t, v, n, cli->out);
@@ -299,6 +356,9 @@ static int run(struct cli *cli, struct top *t)
 
     sample(cli, t);
     code = cluster_activity_check(cli, "top", &t->now);
+    /* The nodes compute the rates of --by, so one sample is enough. */
+    if (!code && t->by && (!print(cli, t) || t->once))
+        return 0;
     while (!code) {
         uint64_t ms = (uv_hrtime() - began) / 1000000;
         if (ms < t->interval_ms)
@@ -313,7 +373,7 @@ static int run(struct cli *cli, struct top *t)
 
 int cmd_top(struct cli *cli, int argc, char **argv)
 {
-    struct top t = {.interval_ms = 1000};
+    struct top t = {.interval_ms = 1000, .choice.limit = 20};
     int code;
 
     if (cli_parse(cli, &argp, argc, argv, &t))

@@ -48,6 +48,8 @@ static const struct route routes[] = {
      console_slots},
     {"/console/api/slow", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
      console_slow},
+    {"/console/api/top", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_top},
     {"/console/api/users", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
      console_users},
     {"/console/api/*", 0, ROUTE_CONSOLE_API, BODY_SMALL, NULL},

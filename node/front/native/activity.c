@@ -13,6 +13,7 @@
 
 #include "node/shell/resources/activity.h"
 #include "proto/call/calls.h"
+#include "proto/codec/top.h"
 #include "rpc/types.h"
 
 enum {
@@ -57,6 +58,7 @@ void native_note_request(struct client *c, struct request *q)
         q->from.tag |= (uint32_t)call_kind_of(o)->number << CALL_SHIFT;
     if (l->node->o.slow_keys && row != KEYSPACE_METER_NONE && o->key.size)
         remember_key(c, q);
+    native_traffic_request(c, q);
 }
 
 void native_forget_keys(struct client *c)
@@ -92,16 +94,22 @@ static struct slice command_of(const struct effect *e, char *text, size_t size)
     return slice_of(text, n);
 }
 
+static const struct map_keyspace *keyspace_of(const struct loop *l,
+                                              const struct effect *e)
+{
+    unsigned row =
+        (e->reply.to.tag >> NATIVE_TAG_TYPE_BITS) % KEYSPACE_METER_ROWS;
+
+    return l->shard ? keyspace_meter_find(&l->keyspace_meter,
+                                          shard_map(l->shard), row)
+                    : NULL;
+}
+
 static void note_slow(struct client *c, const struct effect *e, uint32_t us,
                       const struct request_key *key)
 {
     struct loop *l = c->native->l;
-    unsigned row =
-        (e->reply.to.tag >> NATIVE_TAG_TYPE_BITS) % KEYSPACE_METER_ROWS;
-    const struct map_keyspace *k =
-        l->shard
-            ? keyspace_meter_find(&l->keyspace_meter, shard_map(l->shard), row)
-            : NULL;
+    const struct map_keyspace *k = keyspace_of(l, e);
     enum status status = e->reply.reply.status;
     char command[32];
     struct slow_request r = {
@@ -132,6 +140,9 @@ void native_note_reply(struct client *c, const struct effect *e)
         note_slow(c, e, us, key);
     if (key)
         free(key);
+    if (top_meter_draw(&c->native->l->top, TOP_REPLY,
+                       e->reply.reply.value.size))
+        native_traffic_record_reply(c, e, keyspace_of(c->native->l, e));
 }
 
 /* ---- ACTIVITY ---- */
@@ -143,16 +154,23 @@ static void on_gathered(struct loop *l, struct origin to,
 
     l->statuses--;
     activity_encode(a, &out);
+    if (!to.tag) { /* not `filtered` */
+        struct buf all = out;
+        out = (struct buf){0};
+        top_copy_reply(buf_slice(&all), NULL, &out);
+        buf_release(&all);
+    }
     native_send(l, to.conn, to.id, MESSAGE_ACTIVITY_REPLY, buf_slice(&out));
     buf_release(&out);
 }
 
 void native_on_activity(struct loop *l, uint64_t conn, uint64_t id,
-                        struct slice payload)
+                        struct slice payload, bool filtered)
 {
-    uint32_t slow_max;
+    const struct origin to = {.conn = conn, .id = id, .tag = filtered};
+    struct activity_request q;
 
-    if (activity_request_decode(payload, &slow_max) != STATUS_OK) {
+    if (activity_request_decode(payload, &q) != STATUS_OK) {
         admin_error(l, conn, id, STATUS_BAD_MESSAGE,
                     "not a valid ActivityRequest");
     } else if (l->statuses >= GATHERINGS_MAX) {
@@ -160,7 +178,6 @@ void native_on_activity(struct loop *l, uint64_t conn, uint64_t id,
                     "too many status requests are in progress");
     } else {
         l->statuses++;
-        activity_gather(l, slow_max, (struct origin){.conn = conn, .id = id},
-                        on_gathered);
+        activity_gather(l, q, to, on_gathered);
     }
 }

@@ -262,7 +262,7 @@ static void on_asked(struct client *c, const struct frame_header *h,
         status_ask(c, h->id, payload);
         break;
     case MESSAGE_ACTIVITY:
-        native_on_activity(l, conn, h->id, payload);
+        native_on_activity(l, conn, h->id, payload, true);
         break;
     case MESSAGE_INIT:
         admin_init(l, conn, h->id, payload);

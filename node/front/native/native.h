@@ -20,6 +20,7 @@ enum {
     NATIVE_FULL_SIZE = 160,
     /* Bits of origin.tag for the message type; activity.c uses the rest. */
     NATIVE_TAG_TYPE_BITS = 8,
+    NATIVE_KEY_LOG_BYTES = 128 << 10,
     /* The highest of those bits: the client reports the request's outcome. */
     NATIVE_TAG_REPORTED = 1 << 7,
 };
@@ -98,6 +99,12 @@ struct native {
     /* Batches of watch events that wait for room on a peer connection, oldest
      * first. */
     TAILQ_HEAD(, unacked) unsent;
+    /* The keys of recent requests (traffic.c), and which log is filling. */
+    unsigned key_log;
+    struct native_key_log {
+        size_t size;
+        uint8_t bytes[NATIVE_KEY_LOG_BYTES];
+    } key_logs[2];
 };
 
 static inline struct native *native_of(const struct loop *l)
@@ -239,9 +246,19 @@ void native_note_reply(struct client *c, const struct effect *e);
 /* Frees the keys that were saved for the slow log, when the client
  * disconnects. */
 void native_forget_keys(struct client *c);
-/* Handles an ACTIVITY request. The caller has checked the rights. */
+/* Handles an ACTIVITY request. The caller has checked the rights. Key names are
+ * sent only if `filtered`: if the client's node hides the unreadable ones. */
 void native_on_activity(struct loop *l, uint64_t conn, uint64_t id,
-                        struct slice payload);
+                        struct slice payload, bool filtered);
+
+/* ---- traffic.c ---- */
+
+void native_traffic_request(struct client *c, const struct request *q);
+/* Records a reply that top_meter_draw() has chosen. `k` may be NULL. */
+void native_traffic_record_reply(struct client *c, const struct effect *e,
+                                 const struct map_keyspace *k);
+/* Counts a batch of watch events for the client's user. */
+void native_traffic_watch(struct client *c, size_t bytes);
 
 /* ---- outcomes.c ---- */
 

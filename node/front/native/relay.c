@@ -275,7 +275,9 @@ enum status relay_submit(struct client *c, uint64_t id, instant deadline,
         *why = "too many requests of this connection are being relayed";
         return STATUS_BUSY;
     }
-    return begin(x, deadline, 0, is_auth ? (struct slice){0} : q->payload, why);
+    return begin(x, deadline,
+                 q->type == MESSAGE_ACTIVITY ? RELAY_HIDES_KEYS : 0,
+                 is_auth ? (struct slice){0} : q->payload, why);
 }
 
 enum status relay_watch(struct client *c, uint64_t id, uint32_t group,

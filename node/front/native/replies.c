@@ -4,6 +4,7 @@
 #include "node/front/native/translate.h"
 #include "node/shell/resources/memory_limit.h"
 #include "proto/base/log.h"
+#include "proto/codec/top.h"
 #include "rpc/types.h"
 
 /* A reply with a value up to this size is queued even if the client's output is
@@ -63,7 +64,10 @@ void native_send(struct loop *l, uint64_t conn, uint64_t id, uint16_t type,
         native_cut_off(c);
         return;
     }
-    buf_append(out, payload.data, payload.size);
+    if (type == MESSAGE_ACTIVITY_REPLY)
+        top_copy_reply(payload, c->pass.who, out);
+    else
+        buf_append(out, payload.data, payload.size);
     end_reply(c);
     native_end_if_answered(c);
 }
@@ -77,6 +81,7 @@ bool native_part(struct loop *l, uint64_t conn, uint64_t id,
 
     if (!c || conn_closing(c->conn) || c->ending)
         return false;
+    native_traffic_watch(c, part.size);
     if (conn_send(c->conn, &h, &part, 1, CONN_CONTROL) == STATUS_OK)
         return true;
     native_cut_off(c); /* skipping events would leave a gap in the watch */

@@ -20,6 +20,7 @@
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/retry_private.h"
 #include "node/front/redis/sentinel/sentinel.h"
+#include "node/front/redis/stats/traffic.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/base/log.h"
 #include "rpc/listener.h"
@@ -126,6 +127,7 @@ static bool answer(struct redis_client *c, const struct redis_command *what,
         redis_outcome_now(c, redis_written_since(out, before));
     if (redis_is_muted(c) && !(what && what->flags & REDIS_PUBSUB))
         out->size = before; /* what subscriptions tell is no reply */
+    redis_traffic_output(c, out->size - before);
     c->login.decided = false;
     if (cmd)
         redis_end(cmd);
@@ -281,6 +283,8 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
     if ((c->pipeline.batch && !redis_batch_before(c)) ||
         (a.n && !redis_run(c, &a)))
         return 0;
+    if (a.n)
+        redis_traffic_request(c, &a, size);
     if (c->pipeline.batch)
         redis_batch_after(c);
     if (c->skips && a.n)
@@ -388,7 +392,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->alone = c->ending = c->garbled = c->clustered = false;
     c->listens_soon = c->muted = c->capa_redirect = false;
     c->skips = 0;
-    c->taken = c->seen = c->ends = c->script.looked = 0;
+    c->taken = c->seen = c->ends = c->commands = c->script.looked = 0;
     c->arrivals[0].until = c->arrivals[1].until = 0;
     c->stalled = REDIS_STALL_NONE;
     c->in_vain = (instant){0};

@@ -142,6 +142,7 @@ struct redis_client {
     /* Of the bytes it has sent, as a count: done with, read so far, and where
      * the command ends that is being begun. */
     uint64_t taken, seen, ends;
+    uint64_t commands;      /* taken from its input so far */
     struct redis_arrival arrivals[2]; /* of input that waits; older first */
 
     struct redis_cmds cmds; /* oldest first */

@@ -10,6 +10,7 @@
 #include "node/shell/loop_tour.h"
 #include "node/shell/node.h"
 #include "node/shell/security/certificates.h"
+#include "proto/codec/top.h"
 
 uint64_t activity_resident_bytes(void)
 {
@@ -39,11 +40,12 @@ struct gathering {
     struct loop_tour tour;
     struct origin to;
     activity_done *done;
-    uint32_t slow_max;
+    struct activity_request request;
     uint64_t disk_free, certificate_expires_ms;
     struct meter meter;
     struct shard_vitals shards;
     struct buf keyspaces; /* struct keyspace_meter_row, from all loops */
+    struct buf top;       /* their encoded TopReports */
 };
 
 static void add_node(const struct node *n, struct gathering *g)
@@ -68,6 +70,8 @@ static void visit(struct loop *l, struct loop_tour *t)
     meter_merge(&g->meter, &l->meter);
     if (l->shard)
         vitals_add(l->shard, &g->shards);
+    if (l->shard && g->request.top)
+        top_meter_report(&l->top, shard_map(l->shard), node_now(), &g->top);
     for (unsigned i = 0; i < KEYSPACE_METER_ROWS; i++)
         if (l->keyspace_meter.rows[i].requests)
             buf_append(&g->keyspaces, &l->keyspace_meter.rows[i],
@@ -115,6 +119,21 @@ static void add_keyspaces(const struct cluster_map *map,
     free(sums);
 }
 
+static void add_top(struct gathering *g, struct activity *a)
+{
+    struct top_report t = {0};
+    struct buf merged = {0};
+
+    a->has_top = top_decode(buf_slice(&g->top), &t) == STATUS_OK;
+    top_merge(&t);
+    top_trim(&t);
+    top_encode(&t, &merged);
+    top_release(&t);
+    buf_release(&g->top);
+    g->top = merged;
+    a->top = buf_slice(&merged);
+}
+
 static uint64_t cpu_us(void)
 {
     struct rusage u = {0};
@@ -135,7 +154,7 @@ static void finish(struct loop *l, struct loop_tour *t)
         .certificate_expires_ms = g->certificate_expires_ms,
         .leaders = g->shards.roles[VITAL_LEADER]};
     struct buf slow = {0};
-    unsigned n = slow_log_read(&l->node->slow_log, g->slow_max, &slow);
+    unsigned n = slow_log_read(&l->node->slow_log, g->request.slow_max, &slow);
 
     for (struct reader r = reader_of(buf_slice(&slow)); n; n--)
         activity_add_slow(&a, reader_bytes(&r, reader_u32(&r)));
@@ -145,20 +164,23 @@ static void finish(struct loop *l, struct loop_tour *t)
         a.map_epoch = shard_map(l->shard)->epoch;
         add_keyspaces(shard_map(l->shard), g, &a);
     }
+    if (g->request.top)
+        add_top(g, &a);
     g->done(l, g->to, &a);
     activity_release(&a);
     buf_release(&slow);
     buf_release(&g->keyspaces);
+    buf_release(&g->top);
     free(g);
 }
 
-void activity_gather(struct loop *l, uint32_t slow_max, struct origin to,
-                     activity_done *done)
+void activity_gather(struct loop *l, struct activity_request q,
+                     struct origin to, activity_done *done)
 {
     struct gathering *g = xmalloc(sizeof *g);
 
     *g = (struct gathering){
         .tour = {.post.bytes = sizeof *g, .visit = visit, .done = finish},
-        .to = to, .done = done, .slow_max = slow_max};
+        .to = to, .done = done, .request = q};
     loop_tour_start(l, &g->tour);
 }

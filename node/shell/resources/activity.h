@@ -14,11 +14,11 @@ void activity_note_slow(struct loop *l, unsigned frontend,
                         struct slow_request *r);
 
 /* Collects the load of all loops. `done` is called on `l`, maybe before this
- * returns. It gets `to` back, and borrows `a`, which has the newest `slow_max`
- * slow requests. */
+ * returns. It gets `to` back, and borrows `a`, which has what `q` asks for.
+ * No key in its TopReport is hidden yet. */
 typedef void activity_done(struct loop *l, struct origin to,
                            const struct activity *a);
-void activity_gather(struct loop *l, uint32_t slow_max, struct origin to,
-                     activity_done *done);
+void activity_gather(struct loop *l, struct activity_request q,
+                     struct origin to, activity_done *done);
 
 #endif

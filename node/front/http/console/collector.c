@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "client/view/status.h"
+#include "client/view/top.h"
+#include "node/front/authorize.h"
 #include "node/front/http/console/cluster_json.h"
 #include "node/front/http/console/history.h"
 #include "node/front/http/console/sampler.h"
@@ -105,6 +107,17 @@ static json_t *series_json(struct collector *c,
         q->after_ms);
 }
 
+static json_t *top_for(const struct sample *m, const struct holder *viewer)
+{
+    struct top_report t = top_of_cluster(&m->activity, viewer);
+    json_t *j = top_json(&m->activity);
+
+    for (unsigned kind = 0; kind < TOP_KINDS; kind++)
+        top_json_add(j, &t, kind, t.n);
+    top_release(&t);
+    return j;
+}
+
 static struct blob *text_for(struct collector *c,
                              const struct collector_request *q)
 {
@@ -113,6 +126,8 @@ static struct blob *text_for(struct collector *c,
 
     if (d == DOCUMENT_SERIES || d == DOCUMENT_MINUTES)
         return document_text(series_json(c, q));
+    if (d == DOCUMENT_TOP) /* never cached: it differs between viewers */
+        return document_text(top_for(&s->now, q->viewer->who));
     if (!c->texts[d])
         c->texts[d] = document_text(
             d == DOCUMENT_STATUS ? status_json(&s->now.survey, true)

@@ -14,17 +14,20 @@ enum document {
     DOCUMENT_STATUS,
     DOCUMENT_CLUSTER,
     DOCUMENT_SLOW,
+    DOCUMENT_TOP,
     DOCUMENT_SERIES,
     DOCUMENT_MINUTES,
     DOCUMENTS
 };
 
+struct login_context;
 struct loop;
 
 struct collector_request {
     enum document document;
     uint64_t after_ms; /* history documents contain only later points */
     uint64_t node;     /* whose history; 0 for the whole cluster */
+    const struct login_context *viewer; /* decides which keys are named */
     /* Receives the borrowed document, or NULL if the node is stopping. May be
      * called synchronously. */
     void (*done)(struct collector_request *q, const struct blob *text);

@@ -62,6 +62,7 @@ static void serve_document(struct exchange *x, struct collector_request q)
     p->x = x;
     p->request = q;
     p->request.done = on_document;
+    p->request.viewer = exchange_login(x);
     exchange_defer(x, &events, p);
     collector_submit(server_of(exchange_loop(x))->collector, &p->request);
 }
@@ -95,6 +96,11 @@ static bool read_number(const struct http_request *r, const char *name,
         *n = *n * 10 + (unsigned)(text.data[i] - '0');
     }
     return true;
+}
+
+void console_top(struct exchange *x, const struct http_request *r UNUSED)
+{
+    serve_document(x, (struct collector_request){.document = DOCUMENT_TOP});
 }
 
 void console_series(struct exchange *x, const struct http_request *r)

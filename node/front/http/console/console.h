@@ -7,6 +7,6 @@
 #include "node/front/http/exchange.h"
 
 exchange_handler console_status, console_cluster, console_slow, console_series;
-exchange_handler console_slots, console_users, console_keyspaces;
+exchange_handler console_slots, console_users, console_keyspaces, console_top;
 
 #endif

@@ -176,7 +176,8 @@ static uint16_t encode(enum question q, bool full, struct buf *out)
         return MESSAGE_STATUS;
     }
     if (q == ASK_ACTIVITY) {
-        activity_request_encode(full ? SLOW_MAX : 0, out);
+        activity_request_encode(
+            (struct activity_request){full ? SLOW_MAX : 0, full}, out);
         return MESSAGE_ACTIVITY;
     }
     operate_request_encode(&plan, out);

@@ -7,6 +7,7 @@
 
 #include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
+#include "node/front/traffic.h"
 #include "proto/op/keyed_session.h"
 
 struct keyed_write {
@@ -64,6 +65,18 @@ static void on_claimed(struct claim *c, bool granted)
     submission_start(&w->write);
 }
 
+/* The native frontend samples all other requests of the REST API. */
+static void sample(struct exchange *x, const struct request *q)
+{
+    struct loop *l = exchange_loop(x);
+    const struct operation *o = &q->operation;
+
+    if (!top_meter_draw(&l->top, TOP_REQUEST, o->key.size + o->value.size))
+        return;
+    top_meter_key(&l->top, o->key, 1);
+    traffic_record(l, exchange_login(x), &q->keyspace);
+}
+
 void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
                     const struct kv_query *q, const struct operation *o)
 {
@@ -81,6 +94,7 @@ void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
     snprintf(w->keyspace, sizeof w->keyspace, "%s",
              kv_query_string(q, KV_KEYSPACE));
     copy.keyspace = slice_str(w->keyspace);
+    sample(x, &copy);
     copy.memory = blob_new(operation_bytes(o));
     operation_write(o, copy.memory->data);
     copy.operation.key.data = copy.memory->data + OPERATION_HEADER_BYTES;

@@ -360,7 +360,7 @@ void redis_client_laddr(const struct redis_client *c,
 void redis_client_line(const struct redis_client *c, struct buf *out)
 {
     char peer[ADDRESS_MAX + 1], local[ADDRESS_MAX + 1];
-    char text[4 * REDIS_NAME_MAX + 2 * ADDRESS_MAX + 400];
+    char text[4 * REDIS_NAME_MAX + 2 * ADDRESS_MAX + 512];
     char flags[CLIENT_FLAGS_SIZE];
     size_t out_bytes = conn_pending(c->conn) + c->early;
     unsigned idle = (c->door->l->ticks - c->heard) / REDIS_TICKS; /* s */
@@ -375,7 +375,9 @@ void redis_client_line(const struct redis_client *c, struct buf *out)
                  " idle=%u flags=%s db=%u sub=%u psub=%u ssub=%u"
                  " multi=-1 qbuf=0 qbuf-free=0 argv-mem=%zu obl=0 oll=0"
                  " omem=%zu tot-mem=%zu events=r cmd=%s user=%.*s"
-                 " redir=%" PRId64 " resp=%u lib-name=%s lib-ver=%s capa=%s\n",
+                 " redir=%" PRId64 " resp=%u lib-name=%s lib-ver=%s capa=%s"
+                 " tot-net-in=%" PRIu64 " tot-net-out=%" PRIu64
+                 " tot-cmds=%" PRIu64 "\n",
                  redis_client_id(c), peer, local, c->name ? c->name : "",
                  (node_now().ms - c->since_ms) / 1000, idle, flags,
                  c->database, c->subscriber.count[SPACE_CHANNELS],
@@ -386,7 +388,8 @@ void redis_client_line(const struct redis_client *c, struct buf *out)
                  (const char *)user.data, redis_tracking_redirect(c),
                  c->protocol, c->lib_name ? c->lib_name : "",
                  c->lib_version ? c->lib_version : "",
-                 c->capa_redirect ? "r" : "");
+                 c->capa_redirect ? "r" : "", conn_received(c->conn),
+                 conn_sent(c->conn), c->commands);
     buf_append(out, text, (size_t)n);
 }
 

@@ -9,6 +9,7 @@
 #include "node/front/redis/pubsub/pubsub_private.h"
 
 #include "node/front/redis/commands/multi.h"
+#include "node/front/redis/stats/traffic.h"
 
 enum {
     /* The limit on a subscriber's unsent bytes while memory is short. */
@@ -73,6 +74,8 @@ static struct buf *push_begin(struct redis_client *c)
 static void push_end(struct redis_client *c, const struct buf *out,
                      size_t bytes)
 {
+    if (out != &c->pushes)
+        redis_traffic_output(c, bytes);
     if (out != &c->pushes && (!c->count || c->block))
         conn_end_bytes(c->conn);
     else

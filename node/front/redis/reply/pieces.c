@@ -6,6 +6,7 @@
 #include "node/front/redis/reply/answer.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/stats/traffic.h"
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
 #include "proto/call/pieces.h"
@@ -125,6 +126,7 @@ static enum status write_piece(struct redis_cmd *cmd,
                                const struct operation_reply *r)
 {
     struct buf *out;
+    size_t at;
     bool fits;
 
     if (r->status != STATUS_OK)
@@ -136,8 +138,10 @@ static enum status write_piece(struct redis_cmd *cmd,
     out = conn_begin_bytes(cmd->client->conn);
     if (!out)
         return STATUS_CLOSED;
+    at = out->size;
     fits = redis_write_piece(out, cmd->protocol, &state_of(cmd)->writing,
                              r->value, !r->version);
+    redis_traffic_reply(cmd, redis_written_since(out, at));
     conn_end_bytes(cmd->client->conn);
     return fits ? STATUS_OK : STATUS_BAD_MESSAGE;
 }

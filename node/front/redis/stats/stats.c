@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/commands/multi.h"
+#include "node/front/redis/stats/traffic.h"
 #include "node/shell/resources/activity.h"
 
 static const struct redis_argument_limits slow_limits = {
@@ -346,5 +347,6 @@ void redis_stats_end(struct redis_cmd *cmd)
     redis_outcome_replied(cmd, reply);
     if (slow_log_is_slow(&d->l->node->slow_log, us))
         note_slow_cmd(cmd, us, reply);
+    redis_traffic_reply(cmd, reply);
     t->stats = NULL; /* a repeated read (reread.h) counts only once */
 }

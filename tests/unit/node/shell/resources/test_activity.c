@@ -27,7 +27,7 @@ static void requests_on_all_loops_are_reported(void **state UNUSED)
         ask_close(&a);
     }
     ask_open(&a, d->port);
-    activity_request_encode(2, &q);
+    activity_request_encode((struct activity_request){.slow_max = 2}, &q);
     ask_one(&a, MESSAGE_ACTIVITY, &q, MESSAGE_ACTIVITY_REPLY);
     assert_int_equal(activity_decode(a.payload, &got), STATUS_OK);
     assert_true(got.requests >= 9 && got.slow_requests >= 9);
