@@ -116,12 +116,11 @@ export class Keyspace {
   async get(key, limit) {
     const response = await request(this.keyUrl(key), { signal: this.signal });
     const value = await readUpTo(response, limit);
-    // Content-Length is used only if the body was cut short, because a proxy
-    // may compress the response or omit the header.
-    const announced = Number(response.headers.get("Content-Length"));
+    // Content-Length is no guide: a proxy may have compressed the response.
+    const size = value.length > limit ? await this.run(["STRLEN", key]) : 0;
     return {
       value: value.slice(0, limit),
-      size: Math.max(value.length, value.length > limit ? announced : 0),
+      size: Math.max(value.length, size),
       etag: response.headers.get("ETag") ?? "",
     };
   }

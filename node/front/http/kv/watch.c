@@ -125,7 +125,7 @@ static void on_event(const struct coat_event *e, void *user)
 
     if (e->kind == COAT_EVENT_READY)
         send_empty(s, "ready");
-    else if (!s->keys_only && !kv_streams_can_send(s->x, e->value.size))
+    else if (!kv_streams_can_send(s->x, e->value.size))
         shed(&s->stream);
     else if (e->kind != COAT_EVENT_PROGRESS && (s->begun || s->resumed))
         send_change(s, e);
@@ -235,6 +235,7 @@ static void start(struct exchange *x, const struct http_request *r,
     o.prefix = kv_bytes(q->text[KV_PREFIX]);
     o.begin = kv_bytes(q->text[KV_BEGIN]);
     o.end = kv_bytes(q->text[KV_END]);
+    o.flags = q->number[KV_KEYS_ONLY] ? COAT_WATCH_KEYS_ONLY : 0;
     o.cursor = kv_query_string(q, KV_CURSOR);
     s = xmalloc(sizeof *s);
     *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,
