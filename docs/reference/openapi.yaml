@@ -148,7 +148,7 @@ paths:
         "200":
           description: >-
             The data is an Entry for the events put, delete and expire, an Error
-            for failure, and empty for ready and progress.
+            for failure and interrupted, and empty for ready and progress.
           content:
             text/event-stream:
               schema:
