@@ -293,6 +293,12 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
             finish_part(cmd, parts[i], &failed);
             continue;
         }
+        /* One page was just refused again, so the others would be too. */
+        if (cmd->is_retrying && cmd->refused == STATUS_BUSY &&
+            redis_walk_is_listing(cmd)) {
+            redis_retry_later(cmd, parts[i], STATUS_BUSY);
+            continue;
+        }
         redis_part_operation(cmd, parts[i], &o);
         if (!cmd->is_read) {
             struct redis_write *w = redis_write_place(cmd, parts[i]);
