@@ -133,6 +133,8 @@ const datasets = (plot, points) => plot.lines.map(([field, label, name]) => ({
   pointRadius: points.map((_, i) =>
     typeof (points[i - 1]?.[field] ?? points[i + 1]?.[field]) === "number"
       ? 0 : 1.5),
+  // If all writes fail, their line must not hide that of the errors.
+  order: field === "errors" && points.some((point) => point.errors) ? -1 : 0,
   fill: true,
   borderWidth: 1.5,
   borderJoinStyle: "round",

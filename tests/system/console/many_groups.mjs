@@ -26,6 +26,13 @@ await run(async (page) => {
   const first = await progress();
   await eventually(async () => assert.ok(await progress() > first));
   await screenshot(page, "move");
+  const { moves: [running] } =
+    await (await page.request.get("/console/api/cluster")).json();
+  await call("cli", "move", "slots", "--to", target, "group=50");
+  await sees(page, "starts after an earlier move");
+  await hasCount(page.getByText("Copying", { exact: true }), 1);
+  await screenshot(page, "move-queued");
+  await call("cli", "move", "cancel", running.move + 1);
   await paste(page, "Cancel move");
   await sees(page, "No slots are moving");
 

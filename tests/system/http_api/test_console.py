@@ -91,6 +91,14 @@ def console_reports_failing_nodes():
 
 
 @test(full=True)
+def console_charts_an_outage_as_clients_saw_it():
+    """Breaks if retries are charted as writes, a silent node as idle, or
+    campaigning replicas as down."""
+    with console_cluster(groups=2) as c:
+        browse("outage.mjs", c)
+
+
+@test(full=True)
 def console_says_why_a_node_leads_nothing():
     """The card of a node with a slow disk gives the reason, also at 360 px."""
     with console_cluster() as c, slow_syncs(c.nodes[3]) as strace:
