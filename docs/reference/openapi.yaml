@@ -4,7 +4,7 @@ info:
   version: "1"
   description: Served on `http-listen` when `http-api` is set.
 servers: [{url: /}]
-security: [{bearer: []}, {basic: []}, {}]
+security: [{bearer: []}, {basic: []}, {apiKey: []}, {}]
 
 paths:
   /v1/kv/{path}:
@@ -195,6 +195,9 @@ paths:
     post:
       operationId: redis
       summary: Run a Redis command
+      description: >-
+        In this path and those below it, `/redis/keyspace/NAME` or
+        `/redis/db/N` may replace `/redis` to select a keyspace.
       parameters:
         - $ref: "#/components/parameters/keyspace"
         - $ref: "#/components/parameters/db"
@@ -278,6 +281,11 @@ components:
   securitySchemes:
     bearer: {type: http, scheme: bearer}
     basic: {type: http, scheme: basic}
+    apiKey:
+      type: apiKey
+      in: header
+      name: X-API-Key
+      description: A token. Ignored beside Authorization or a console session.
 
   parameters:
     keyspace:
