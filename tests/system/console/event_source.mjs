@@ -27,7 +27,8 @@ await run(async (page) => {
   // Answer one reconnection as a stopping node would. Timing alone would rarely
   // produce this response.
   await page.route(/\/v1\/watch/, (route) => route.fulfill({
-    contentType: "text/event-stream", body: "retry: 1000\n: UNAVAILABLE\n",
+    contentType: "text/event-stream",
+    body: "retry: 1000\nevent: interrupted\ndata: {}\n\n",
   }), { times: 1 });
   for (const end of ["kill", "stop"]) {
     await write();

@@ -1,0 +1,96 @@
+"""test_http_events.py - why event streams end, and watches without values."""
+import json
+
+from cluster import Cluster, expect
+from harness import test
+from http_api.event_stream import EventStream
+from http_api.test_http_keys import ask, same
+from http_client import API, Http, basic
+from security.test_users import add, done, guarded
+from upgrades.test_mixed_releases import build_release
+
+BROWSER = {"Accept": "text/event-stream", "User-Agent": "Mozilla/5.0"}
+
+
+def last_event(response):
+    """Reads to the end. Returns the last event's name, error code and id."""
+    same((response.status, response.headers["Content-Type"]),
+         (200, "text/event-stream"))
+    block = response.read().decode().split("\n\n")[-2]
+    fields = dict(line.split(": ", 1) for line in block.split("\n"))
+    return (fields["event"], json.loads(fields["data"])["error"]["code"],
+            fields.get("id"))
+
+
+@test(plain="it has users of its own")
+def an_event_source_learns_why_it_ends():
+    """Breaks if a refusal, an ended login or a stop comes without an event, or
+    if other clients lose their status codes."""
+    with guarded(nodes=1, options=API) as c:
+        node = c.nodes[1]
+        done(c, "role", "add", "some", "--read", "default/a")
+        add(c, "anna", "some")
+        add(c, "ben", "admin")
+        for user, path, status, code in (
+                (None, "/v1/watch", 401, "UNAUTHENTICATED"),
+                ("anna", "/v1/watch", 403, "DENIED"),
+                ("anna", "/redis/subscribe/c", 405, "READONLY"),
+                ("root", "/v1/watch?what", 400, "INVALID"),
+                ("root", "/v1/watch?cursor=a", 400, "BAD_CURSOR")):
+            with Http(node, user and basic(user, "sesame")) as h:
+                same(last_event(h.open("GET", path, None, BROWSER)),
+                     ("failure", code, f"{status}!"))
+                for headers in ({}, {**BROWSER, "Last-Event-ID": f"{status}!"}):
+                    same(h.request("GET", path, None, headers).status, status)
+        for user, end, reason in (
+                ("ben", lambda: done(c, "user", "disable", "ben"),
+                 ("failure", "UNAUTHENTICATED")),
+                ("root", node.stop, ("interrupted", "UNAVAILABLE"))):
+            with Http(node, basic(user, "sesame")) as h:
+                watch = h.open("GET", "/v1/watch", None, BROWSER)
+                end()
+                same(last_event(watch)[:2], reason)
+
+
+def store_large_value(c):
+    """Returns a cursor from before a value that the history cannot hold."""
+    with EventStream(c.nodes[1], "keys_only=1") as live, Http(c.nodes[1]) as h:
+        live.next(skip=())
+        cursor = live.last_id
+        ask(h, "PUT", "file?timeout_ms=60000", 204, b"x" * (5 << 20))
+        same(sorted(live.next()[1]), ["key", "type", "version"])
+    return cursor
+
+
+@test
+def a_watch_of_keys_resumes_after_a_large_value():
+    """Breaks if a watch needs a value that it would not report."""
+    with Cluster(nodes=1, groups=1, options=API) as c:
+        cursor = store_large_value(c)
+        for last_id in (cursor, "401!" + cursor):
+            with EventStream(c.nodes[1], "keys_only=1", last_id) as events:
+                name, data = events.next()
+                same((name, data.get("key")), ("put", "file"))
+        before = str(int(data["version"]) - 1)
+        watch = ("watch", "file", "--after", before, "--count", "1")
+        same(c.cli(*watch, "--keys").out,
+             f"put\tfile\t{data['version']}\n".encode())
+        same(sorted(json.loads(c.cli("-o", "json", *watch, "--keys").out)),
+             ["event", "group", "key", "version"])
+        expect("too large" in c.cli(*watch).err, "values cannot be skipped")
+        same(c.cli(*watch, "--keys", "--previous").code, 2)
+
+
+@test(full=True, plain="it starts an earlier release")
+def a_watch_of_keys_works_before_level_7():
+    """Breaks if an earlier release gets a flag that it refuses, or if the
+    library passes on the values that it sends."""
+    build_release(3)
+    with Cluster(nodes=1, groups=1, options=API, start=False,
+                 secure=False) as c, Http(c.nodes[1]) as h:
+        c.nodes[1].daemon = "coatcheckd of release 3"
+        c.start()
+        old, new = (ask(h, "PUT", "k", 204, b"v").headers["ETag"].strip('"')
+                    for _ in range(2))
+        same(c.cli("watch", "k", "--keys", "--after", old, "-n", "1").out,
+             f"put\tk\t{new}\n".encode())
