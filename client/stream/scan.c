@@ -326,6 +326,8 @@ static void open_sources(struct coat_scan *s)
     unsigned n = one ? 1 : map->n_groups;
 
     s->nodes_list = map->level >= LEVEL_OF_LISTINGS;
+    if (!s->nodes_list && s->flags & SCAN_LISTING)
+        map_fetch_want(s->flow.client); /* to notice an upgrade */
     s->sources = xcalloc(n, sizeof *s->sources);
     merge_init(&s->merge, n, s->flags & SCAN_REVERSE);
     if (one) {

@@ -126,6 +126,25 @@ static void a_spent_budget_still_makes_progress(void **state UNUSED)
     }
 }
 
+static void a_running_client_notices_level_7(void **state UNUSED)
+{
+    struct fixture *t = begin_filled();
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct listed l = {0};
+        while (t->c->map_fetch.wanted || t->c->map_fetch.pending)
+            uv_run(&t->loop, UV_RUN_NOWAIT);
+        t->f.map->level += i;
+        t->f.map->epoch += i;
+        run(t, options_of(0, 0), &l);
+        free(l.cursor);
+    }
+    while (t->c->map_fetch.wanted || t->c->map_fetch.pending)
+        uv_run(&t->loop, UV_RUN_NOWAIT);
+    assert_int_equal(t->c->routes.map->level, LEVEL_OF_LISTINGS);
+    stop(t);
+}
+
 /* Otherwise a key that is named like a common prefix would be deleted. */
 static void counting_and_deleting_refuse_a_delimiter(void **state UNUSED)
 {
@@ -143,6 +162,7 @@ int main(void)
         cmocka_unit_test(the_client_skips_prefixes_below_level_7),
         cmocka_unit_test(a_slot_move_repeats_and_hides_no_prefix),
         cmocka_unit_test(a_spent_budget_still_makes_progress),
+        cmocka_unit_test(a_running_client_notices_level_7),
         cmocka_unit_test(counting_and_deleting_refuse_a_delimiter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -143,6 +143,25 @@ static void only_a_live_owned_key_makes_a_prefix(void **state UNUSED)
     }
 }
 
+static void malformed_listings_are_refused(void **state UNUSED)
+{
+    uint8_t delimiter[SCAN_DELIMITER_BYTES_MAX + 1] = {0};
+    struct scan s = {.group = 1, .flags = SCAN_LISTING}, out;
+    struct buf b = {0};
+
+    s.listing.delimiter = slice_of(delimiter, sizeof delimiter);
+    scan_encode(&s, &b);
+    assert_int_equal(scan_decode(buf_slice(&b), &out), STATUS_INVALID);
+    while (--b.size)
+        assert_int_equal(scan_decode(buf_slice(&b), &out), STATUS_BAD_MESSAGE);
+    s.listing.delimiter.size--;
+    scan_encode(&s, &b);
+    assert_int_equal(scan_decode(buf_slice(&b), &out), STATUS_OK);
+    b.data[0] |= SCAN_COUNT_ONLY;
+    assert_int_equal(scan_decode(buf_slice(&b), &out), STATUS_INVALID);
+    buf_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +169,7 @@ int main(void)
         cmocka_unit_test(a_small_prefix_costs_no_seek),
         cmocka_unit_test(a_page_never_ends_inside_a_listed_prefix),
         cmocka_unit_test(only_a_live_owned_key_makes_a_prefix),
+        cmocka_unit_test(malformed_listings_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
