@@ -79,6 +79,18 @@ export const fromEscaped = (text) =>
       "or \\\\ for a backslash.");
   });
 
+/**
+ * Like fromEscaped(), but text with an invalid escape yields "".
+ * @param {string | null} text
+ */
+export function bytesOrEmpty(text) {
+  try {
+    return fromEscaped(text ?? "");
+  } catch {
+    return "";
+  }
+}
+
 /** @param {Bytes} bytes */
 export const toHex = (bytes) => Array.from(bytes, hexOf).join(" ");
 

@@ -2,10 +2,12 @@
 
 import { h } from "../dom.js";
 import { capital, count } from "../format.js";
-import { empty, muted, table } from "../widgets.js";
+import {
+  empty, failure, inline, muted, segmented, spread, table,
+} from "../widgets.js";
 import { toEscaped } from "./bytes.js";
-import { button, dialog, inputFor } from "./forms.js";
-import { ReplyTooLarge } from "./keyspace.js";
+import { PAGE_ROWS, readPage } from "./elements.js";
+import { button, dialog, inputFor, searchInput } from "./forms.js";
 import { pager } from "./paging.js";
 import { CONFLICT } from "./string.js";
 import { COLLECTIONS, ifPresent, pairs } from "./types.js";
@@ -14,28 +16,10 @@ import { VALUE_MAX, valueView } from "./value.js";
 /** @typedef {import("./detail.js").OpenKey} OpenKey */
 /** @typedef {import("./types.js").Collection} Collection */
 /** @typedef {import("./types.js").Row} Row */
+/** @typedef {import("./elements.js").Page} Page */
 
-const PAGE_ROWS = 50;
 const CELL_BYTES = 160;
 const CELL_FIELDS = 6;
-const LARGEST_REPLY = 96 << 20; // fits two elements of maximum size in base64
-
-/**
- * Reads one page, and retries with fewer elements if the reply is too large.
- * @param {OpenKey} open @param {Collection} type @param {number} length
- */
-async function readPage({ keyspace, key, cursors }, type, length) {
-  const cursor = cursors.at(-1) ?? "";
-  for (let rows = PAGE_ROWS; ; rows = Math.ceil(rows / 8)) {
-    try {
-      const reply = await keyspace.run(type.read(key, cursor, rows),
-        rows === 1 ? { limit: LARGEST_REPLY } : {});
-      return type.page(reply, cursor, rows, length);
-    } catch (error) {
-      if (rows === 1 || !(error instanceof ReplyTooLarge)) throw error;
-    }
-  }
-}
 
 /** @param {string} bytes */
 const preview = (bytes) => toEscaped(bytes, CELL_BYTES) || muted("(empty)");
@@ -126,27 +110,80 @@ async function consumerGroups({ keyspace, key }) {
     ]), omitted(groups, PAGE_ROWS));
 }
 
-/**
- * @param {OpenKey} open @param {Collection} type
- * @returns {Promise<import("./detail.js").Content>}
- */
-export async function loadCollection(open, type) {
-  const length = await open.keyspace.run([type.length, open.key]);
-  const { rows, next } = await readPage(open, type, length);
+/** @param {OpenKey} open @param {Collection} type */
+function controls({ view, go }, { searches, orders }) {
+  const label = `Search ${searches}`;
+  return h("div", { class: "inline element-search", "data-key": "controls" },
+    searchInput({ "aria-label": label, placeholder: label, value: view.search },
+      (search) => go({ search })),
+    orders && segmented("Order", orders, view.reversed ? "reversed" : "usual",
+      (order) => go({ reversed: order === "reversed" })));
+}
+
+/** @param {OpenKey} open @param {Collection} type @param {Row[]} rows */
+function elementTable(open, type, rows) {
   /** @type {[string, (row: Row) => import("../dom.js").Child, string][]} */
   const columns = type.columns.map((title, i) =>
     [title, (row) => cell(type, row, i), `cell-${title.toLowerCase()}`]);
+  if (rows[0].rank)
+    columns.unshift(["Rank", (row) => count(row.rank ?? 0), "cell-index"]);
   columns.push(["Actions", (row) => rowActions(open, type, row), "actions"]);
-  return {
+  return table("Elements", rows, (row) => rows.indexOf(row), columns);
+}
+
+/** @param {OpenKey} open @param {Page} page @param {number} length */
+function searchProgress({ view, job }, { searched }, length) {
+  // A later page starts at an unknown position.
+  const value = !view.cursors.length && searched;
+  return inline(
+    h("progress", { value, max: length, "aria-label": "Search progress" }),
+    muted(`Searched ${count(searched)}…`), button("Stop", job.stop));
+}
+
+/** @param {OpenKey} open @param {Page} page */
+function footer({ view, go, job }, { rows, next, searched }) {
+  const outcome = next && job.stopped()
+    ? `Stopped after ${count(searched)}. Next continues the search.`
+    : `${count(rows.length)} found among ${count(searched)}`;
+  return spread(muted(view.search && outcome),
+    pager(view.cursors, next, (cursors) => go({ cursors })));
+}
+
+/** Explains an empty page. @param {OpenKey} open @param {boolean} complete */
+function nothing({ view }, complete) {
+  const first = !view.cursors.length;
+  if (!view.search)
+    return empty(first && complete ? "No entries" : "Nothing on this page");
+  if (!complete) return empty("No matches so far");
+  return empty(first ? "No matches" : "No more matches");
+}
+
+/**
+ * @param {OpenKey} open @param {Collection} type
+ * @param {(partial: import("./detail.js").Content) => void} show
+ * @returns {Promise<import("./detail.js").Content>}
+ */
+export async function loadCollection(open, type, show) {
+  const length = await open.keyspace.run([type.length, open.key]);
+  const groups = type === COLLECTIONS.stream && await consumerGroups(open);
+  /** @param {Row[]} rows @param {Node} otherwise @param {Node} [below] */
+  const content = (rows, otherwise, below) => ({
     facts: { Length: count(length) },
     action: button(`Add ${type.noun}`, () => addRow(open, type)),
     body: [
-      h("div", { class: "elements", "data-key": `at ${open.cursors.length}` },
-        rows.length
-          ? table("Elements", rows, (row) => rows.indexOf(row), columns)
-          : empty(length ? "Nothing on this page" : "No entries")),
-      pager(open.cursors, next, open.go),
-      type === COLLECTIONS.stream && await consumerGroups(open),
+      controls(open, type),
+      h("div", { class: "elements", "data-key": JSON.stringify(open.view) },
+        rows.length ? elementTable(open, type, rows) : otherwise),
+      below,
+      groups,
     ],
-  };
+  });
+  try {
+    const page = await readPage(open, type, length, (part) => show(content(
+      part.rows, nothing(open, false), searchProgress(open, part, length))));
+    return content(page.rows, nothing(open, !page.next), footer(open, page));
+  } catch (error) {
+    // Keep the controls, so that the viewer can change a search that fails.
+    return content([], failure(error instanceof Error ? error.message : error));
+  }
 }

@@ -9,17 +9,29 @@ import { toEscaped } from "./bytes.js";
 import { loadCollection } from "./collection.js";
 import { button, dialog, ttlInput } from "./forms.js";
 import { loader } from "./paging.js";
+import { renameKey } from "./rename.js";
 import { loadString } from "./string.js";
 import { COLLECTIONS, typeBadge } from "./types.js";
 
 /** @typedef {import("../dom.js").Child} Child */
 
 /**
+ * The visible part of a collection.
+ * @typedef {object} View
+ * @property {string} search As the viewer typed it.
+ * @property {boolean} reversed
+ * @property {string[]} cursors See pager().
+ */
+
+/**
  * @typedef {object} OpenKey
  * @property {import("./keyspace.js").Keyspace} keyspace
  * @property {import("./bytes.js").Bytes} key
- * @property {string[]} cursors The position in a collection: see pager().
- * @property {(cursors: string[]) => unknown} go
+ * @property {View} view
+ * @property {(view: Partial<View>) => unknown} go Without `cursors`, it goes
+ *   to the first page.
+ * @property {import("./paging.js").Job} job
+ * @property {() => unknown} rename
  * @property {(...args: Parameters<typeof dialog>) => Promise<void>} change
  *   Opens a dialog, and reloads afterwards.
  */
@@ -56,11 +68,8 @@ async function render(open, type, ttl) {
   const end = Date.now() + ttl;
   const remaining = () => ttl < 0 ? 0 : Math.max(end - Date.now(), 1);
   const load = type in COLLECTIONS ? loadCollection : loadString;
-  // Show a load error in place of the content, so that the key can still be
-  // deleted.
-  const content = await load(open, COLLECTIONS[type]).catch((error) =>
-    ({ facts: {}, action: null, body: failure(error.message) }));
-  return [
+  /** @param {Content} content */
+  const panel = (content) => [
     h("header", { class: "key-name" },
       typeBadge(type), h("h2", {}, toEscaped(open.key))),
     spread(
@@ -70,48 +79,61 @@ async function render(open, type, ttl) {
       }),
       inline(open.keyspace.mayWrite(open.key) ? [
         content.action,
+        button("Rename", open.rename),
         button("Set expiry", () => expire(open, remaining())),
         button("Delete", () => remove(open), { class: "small danger" }),
       ] : badge("plain", "Read-only"))),
     h("div", { class: "stack tight key-content" }, content.body),
   ];
+  // Show a load error in place of the content, so that the key can still be
+  // deleted.
+  return panel(
+    await load(open, COLLECTIONS[type], (part) => open.job.show(panel(part)))
+      .catch((error) =>
+        ({ facts: {}, action: null, body: failure(error.message) })));
 }
 
 /**
  * @param {OpenKey["keyspace"]} keyspace @param {OpenKey["key"]} key
- * @param {() => Promise<unknown>} changed
+ * @param {View} view The initial one.
+ * @param {object} on
+ * @param {() => Promise<unknown>} on.changed
+ * @param {(key: OpenKey["key"]) => unknown} on.renamed
+ * @param {() => unknown} on.moved Called when the view has changed.
  */
-export function keyDetail(keyspace, key, changed) {
+export function keyDetail(keyspace, key, view, on) {
   const element = h("div", { class: "stack", tabindex: -1 }, loading());
   let lastType = "";
 
-  /** @type {OpenKey} */
-  const open = {
-    keyspace,
-    key,
-    cursors: [],
-    go(cursors) {
-      open.cursors = cursors;
+  /** @type {Pick<OpenKey, "go" | "change" | "rename">} */
+  const actions = {
+    go(changes) {
+      view = { ...view, cursors: [], ...changes };
+      on.moved();
       return reload();
     },
     async change(...args) {
       await dialog(...args);
-      await changed();
+      await on.changed();
       if (document.activeElement === document.body) element.focus();
+    },
+    async rename() {
+      const name = await renameKey(keyspace, key);
+      return name === key ? on.changed() : on.renamed(name);
     },
   };
 
-  const reload = loader(element, async () => {
+  const reload = loader(element, async (job) => {
     if (!key) return empty("No key selected", "Select a key to see its value.");
     const name = h("code", {}, toEscaped(key, 200));
     if (!keyspace.mayRead(key)) return empty("You may not read this key", name);
     const [type, ttl] = await Promise.all(
       [keyspace.run(["TYPE", key]), keyspace.run(["PTTL", key])]);
-    if (type !== lastType) open.cursors = [];
+    if (type !== lastType) view = { ...view, cursors: [] };
     lastType = type;
     if (type === "none") return empty("This key does not exist", name);
-    return render({ ...open }, type, Number(ttl));
+    return render({ ...actions, keyspace, key, view, job }, type, Number(ttl));
   });
 
-  return { element, reload };
+  return { element, reload, view: () => view };
 }

@@ -10,6 +10,8 @@ import {
 /** @typedef {import("../dom.js").Child} Child */
 /** @typedef {{element: HTMLElement, read: () => Bytes}} Input */
 
+const TYPING_MS = 200;
+
 /** The attributes of an input that the browser must not correct. */
 export const VERBATIM = {
   class: "mono",
@@ -82,6 +84,25 @@ export function lineInput(label, bytes = "") {
   const input = h("input", { ...VERBATIM, value: toEscaped(bytes) });
   return { element: field(label, input), read: () => fromEscaped(input.value) };
 }
+
+/** @type {WeakMap<HTMLInputElement, number>} */
+const typingTimers = new WeakMap();
+
+/**
+ * Creates an input that reports its text when the viewer pauses typing.
+ * @param {import("../dom.js").Attributes} attributes
+ * @param {(text: string) => unknown} search
+ */
+export const searchInput = (attributes, search) => h("input", {
+  ...VERBATIM,
+  type: "search",
+  ...attributes,
+  oninput({ target }) {
+    clearTimeout(typingTimers.get(target));
+    typingTimers.set(target,
+      setTimeout(() => target.isConnected && search(target.value), TYPING_MS));
+  },
+});
 
 /**
  * Returns the bytes as text, or null if a textarea would not preserve them.

@@ -8,9 +8,26 @@ import {
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /** @typedef {(Bytes | number)[]} Command */
-/** @typedef {{key: Bytes, type: string, expiresAt: number | null}} Entry */
 
-const PAGE_KEYS = 100;
+/**
+ * A key, or a folder: a prefix that stands for all keys under it.
+ * @typedef {object} Entry
+ * @property {Bytes} key
+ * @property {boolean} [folder]
+ * @property {string} [type]
+ * @property {number} [size] The bytes of a string.
+ * @property {number} [length] The elements of a collection, if known.
+ * @property {number | null} [expiresAt]
+ */
+
+/**
+ * The parameters of a listing. Empty ones are left out.
+ * @typedef {Record<"prefix" | "match" | "type" | "delimiter", Bytes>} Filter
+ */
+
+/** @typedef {{entries: Entry[], cursor: string | null}} Listing */
+
+const SCAN_BUDGET_MS = 300;
 const REPLY_MAX = 4 << 20;
 
 /** The command was executed, but its reply was not read to the end. */
@@ -69,6 +86,16 @@ export class Keyspace {
     return this.readable.some((prefix) => key.startsWith(prefix));
   }
 
+  /**
+   * Returns the disjoint prefixes that cover the readable keys under `prefix`.
+   * @param {Bytes} prefix
+   */
+  readableUnder(prefix) {
+    if (this.mayRead(prefix)) return [prefix];
+    return this.readable.filter((root) =>
+      root.startsWith(prefix) && !this.mayRead(root.slice(0, -1)));
+  }
+
   /** @param {Bytes} key */
   mayWrite(key) {
     return this.writable.some((prefix) => key.startsWith(prefix));
@@ -92,11 +119,14 @@ export class Keyspace {
   }
 
   /**
-   * @param {Bytes} prefix @param {string} cursor
-   * @returns {Promise<{entries: Entry[], next: string}>}
+   * Lists the entries that the node finds in a short time, which may be none.
+   * Only a null cursor marks the end.
+   * @param {Filter} filter @param {string} cursor @param {number} limit
+   * @returns {Promise<Listing>}
    */
-  async scan(prefix, cursor) {
-    const query = { prefix, cursor, limit: PAGE_KEYS, keys_only: 1 };
+  async scan(filter, cursor, limit) {
+    const query =
+      { ...filter, cursor, limit, keys_only: 1, budget_ms: SCAN_BUDGET_MS };
     const response =
       await request(this.url("/v1/kv", query), { signal: this.signal });
     const lines = (await response.text()).trimEnd().split("\n")
@@ -104,12 +134,14 @@ export class Keyspace {
     const last = lines.pop();
     if (!last.done)
       throw new Error(last.error?.message ?? "The scan was interrupted.");
-    const entries = lines.map((line) => ({
+    const entries = lines.map((line) => line.type ? {
       key: fromField(line, "key"),
       type: line.type,
+      size: line.size,
+      length: line.length,
       expiresAt: line.expires_at_ms,
-    }));
-    return { entries, next: last.cursor ?? "" };
+    } : { key: fromField(line, "prefix"), folder: true });
+    return { entries, cursor: last.cursor };
   }
 
   /** Reads a string's first bytes. @param {Bytes} key @param {number} limit */

@@ -3,97 +3,101 @@
 
 import { getJson, setParams } from "../api.js";
 import { h, patch } from "../dom.js";
-import {
-  empty, failure, field, inline, loading, muted, select,
-} from "../widgets.js";
-import { fromEscaped, toEscaped } from "./bytes.js";
+import { empty, failure, inline, loading, muted, select } from "../widgets.js";
+import { bytesOrEmpty, toEscaped } from "./bytes.js";
 import { commandBox } from "./command.js";
 import { createKey } from "./create.js";
 import { keyDetail } from "./detail.js";
-import { VERBATIM, button } from "./forms.js";
+import { filterControls, readFilters } from "./filters.js";
+import { button } from "./forms.js";
 import { Keyspace } from "./keyspace.js";
 import { KeyList } from "./list.js";
 
-const TYPING_MS = 200;
+/** The URL omits further and longer open folders, to limit its size. */
+const SAVED_FOLDERS = 50;
+const SAVED_FOLDER_BYTES = 1024;
 
-/** Decodes backslash escapes; text with an invalid one yields "".
- * @param {string | null} text */
-function bytesOrEmpty(text) {
-  try {
-    return fromEscaped(text ?? "");
-  } catch {
-    return "";
-  }
-}
-
-/** @param {Keyspace} keyspace @param {(prefix: string) => void} choose */
-const readablePrefixes = (keyspace, choose) =>
+/** @param {Keyspace} keyspace */
+const readablePrefixes = (keyspace) =>
   keyspace.readable.length > 0 && !keyspace.mayRead("") && inline(
     muted("You may read the keys that start with"),
-    keyspace.readable.map((prefix) => toEscaped(prefix)).map((text) =>
-      button(text, () => choose(text), { class: "small mono" })));
+    keyspace.readable.map((prefix) => h("code", {}, toEscaped(prefix))));
+
+/** Returns one line for each open folder. @param {KeyList} list */
+const openFolders = ({ expanded }) =>
+  [...expanded.keys()].filter((folder) => folder && expanded.get(folder))
+    .filter((folder) => folder.length <= SAVED_FOLDER_BYTES)
+    .slice(-SAVED_FOLDERS).map((folder) => toEscaped(folder)).join("\n");
 
 /**
  * @param {Keyspace} keyspace @param {Node} chooser
  * @param {URLSearchParams} params
  */
 function browse(keyspace, chooser, params) {
-  const list = new KeyList(keyspace, open);
+  const filters = readFilters(params);
+  const list = new KeyList(keyspace, filters, { open, toggled: saveState });
   const panel =
     h("section", { class: "card key-detail", "aria-label": "Selected key" });
-  let detail = keyDetail(keyspace, "", refresh);
-  let timer = 0;
-  const prefix = h("input", {
-    ...VERBATIM,
-    type: "search",
-    placeholder: "All keys",
-    oninput() {
-      clearTimeout(timer);
-      timer = setTimeout(() => search(prefix.value), TYPING_MS);
-    },
-  });
+  /** @type {ReturnType<typeof keyDetail>} */
+  let detail;
 
-  const saveState = () => panel.isConnected && setParams({
-    keyspace: keyspace.name,
-    prefix: list.prefix,
-    key: toEscaped(list.selected),
-  });
+  function saveState() {
+    if (!panel.isConnected) return;
+    setParams({
+      keyspace: keyspace.name,
+      ...filters,
+      open: openFolders(list),
+      key: toEscaped(list.selected),
+      search: detail.view().search,
+      order: detail.view().reversed ? "reversed" : "",
+    });
+  }
 
   async function refresh() {
     await Promise.all([list.reload(), detail.reload()]);
   }
 
-  /** @param {string} text */
-  function search(text) {
-    prefix.value = text;
-    list.show(text);
-    saveState();
-  }
-
   /** @param {string} key */
-  async function open(key) {
+  async function open(key, search = "", reversed = false) {
     list.select(key);
-    detail = keyDetail(keyspace, key, refresh);
+    detail = keyDetail(keyspace, key, { search, reversed, cursors: [] },
+      { changed: refresh, renamed: reveal, moved: saveState });
     panel.replaceChildren(detail.element);
     saveState();
     await detail.reload();
     if (key) panel.scrollIntoView({ block: "nearest" });
   }
 
-  async function create() {
-    const key = await createKey(keyspace, bytesOrEmpty(prefix.value));
-    if (key) open(key);
-    list.reload();
+  /** Opens a key that the list does not have yet. @param {string} key */
+  function reveal(key) {
+    list.selected = key;
+    list.reload(key);
+    open(key);
+    detail.element.focus();
   }
 
-  search(params.get("prefix") ?? toEscaped(keyspace.readable[0] ?? ""));
-  open(bytesOrEmpty(params.get("key")));
+  async function create() {
+    const key = await createKey(keyspace, bytesOrEmpty(filters.prefix));
+    if (key) reveal(key);
+    else list.reload();
+  }
+
+  for (const folder of params.get("open")?.split("\n") ?? [])
+    list.expanded.set(bytesOrEmpty(folder), true);
+  list.selected = bytesOrEmpty(params.get("key"));
+  list.search();
+  open(list.selected, params.get("search") ?? "",
+    params.get("order") === "reversed");
+  const controls = filterControls(filters, () => {
+    list.search();
+    saveState();
+  });
   const element = h("div", { class: "stack" },
-    h("div", { class: "toolbar" }, chooser, field("Prefix", prefix),
+    h("div", { class: "toolbar" }, chooser, controls,
       button("Refresh", refresh, { class: null }),
       keyspace.writable.length > 0 &&
         button("New key", create, { class: "primary" })),
-    readablePrefixes(keyspace, search),
+    readablePrefixes(keyspace),
     h("div", { class: "key-panels" }, list.element, panel));
   return { element, keyspace, refresh };
 }

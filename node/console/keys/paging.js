@@ -5,10 +5,19 @@ import { failure, inline, muted } from "../widgets.js";
 import { button } from "./forms.js";
 
 /**
+ * One load of a panel.
+ * @typedef {object} Job
+ * @property {(content: import("../dom.js").Child) => void} show
+ *   Shows a partial result.
+ * @property {() => void} stop
+ * @property {() => boolean} stopped Also true once the result is obsolete.
+ */
+
+/**
  * Returns a function that fills `element` with the result of `load`, or with
  * its error. The latest call wins.
  * @param {HTMLElement} element
- * @param {() => Promise<import("../dom.js").Child>} load
+ * @param {(job: Job) => Promise<import("../dom.js").Child>} load
  * @returns {() => Promise<void>}
  */
 export function loader(element, load) {
@@ -16,7 +25,14 @@ export function loader(element, load) {
   return async function reload() {
     const call = ++calls;
     element.setAttribute("aria-busy", "true");
-    const content = await load().catch((error) =>
+    let stopped = false;
+    /** @type {Job} */
+    const job = {
+      show: (partial) => call === calls && patch(element, partial),
+      stop: () => (stopped = true),
+      stopped: () => stopped || call !== calls || !element.isConnected,
+    };
+    const content = await load(job).catch((error) =>
       [failure(error.message), inline(button("Try again", reload))]);
     if (call !== calls) return;
     element.removeAttribute("aria-busy");

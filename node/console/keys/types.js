@@ -4,7 +4,18 @@ import { h } from "../dom.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /** @typedef {import("./keyspace.js").Command} Command */
-/** @typedef {Bytes[]} Row One element: a cell for each column. */
+
+/**
+ * One element: a cell for each column. Members of sorted sets have a rank,
+ * which counts from 1 in the chosen order.
+ * @typedef {Bytes[] & {rank?: number}} Row
+ */
+
+/**
+ * About `count` elements from `cursor` on, of a collection that has `length`.
+ * @typedef {{cursor: string, count: number, length: number, reversed: boolean}}
+ *   Range
+ */
 
 /**
  * The commands for one type of collection. An empty cursor requests the first
@@ -14,9 +25,13 @@ import { h } from "../dom.js";
  * @property {string} noun
  * @property {string[]} columns
  * @property {string} length The command that counts the elements.
- * @property {(key: Bytes, cursor: string, count: number) => Command} read
- * @property {(reply: any, cursor: string, count: number, length: number) =>
- *   {rows: Row[], next: string}} page
+ * @property {{usual: string, reversed: string}} [orders] Their labels.
+ * @property {(key: Bytes, range: Range) => Command} read
+ * @property {(reply: any, range: Range) => {rows: Row[], next: string}} page
+ * @property {string} searches Tells the viewer what a search covers.
+ * @property {(row: Row) => Bytes[]} [searched] Those cells; by default, all.
+ * @property {(run: (command: Command) => Promise<any>, key: Bytes, name: Bytes,
+ *   reversed: boolean) => Promise<Row | null>} [find] Looks up a first cell.
  * @property {string[]} inputs The labels of the values for `add`.
  * @property {(key: Bytes, values: Bytes[]) => Command} add
  * @property {(key: Bytes, row: Row, value: Bytes) => Command} [edit]
@@ -73,12 +88,37 @@ export const ifPresent = (add) => ["EVAL",
   "return redis.call('EXISTS', KEYS[1]) == 1 and redis.call(unpack(ARGV))",
   1, add[1], ...add];
 
-/** @param {string} cursor @param {number} count */
-const ranks = (cursor, count) => [Number(cursor), Number(cursor) + count - 1];
+/** @param {Range} range */
+const ranks = ({ cursor, count }) =>
+  [Number(cursor), Number(cursor) + count - 1];
 
-/** @param {Row[]} rows @param {number} end @param {number} length */
-const rankPage = (rows, end, length) =>
-  ({ rows, next: end < length ? String(end) : "" });
+/** @param {Row[]} rows @param {Range} range */
+function rankPage(rows, { cursor, count, length }) {
+  const end = Number(cursor) + count;
+  return { rows, next: end < length ? String(end) : "" };
+}
+
+/** @param {Bytes[]} cells @param {number} index @returns {Row} */
+const ranked = (cells, index) => Object.assign(cells, { rank: index + 1 });
+
+/**
+ * Returns the first and last index of a list's range. Cursors count from the
+ * head in both orders, so appended elements do not shift the pages.
+ * @param {Range} range
+ */
+function indexes(range) {
+  if (!range.reversed) return ranks(range);
+  const last = Math.min(Number(range.cursor || Infinity), range.length - 1);
+  return [Math.max(last - range.count + 1, 0), Math.max(last, 0)];
+}
+
+/** @param {Bytes[]} values @param {Range} range */
+function listPage(values, range) {
+  const [first] = indexes(range);
+  const rows = values.map((value, i) => [String(first + i), value]);
+  if (!range.reversed) return rankPage(rows, range);
+  return { rows: rows.reverse(), next: first ? String(first - 1) : "" };
+}
 
 /** @param {Row[]} rows @param {string} next */
 const scanPage = (rows, next) => ({
@@ -97,8 +137,14 @@ export const COLLECTIONS = {
     noun: "field",
     columns: ["Field", "Value"],
     length: "HLEN",
-    read: (key, cursor, count) => ["HSCAN", key, cursor || 0, "COUNT", count],
+    read: (key, { cursor, count }) =>
+      ["HSCAN", key, cursor || 0, "COUNT", count],
     page: ([next, flat]) => scanPage(pairs(flat), next),
+    searches: "fields and values",
+    async find(run, key, field) {
+      const value = await run(["HGET", key, field]);
+      return value === null ? null : [field, value];
+    },
     inputs: ["Field", "Value"],
     add: (key, values) => ["HSETNX", key, ...values],
     // HSET clears a field's expiry time, so the script restores it. It uses
@@ -115,10 +161,11 @@ export const COLLECTIONS = {
     noun: "element",
     columns: ["Index", "Value"],
     length: "LLEN",
-    read: (key, cursor, count) => ["LRANGE", key, ...ranks(cursor, count)],
-    page: (reply, cursor, count, length) => rankPage(
-      Array.from(reply, (value, i) => [String(Number(cursor) + i), value]),
-      Number(cursor) + count, length),
+    orders: { usual: "Head first", reversed: "Tail first" },
+    read: (key, range) => ["LRANGE", key, ...indexes(range)],
+    page: listPage,
+    searches: "values",
+    searched: ([, value]) => [value],
     inputs: ["Value"],
     add: (key, values) => ["RPUSH", key, ...values],
     edit: ifUnchanged("LINDEX", "redis.call('LSET', key, name, new)"),
@@ -129,8 +176,12 @@ export const COLLECTIONS = {
     noun: "member",
     columns: ["Member"],
     length: "SCARD",
-    read: (key, cursor, count) => ["SSCAN", key, cursor || 0, "COUNT", count],
+    read: (key, { cursor, count }) =>
+      ["SSCAN", key, cursor || 0, "COUNT", count],
     page: ([next, all]) => scanPage(Array.from(all, (one) => [one]), next),
+    searches: "members",
+    find: async (run, key, member) =>
+      await run(["SISMEMBER", key, member]) ? [member] : null,
     inputs: ["Member"],
     add: (key, values) => ["SADD", key, ...values],
     // SADD precedes SREM: an emptied set would be deleted and lose its TTL.
@@ -148,10 +199,20 @@ export const COLLECTIONS = {
     noun: "member",
     columns: ["Member", "Score"],
     length: "ZCARD",
-    read: (key, cursor, count) =>
-      ["ZRANGE", key, ...ranks(cursor, count), "WITHSCORES"],
-    page: (reply, cursor, count, length) =>
-      rankPage(pairs(reply), Number(cursor) + count, length),
+    orders: { usual: "Lowest first", reversed: "Highest first" },
+    read: (key, range) => [range.reversed ? "ZREVRANGE" : "ZRANGE", key,
+      ...ranks(range), "WITHSCORES"],
+    page: (reply, range) => rankPage(pairs(reply).map(
+      (cells, i) => ranked(cells, Number(range.cursor) + i)), range),
+    searches: "members",
+    searched: ([member]) => [member],
+    async find(run, key, member, reversed) {
+      const [index, score] = await Promise.all([
+        run([reversed ? "ZREVRANK" : "ZRANK", key, member]),
+        run(["ZSCORE", key, member]),
+      ]);
+      return index === null || !score ? null : ranked([member, score], index);
+    },
     inputs: ["Member", "Score"],
     add: (key, [member, score]) => ["ZADD", key, "NX", score, member],
     edit: ifUnchanged("ZSCORE", "redis.call('ZADD', key, new, name)"),
@@ -162,12 +223,20 @@ export const COLLECTIONS = {
     noun: "entry",
     columns: ["ID", "Fields"],
     length: "XLEN",
-    read: (key, cursor, count) =>
-      ["XREVRANGE", key, cursor || "+", "-", "COUNT", count + 1],
-    page: (reply, _, count) => ({
+    orders: { usual: "Newest first", reversed: "Oldest first" },
+    read: (key, { cursor, count, reversed }) => reversed
+      ? ["XRANGE", key, cursor || "-", "+", "COUNT", count + 1]
+      : ["XREVRANGE", key, cursor || "+", "-", "COUNT", count + 1],
+    page: (reply, { count }) => ({
       rows: Array.from(reply.slice(0, count), (entry) => entry.flat()),
       next: reply[count]?.[0] ?? "",
     }),
+    searches: "IDs, fields and values",
+    async find(run, key, id) {
+      if (!/^\d{1,19}-\d{1,19}$/.test(id)) return null;
+      const [entry] = await run(["XRANGE", key, id, id]);
+      return entry?.[0] === id ? entry.flat() : null;
+    },
     inputs: ["Field", "Value"],
     add: (key, values) => ["XADD", key, "*", ...values],
     remove: (key, [id]) => ["XDEL", key, id],

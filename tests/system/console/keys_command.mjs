@@ -46,7 +46,7 @@ await run(async (page) => {
   await page.keyboard.press("Enter");
   assert.equal(await keys.reply(), "Not executed.");
 
-  await page.getByRole("combobox").selectOption("carts");
+  await page.getByLabel("Keyspace").selectOption("carts");
   await keys.command("SET only here");
   await keys.open("only");
   await page.reload();

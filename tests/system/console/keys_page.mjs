@@ -1,5 +1,6 @@
 // keys_page.mjs - the steps that the tests of the key browser share.
-import { call, login } from "./harness.mjs";
+import assert from "node:assert/strict";
+import { call, eventually, login } from "./harness.mjs";
 
 export const redis = (...words) => call("redis", ...words);
 export const button = (scope, name) =>
@@ -36,8 +37,29 @@ export class KeysPage {
     return this.list.locator("code").allTextContents();
   }
 
+  /** Waits until the list has exactly these names. */
+  lists(names) {
+    return eventually(async () => assert.deepEqual(await this.names(), names));
+  }
+
+  /** The texts of `cells` on all remaining pages of the open collection. */
+  async allPages(cells) {
+    const texts = [];
+    const next = button(this.detail, "Next");
+    for (;;) {
+      await this.idle();
+      texts.push(...await cells.allTextContents());
+      if (!await next.isEnabled()) return texts;
+      await next.click();
+    }
+  }
+
+  row(name) {
+    return this.list.getByTitle(name, { exact: true });
+  }
+
   async open(name) {
-    await this.list.getByTitle(name, { exact: true }).click();
+    await this.row(name).click();
     await this.idle();
   }
 

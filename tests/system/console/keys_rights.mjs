@@ -14,7 +14,8 @@ async function isReadOnly(keys, name, content) {
   await keys.open(name);
   await shows(keys.detail, content);
   await shows(keys.detail, "Read-only");
-  assert.equal(await button(keys.detail, /Edit|Add|Remove|Delete/).count(), 0);
+  const changes = /Edit|Add|Remove|Rename|Delete/;
+  assert.equal(await button(keys.detail, changes).count(), 0);
 }
 
 await run(async (page, newPage) => {
@@ -32,14 +33,19 @@ await run(async (page, newPage) => {
   assert.equal(await button(reader.page, "New key").count(), 0);
 
   const keys = await visitAs(page, "web", "--role", "shop");
-  assert.deepEqual(await keys.names(), ["cart:1"]);
+  assert.deepEqual(await keys.names(), ["cart:", "price:"]);
+  await keys.open("cart:");
   await keys.open("cart:1");
   await keys.change("Edit", { Value: "2" });
   assert.equal(await redis("HGET", "cart:1", "coat"), "2");
-  await button(page, "price:").click();
+  await keys.refused("start with cart:", "Rename", { New: "price:1" });
+  await keys.open("price:");
   await isReadOnly(keys, "price:coat", "129");
   await screenshot(page, "keys-limited");
-  await page.getByLabel("Prefix").fill("");
+  await page.getByLabel("Pattern").fill("p*t");
+  await keys.lists(["cart:", "price:", "coat"]);
+  await shows(keys.list, "No keys");
+  await page.getByLabel("Prefix").fill("s");
   await shows(keys.list, "You may not read these keys");
 
   allow(/status of 40[03]/);

@@ -17,7 +17,7 @@ async function appearance(keys) {
   await button(page, "Hex").click();
   await shows(keys.value, "7b 22 69 64");
 
-  await keys.list.getByRole("button").first().focus();
+  await keys.list.getByRole("treeitem").first().focus();
   for (const key of ["End", "Home", "ArrowDown", "Enter"])
     await page.keyboard.press(key);
   await shows(keys.detail, "billing");
@@ -40,17 +40,6 @@ async function appearance(keys) {
   await page.setViewportSize(wide);
 }
 
-/** The texts of `cells` on all pages of a panel. */
-async function allPages(keys, panel, cells) {
-  const texts = await cells.allTextContents();
-  while (await button(panel, "Next").isEnabled()) {
-    await button(panel, "Next").click();
-    await keys.idle();
-    texts.push(...await cells.allTextContents());
-  }
-  return texts;
-}
-
 async function search(keys, prefix) {
   await keys.page.getByLabel("Prefix").fill(prefix);
   await eventually(async () =>
@@ -58,7 +47,6 @@ async function search(keys, prefix) {
 }
 
 async function paging(keys) {
-  const { list, detail } = keys;
   await redis("EVAL", `for _, n in ipairs(ARGV) do
     redis.call('SET', n, n)
     redis.call('HSET', 'many:hash', n, n)
@@ -67,15 +55,19 @@ async function paging(keys) {
     redis.call('ZADD', 'many:zset', n, n)
     redis.call('XADD', 'many:stream', '*', 'n', n) end`, 0, ...NUMBERS);
   await search(keys, "1");
-  assert.deepEqual(await allPages(keys, list, list.locator("code")), NUMBERS);
-  await button(list, "Previous").click();
-  assert.deepEqual(await keys.names(), NUMBERS.slice(100, 200));
+  for (const shown of [100, 200]) {
+    assert.deepEqual(await keys.names(), NUMBERS.slice(0, shown));
+    await keys.list.getByText("Show more").click();
+  }
+  assert.deepEqual(await keys.names(), NUMBERS);
+  await button(keys.page, "Refresh").click();
+  assert.deepEqual(await keys.names(), NUMBERS);
 
   await search(keys, "many:");
   for (const type of ["hash", "list", "set", "zset", "stream"]) {
     await keys.open(`many:${type}`);
     const cells = keys.rows.locator("td:nth-last-child(2)");
-    const texts = await allPages(keys, detail, cells);
+    const texts = await keys.allPages(cells);
     assert.deepEqual(texts.map((text) => text.slice(-4)).sort(), NUMBERS);
   }
   await screenshot(keys.page, "keys-paged");
@@ -93,7 +85,7 @@ async function largeValues(keys) {
   await redis("RPUSH", "big:list", "x".repeat(4 << 20), "small");
   await redis("SET", "big:".padEnd(65535, "\xff"), "of the longest key");
   await search(keys, "big:");
-  await keys.list.getByRole("button").last().click();
+  await keys.list.getByRole("treeitem").last().click();
   await shows(keys.value, "of the longest key");
   await keys.open("big:string");
   await shows(keys.detail, "first 128 KiB of 16 MiB");
@@ -106,7 +98,7 @@ async function largeValues(keys) {
   assert.equal(await downloadedSize(page), 4 << 20);
   await button(page, "Close").click();
   assert.deepEqual(
-    await allPages(keys, keys.detail, keys.rows.locator(".cell-value")),
+    await keys.allPages(keys.rows.locator(".cell-value")),
     [`${"x".repeat(160)}…`, "small"]);
 }
 
@@ -123,6 +115,7 @@ await run(async (page) => {
   await redis("PFADD", `unique-visitors:${"0f3a".repeat(30)}`, "ann");
   await redis("HSET", "user:7", "name", "Ann", "email", "ann@example.com");
   const keys = await KeysPage.visit(page);
+  await button(page, "Flat").click();
   for (const step of [appearance, paging, largeValues]) await step(keys);
 
   allow(/net::ERR_/);

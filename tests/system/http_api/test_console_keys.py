@@ -33,13 +33,37 @@ def drive(script, secure):
             "redis": redis, "cli": cli, "kill": c.nodes[1].kill})
 
 
+def run_without_browser(script):
+    done = subprocess.run(
+        ["node", os.path.join(browser.HERE, "console", script)],
+        capture_output=True, text=True)
+    expect(done.returncode == 0, done.stderr)
+
+
 @test
 def the_notations_of_the_key_browser_keep_every_byte():
     """Breaks if saving an unedited value changes it."""
-    done = subprocess.run(
-        ["node", os.path.join(browser.HERE, "console/keys_bytes.mjs")],
-        capture_output=True, text=True)
-    expect(done.returncode == 0, done.stderr)
+    run_without_browser("keys_bytes.mjs")
+
+
+@test
+def the_patterns_of_the_key_browser_match_as_globs():
+    """Breaks if a search misses elements, or many stars freeze the page."""
+    run_without_browser("keys_pattern.mjs")
+
+
+@test(full=True)
+def the_key_browser_folds_filters_and_renames_keys():
+    """Breaks if a large prefix hides the next one, a search ends early, or a
+    rename replaces a key without asking."""
+    drive("keys_tree.mjs", secure=False)
+
+
+@test(full=True)
+def the_key_browser_searches_and_reverses_collections():
+    """Breaks if a search skips or repeats elements, or an edit in reverse
+    order changes the wrong one."""
+    drive("keys_search.mjs", secure=False)
 
 
 @test(full=True)
