@@ -208,8 +208,10 @@ UNTESTED = {
     f"client/view/{name}.c": "tested by the commands that print it: see "
                              "tests/unit/client/cli and tests/system"
     for name in ("activity", "group_slots", "json", "locks", "plan", "survey",
-                 "users")
+                 "top", "users")
 }
+UNTESTED["client/cli/admin/top_rows.c"] = \
+    "see tests/system/monitoring/test_top.py"
 UNTESTED |= {f"node/shell/cold/{name}.c":
              "see tests/system/capacity/test_cold_reads.py"
              for name in ("fetch_job", "script_prefetch")}

@@ -103,6 +103,27 @@ async function slowLog(page) {
   await sees(page, "No request matches");
 }
 
+async function top(page) {
+  const first = page.locator("tbody tr").first();
+  const key = `top:${HOSTILE}\xff`;
+  const leads = (text) => eventually(async () => {
+    await call("redis", "SET", key, "v".repeat(20000));
+    for (let i = 0; i < 5; i++) await call("redis", "GET", "hot");
+    assert.ok((await first.allInnerTexts()).join().includes(text));
+  });
+  await visit(page, "Top");
+  await leads("hot");
+  await button(page, "Keyspaces").click();
+  await leads("default");
+  await button(page, "Keys").click();
+  await button(page, "By bytes").click();
+  await leads(`top:${HOSTILE}\\xff`);
+  await button(page, "Pause").click();
+  await hasCount(page.locator("main img"), 0);
+  await first.getByRole("link").click();
+  await sees(page, /19\.5 KiB/);
+}
+
 async function keyboard(page) {
   const focused = (locator) =>
     locator.evaluate((element) => element === document.activeElement);
@@ -176,7 +197,7 @@ async function looks(page) {
 await run(async (page) => {
   await open(page);
   for (const step of
-    [charts, nodes, groups, slots, slowLog, keyboard, hiddenTab, looks])
+    [charts, nodes, groups, slots, slowLog, top, keyboard, hiddenTab, looks])
     await step(page);
   await page.goto("/console/#/nodes?address=-a%03%0A%1Bb");
   assert.match(await command(page, "Add a node"), / add -- -ab$/);

@@ -10,6 +10,7 @@ export const PAGES = {
   Nodes: "article.node",
   Groups: ".replicas",
   Slots: ".ring path",
+  Top: "section.card",
   "Slow log": "section.card",
   Users: "[aria-label=Roles] td",
 };

@@ -11,7 +11,7 @@ from http_client import API, Http, basic
 from resp import Resp
 
 SOURCES = pathlib.Path(__file__).resolve().parents[3] / "node/console"
-FOR_OPERATORS = ("/v1/status", "cluster", "series", "slow")
+FOR_OPERATORS = ("/v1/status", "cluster", "series", "slow", "top")
 ROUTES = (*FOR_OPERATORS, "users", "slots", "keyspaces")
 # Status fields that change between two requests.
 VOLATILE = {"uptime_ms", "resident_bytes", "memory", "requests"}
