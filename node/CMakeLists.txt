@@ -60,6 +60,7 @@ endif()
 add_library(coat_front STATIC
   front/audit.c front/authorize.c front/backpressure.c front/doors.c
   front/health.c front/logins.c front/throttle.c
+  front/limits/limiter.c front/limits/pacing.c front/redis/admin/limits.c
   front/http/access.c front/http/exposition.c front/http/http.c
   front/http/authenticate.c front/http/exchange.c front/http/intake.c
   front/http/json_text.c front/http/probes.c front/http/sessions.c

@@ -57,9 +57,9 @@ static json_t *with_limits(json_t *user, const struct access_limits *l)
     if (access_has_limits(l))
         json_object_set_new(
             user, "limits",
-            json_pack("{so so so}", "requests", json_u64(l->requests), "bytes",
-                      json_u64(l->bytes), "connections",
-                      json_u64(l->connections)));
+            json_pack("{sI sI sI}", "requests", (json_int_t)l->requests,
+                      "bytes", (json_int_t)l->bytes, "connections",
+                      (json_int_t)l->connections));
     return user;
 }
 

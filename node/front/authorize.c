@@ -7,6 +7,7 @@
 
 #include "node/front/audit.h"
 #include "node/front/doors.h"
+#include "node/front/limits/limiter.h"
 #include "node/front/logins.h"
 #include "node/shell/frontends.h"
 #include "node/shell/post.h"
@@ -30,6 +31,8 @@ struct authorizer *authorize_new(struct loop *l)
 
     g->l = l;
     g->audit = l->index ? l->node->loops[0].guard->audit : audit_new();
+    g->accounts =
+        l->index ? l->node->loops[0].guard->accounts : limiter_accounts_new();
     TAILQ_INIT(&g->all);
     TAILQ_INIT(&g->strangers);
     return g;
@@ -114,6 +117,7 @@ void login_context_become(struct login_context *p, const struct access_user *u,
         memcpy(p->token, token->hash.data, sizeof p->token);
     p->unchecked = false;
     p->who = holder_of(p);
+    limiter_follow(p);
     set_stranger(p, !p->who);
 }
 
@@ -128,7 +132,9 @@ void login_context_inherit(struct login_context *p,
     p->by_token = from->by_token;
     memcpy(p->token, from->token, sizeof p->token);
     p->unchecked = from->unchecked;
+    p->inherited = true;
     p->who = holder_of(p);
+    limiter_follow(p);
     set_stranger(p, !p->who);
     p->events->news(p, LOGIN_CHANGED);
 }
@@ -150,7 +156,7 @@ static void take_identity(struct login_context *p, struct stream *s)
 }
 
 void login_context_begin(struct login_context *p, struct loop *l,
-                         const struct conn *c, enum login_transport way,
+                         struct conn *c, enum login_transport way,
                          const struct login_context_events *events)
 {
     char peer[ADDRESS_MAX + 1] = "admin-socket";
@@ -158,6 +164,7 @@ void login_context_begin(struct login_context *p, struct loop *l,
     if (way == LOGIN_BY_NETWORK)
         conn_peer(c, peer);
     *p = (struct login_context){
+        .conn = c,
         .guard = l->guard,
         .events = events,
         .arrival = {.owner = way == LOGIN_BY_SOCKET_AS_OWNER,
@@ -181,6 +188,7 @@ void login_context_end(struct login_context *p)
     set_stranger(p, false);
     TAILQ_REMOVE(&p->guard->all, p, in_all);
     p->who = NULL;
+    limiter_follow(p);
 }
 
 struct slice login_context_name(const struct login_context *p)
@@ -201,6 +209,7 @@ void authorize_rights_changed(struct loop *l)
         const struct holder *before = p->who;
         enum login_change news = LOGIN_CHANGED;
         p->who = holder_of(p);
+        limiter_follow(p);
         /* While this node has not loaded the user list, do not subject a
          * logged-in connection to the limits for unauthenticated ones. */
         if (p->who || !l->rights_unknown)
@@ -243,6 +252,7 @@ void authorize_tick(struct loop *l)
     if (g->expires && g->expires <= node_wall_ms())
         authorize_rights_changed(l);
     logins_tick(g);
+    limiter_tick(g);
     if (g->n_strangers)
         evict_strangers(g);
     if (!l->index)

@@ -123,7 +123,7 @@ enum login_transport {
 /* Initializes `p` for the new connection `c`. `p` must stay at the same address
  * until login_context_end(). */
 void login_context_begin(struct login_context *p, struct loop *l,
-                         const struct conn *c, enum login_transport way,
+                         struct conn *c, enum login_transport way,
                          const struct login_context_events *events);
 void login_context_end(struct login_context *p);
 /* Logs `p` in as `u`, a user in loop.rights. `token` is the token that was

@@ -34,8 +34,8 @@ static void on_decided(struct login_context *p, enum status st, const char *why)
 
 struct login_context *exchange_login(struct exchange *x)
 {
-    static const struct login_context_events events = {.news = on_news,
-                                                       .decided = on_decided};
+    static const struct login_context_events events = {
+        .news = on_news, .decided = on_decided, .per_request = true};
 
     if (!x->pass.guard)
         login_context_begin(&x->pass, x->server->l, x->conn, LOGIN_BY_NETWORK,

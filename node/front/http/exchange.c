@@ -8,6 +8,7 @@
 #include "node/front/http/json_text.h"
 #include "node/front/http/outcomes.h"
 #include "node/front/http/server.h"
+#include "node/front/limits/limiter.h"
 
 #define BASIC "WWW-Authenticate: Basic realm=\"coatcheck\"\r\n"
 #define BEARER "WWW-Authenticate: Bearer realm=\"coatcheck\"\r\n"
@@ -98,6 +99,8 @@ void exchange_next(struct exchange *x)
 
 static void finish(struct exchange *x)
 {
+    if (x->pass.limiter)
+        limiter_next(x->pass.limiter);
     x->events = NULL;
     x->event_stream = false;
     server_release_request(x);
@@ -229,7 +232,7 @@ static const struct {
     {STATUS_WRONG_TYPE, 409},      {STATUS_NOT_A_NUMBER, 409},
     {STATUS_OVERFLOW, 409},        {STATUS_COMPACTED, 410},
     {STATUS_NOT_MET, 412},         {STATUS_QUOTA, 507},
-    {STATUS_DISK_FULL, 507},
+    {STATUS_DISK_FULL, 507},       {STATUS_BUSY, 429},
 };
 
 static unsigned code_of(enum status st)

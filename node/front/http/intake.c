@@ -8,6 +8,7 @@
 #include "node/front/http/authenticate.h"
 #include "node/front/http/outcomes.h"
 #include "node/front/http/probes.h"
+#include "node/front/limits/limiter.h"
 
 enum {
     /* How many requests with headers above HTTP_HEAD_MAX may be buffered at a
@@ -115,6 +116,8 @@ static void dispatch_buffered(struct exchange *x)
     x->head = x->body = (struct buf){0};
     if (http_parse(buf_slice(&head), true, &r, &size) == HTTP_REQUEST) {
         r.body = body.size ? buf_slice(&body) : slice_str("");
+        if (r.chunked && x->pass.limiter)
+            limiter_charge(x->pass.limiter, body.size);
         dispatch(x, &r);
     }
     buf_release(&head);
@@ -238,6 +241,30 @@ static void identify_client(struct exchange *x, const struct http_request *r)
     event_source_init(&x->source, r, x->from_browser);
 }
 
+/* Applies the user's limits before the body is read, and sends any refusal. */
+static enum pacing_verdict apply_limits(struct exchange *x,
+                                        const struct http_request *r,
+                                        size_t head_bytes)
+{
+    enum pacing_verdict verdict = limiter_admit(
+        x->pass.limiter,
+        (struct pacing_request){.kind = PACING_INDEPENDENT,
+                                .bytes = head_bytes + r->length});
+    char field[40], text[120];
+
+    if (verdict == PACING_WAIT) {
+        server_move(x, PHASE_HEAD);
+    } else if (verdict != PACING_START) {
+        snprintf(field, sizeof field, "Retry-After: %u\r\n",
+                 limiter_retry_after(x->pass.limiter));
+        snprintf(text, sizeof text, "%snot executed: %s",
+                 x->route->kind == ROUTE_REDIS ? "TRYAGAIN " : "",
+                 limiter_refusal(verdict));
+        exchange_refuse(x, 429, text, field);
+    }
+    return verdict;
+}
+
 /* Handles a request whose request line and headers are the first `size` bytes
  * of `bytes`. Returns the number of bytes consumed. */
 static size_t take_request(struct exchange *x, struct http_request *r,
@@ -253,6 +280,11 @@ static size_t take_request(struct exchange *x, struct http_request *r,
     x->reader = http_body_begin(r);
     if (!admit(x, r))
         return x->phase == PHASE_LOGIN ? 0 : size;
+    if (x->pass.limiter && route_needs_login(x->route)) {
+        enum pacing_verdict verdict = apply_limits(x, r, size);
+        if (verdict != PACING_START)
+            return verdict == PACING_WAIT ? 0 : size;
+    }
     if (!x->route) {
         probes_serve(x);
     } else if (r->length > x->route->body_max) {

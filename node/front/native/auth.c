@@ -63,7 +63,8 @@ static void on_news(struct login_context *p, enum login_change news)
     if (news == LOGIN_CROWDED)
         conn_close(c->conn, STATUS_BUSY,
                    "too many connections have not logged in");
-    else if (news == LOGIN_ENDED || (news == LOGIN_READS_LESS && c->watches))
+    else if (news == LOGIN_ENDED || news == LOGIN_OVER_LIMIT ||
+             (news == LOGIN_READS_LESS && c->watches))
         native_dismiss(c);
     else
         limit(c);

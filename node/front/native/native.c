@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "node/front/audit.h"
+#include "node/front/limits/limiter.h"
 #include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
 #include "node/shell/bootstrap/bootstrap.h"
@@ -310,6 +311,54 @@ static void on_relay(struct client *c, const struct frame_header *h,
         admin_error(c->native->l, q->from.conn, h->id, st, why);
 }
 
+static bool starts_watch(const struct frame_header *h, struct slice payload)
+{
+    struct relay_request m;
+
+    return h->type == MESSAGE_WATCH ||
+           (h->type == MESSAGE_RELAY && relay_request_decode(payload, &m) &&
+            m.type == MESSAGE_WATCH);
+}
+
+/* Applies the user's limits. Returns false if the frame was postponed or
+ * refused. Requests about the cluster are exempt, so that clients can route and
+ * an admin can always lift a limit. */
+static bool within_limits(struct client *c, const struct frame_header *h,
+                          struct slice payload)
+{
+    struct request q = {.from = {.conn = native_number(c), .id = h->id}};
+    bool asks = h->kind == FRAME_REQUEST;
+    enum pacing_verdict verdict;
+    const char *why;
+    enum status st;
+    bool data = asks && translate_request(h->type, payload, &q, &st, &why);
+    bool manages = c->pass.who->rights & RIGHT_ADMIN &&
+                   (q.operation.op == OP_ACCESS ||
+                    q.operation.op == OP_ACCESS_READ);
+    bool limited = data ? !manages : asks && starts_watch(h, payload);
+
+    verdict = limiter_admit(c->pass.limiter, (struct pacing_request){
+        .kind = limited ? PACING_REFUSABLE
+                : asks  ? PACING_CONTROL
+                        : PACING_NOTICE,
+        .bytes = FRAME_HEADER_SIZE + payload.size,
+        .in_flight = c->under_way,
+        .reply_bytes = c->usual});
+    if (verdict == PACING_WAIT)
+        return false;
+    limiter_next(c->pass.limiter);
+    if (verdict == PACING_START)
+        return true;
+    if (data) {
+        on_data(c, h, &q, STATUS_BUSY, limiter_refusal(verdict));
+    } else {
+        c->asked++;
+        admin_error(c->native->l, q.from.conn, h->id, STATUS_BUSY,
+                    limiter_refusal(verdict));
+    }
+    return false;
+}
+
 static void on_frame(struct conn *conn, const struct frame_header *h,
                      struct slice payload)
 {
@@ -319,6 +368,9 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
     enum status st = STATUS_OK;
     const char *why = NULL;
 
+    /* The HTTP frontend has already limited what it passes on. */
+    if (c->pass.limiter && !c->pass.inherited && !within_limits(c, h, payload))
+        return;
     q.from.conn = native_number(c);
     q.from.id = h->id;
     if (h->type == MESSAGE_REPORT && h->kind == FRAME_ONEWAY) {

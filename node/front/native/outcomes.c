@@ -2,6 +2,7 @@
  * client's report (proto/codec/report.h). */
 #include "node/front/native/native.h"
 
+#include "node/front/limits/limiter.h"
 #include "proto/codec/report.h"
 
 /* Watches, polls and the library's goodbye are not counted. The HTTP frontend
@@ -9,6 +10,17 @@
 static bool is_counted(const struct client *c, enum op op)
 {
     return !c->in_process && op != OP_WATCH && op != OP_PLAN && op != OP_LEAVE;
+}
+
+/* A request that its user's limits held back is not the cluster's failure. */
+static enum meter_outcome outcome_of(const struct client *c, enum status st)
+{
+    bool held_back =
+        st == STATUS_BUSY || st == STATUS_TIMEOUT || st == STATUS_UNKNOWN;
+
+    return held_back && c->pass.limiter && limiter_is_active(c->pass.limiter)
+               ? METER_REJECTED
+               : meter_outcome_of(st);
 }
 
 void native_on_report(struct client *c, uint64_t id, struct slice payload)
@@ -25,7 +37,7 @@ void native_on_report(struct client *c, uint64_t id, struct slice payload)
         c->announced_id = id;
     } else if (m.event == REPORT_ENDED && is_counted(c, m.op)) {
         meter_client(&c->native->l->meter, FRONTEND_NATIVE, meter_kind_of(m.op),
-                     meter_outcome_of(m.status),
+                     outcome_of(c, m.status),
                      MIN_OF(m.elapsed_ms, UINT32_MAX / 1000) * 1000);
     }
 }
@@ -57,5 +69,5 @@ void native_outcome_end(struct client *c, const struct effect *e)
             us = METER_UNTIMED;
     }
     meter_client(&c->native->l->meter, FRONTEND_NATIVE,
-                 meter_kind_of(e->reply.op), meter_outcome_of(status), us);
+                 meter_kind_of(e->reply.op), outcome_of(c, status), us);
 }

@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "node/front/redis/admin/clients.h"
+#include "node/front/redis/admin/limits.h"
 #include "node/front/redis/admin/query.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
@@ -149,6 +150,13 @@ bool redis_say_error(struct redis_client *c, const char *text)
     return answer(c, NULL, NULL, text);
 }
 
+bool redis_refuse(struct redis_client *c, const struct redis_command *what,
+                  const struct redis_args *a, const char *text)
+{
+    c->last = what;
+    return answer(c, NULL, a, text);
+}
+
 /* Names of channels have bounds of their own (pubsub.c), as keys have. */
 static bool has_too_many_words(const struct redis_command *what, uint32_t n)
 {
@@ -281,7 +289,8 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
     c->ends = c->taken + size;
     c->pipeline.input = bytes;
     if ((c->pipeline.batch && !redis_batch_before(c)) ||
-        (a.n && !redis_run(c, &a)))
+        (a.n &&
+         !(c->pass.limiter ? redis_run_limited(c, &a) : redis_run(c, &a))))
         return 0;
     if (a.n)
         redis_traffic_request(c, &a, size);

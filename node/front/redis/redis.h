@@ -426,6 +426,9 @@ bool redis_run(struct redis_client *c, const struct redis_args *a);
 /* Write something when its turn comes; `now` gets no arguments. */
 bool redis_say(struct redis_client *c, redis_now *now);
 bool redis_say_error(struct redis_client *c, const char *text);
+/* Answers a command with an error instead of running it. */
+bool redis_refuse(struct redis_client *c, const struct redis_command *what,
+                  const struct redis_args *a, const char *text);
 void redis_stall(struct redis_client *c, enum redis_stall why);
 /* Stall it until the next turn; and as for any command, for as long as its
  * connection has too much to send. */

@@ -9,6 +9,7 @@
 
 #include "node/front/logins.h"
 #include "node/front/redis/admin/rights.h"
+#include "node/front/redis/commands/multi.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/tracking/tracking.h"
 
@@ -39,6 +40,8 @@ static void on_login_change(struct login_context *p, enum login_change news)
     else if (news == LOGIN_ENDED ||
              (!p->who && c->subscriber.all && !redis_sentinel_is_open(c)))
         redis_farewell(c, NULL);
+    else if (news == LOGIN_OVER_LIMIT && !redis_multi_is_replying(c))
+        redis_pipeline_close(c);
     else if (c->tracker && news == LOGIN_READS_LESS)
         redis_tracking_rights_changed(c);
 }

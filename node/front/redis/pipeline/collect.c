@@ -4,6 +4,7 @@
  * command means in a batch what it means in a transaction. */
 #include "node/front/redis/pipeline/batch.h"
 
+#include "node/front/limits/limiter.h"
 #include "node/front/redis/admin/durability.h"
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/call.h"
@@ -253,6 +254,12 @@ struct batch_survey batch_look_ahead(struct redis_client *c)
     enum role role;
 
     s.input.size = MIN_OF(s.input.size, (size_t)BATCH_BYTES);
+    /* A batch runs before its commands are charged to their user. */
+    if (c->pass.limiter) {
+        struct access_limits spare = limiter_spare(c->pass.limiter);
+        left = (unsigned)MIN_OF(spare.requests, (uint64_t)left);
+        s.input.size = (size_t)MIN_OF(spare.bytes, (uint64_t)s.input.size);
+    }
     while (left && (role = scan_next(&s)) != ROLE_END) {
         if (role == ROLE_DATA)
             add_data(&u);

@@ -18,6 +18,7 @@ coat_unit_tests(
   LIBS coat_daemon_test)
 coat_unit_tests(
   audit backpressure health throttle
+  limits/pacing
   http/metrics http/process http/query http/routes
   http/json_text http/sessions
   native/translate

@@ -1,0 +1,161 @@
+"""test_user_limits.py - a user's limits hold on every port."""
+import json
+import time
+
+import wire
+from cluster import Cluster, expect, wait_until
+from harness import test
+from http_client import API, Http, basic
+from resp import encode
+from scrape import metric
+from security.test_users import add, done, guarded, is_error, log_in, redis_as
+
+BUSY = 10
+LARGE = b"x" * 100_000  # a minute's debt at 1K a second
+
+
+def one_node():
+    return guarded(nodes=1, secure=False, options=[*API, "--threads", "3"])
+
+
+def limited(c, *limits):
+    add(c, "app", "writer")
+    done(c, "user", "limit", "app", *limits)
+    return c.nodes[1]
+
+
+def native_as(node, user):
+    conn = wire.Connection(node.port)
+    conn.ask(wire.AUTH, wire.field(1, user) + wire.field(2, "sesame"))
+    return conn
+
+
+def native_sets(count):
+    return b"".join(
+        wire.frame(wire.REQUEST, wire.SET,
+                   wire.field(2, "k") + wire.field(3, str(i)), request=i)
+        for i in range(1, count + 1))
+
+
+@test
+def a_debt_is_refused_on_every_port_until_the_limit_is_lifted():
+    """Breaks if a port or a token escapes the limit, a refused write runs, a
+    transaction loses its MULTI, or a change misses open connections."""
+    with one_node() as c:
+        node = limited(c, "--requests", "1000")
+        token = done(c, "token", "create", "app", "t").text.strip()
+        root, single, multi = (redis_as(node, u)
+                               for u in ("root", "app", "app"))
+        done(c, "user", "limit", "app", "--bytes", "1K")
+        done(c, "user", "show", "app", words="1000 requests/s, 1024 bytes/s")
+        expect(single.ask("SET", "large", LARGE) == "OK", "any size passes")
+        with native_as(node, "app") as native, \
+                Http(node, "Bearer " + token) as web:
+            multi.send("MULTI")
+            single.send("SET", "k", "redis")
+            native.send(native_sets(1))
+            got = web.request("PUT", "/v1/kv/k", LARGE)
+            expect(got.status == 429 and int(got.headers["Retry-After"]) > 1
+                   and not got.json()["error"]["maybe_executed"], f"{got}")
+            expect(is_error(single.read(), "TRYAGAIN not executed"), "Redis")
+            expect(wire.parse(native.receive()[3])[1] == BUSY, "native")
+            multi.socket.sendall(encode(["INCR", "n"]) + encode(["EXEC"]))
+            expect(root.ask("EXISTS", "k", "n") == 0, "nothing has run")
+            expect(metric(node, "coatcheck_limit_refused_total") == 3 and
+                   metric(node, "coatcheck_limit_delayed_total") >= 4, "counts")
+            expect(not metric(node, "coatcheck_client_requests_total",
+                              outcome="failed"), "a refusal is not an outage")
+            done(c, "user", "limit", "app", "--bytes=none", "--requests=none")
+            expect([multi.read() for _ in range(3)] == ["OK", "QUEUED", [1]],
+                   "the transaction has waited")
+            expect(web.request("GET", "/v1/kv/n").body == b"1", "HTTP resumes")
+
+
+@test(full=True)
+def pipelines_keep_their_order_and_their_rate():
+    """Breaks if a batch or an HTTP pipeline escapes the rate, or a request
+    overtakes a refused one. A slow machine cannot break the lower bounds."""
+    with one_node() as c:
+        node = limited(c, "--requests", "200")
+        app = redis_as(node, "app")
+        commands = [["INCR", "n"], ["GET", "n"]] * 150
+        begin = time.monotonic()
+        expect(app.pipeline(commands)[::2] == list(range(1, 151)), "order")
+        with Http(node, basic("app", "sesame")) as web:
+            got = web.request("POST", "/redis/pipeline", commands)
+        expect(got.json()[-1] == {"result": "300"}, f"{got}")
+        expect(time.monotonic() - begin > 2.5, "600 commands take 3 s")
+        with native_as(node, "app") as native:
+            native.send(native_sets(1000))
+            replies = sorted(native.receive()[2:] for _ in range(1000))
+        codes = [wire.parse(payload).get(1, 0) for _, payload in replies]
+        expect(codes == sorted(codes) and set(codes) == {0, BUSY}, f"{codes}")
+        expect(int(app.ask("GET", "k")) == codes.count(0), "the last write")
+
+
+@test(full=True)
+def replies_count_and_the_library_waits():
+    """Breaks if output is free, reconnecting clears a debt, or the library
+    reports a refusal instead of retrying."""
+    with one_node() as c:
+        node = limited(c, "--bytes", "20K")
+        c.set("large", LARGE)
+        log_in(c, "app")
+        begin = time.monotonic()
+        expect(c.get("large") == LARGE, "the first read")
+        done(c, "--timeout", "60000", "incr", "n")
+        expect(time.monotonic() - begin > 4, "the reply is paid for")
+        expect(metric(node, "coatcheck_limit_refused_total"), "it retried")
+        expect(c.get("n") == b"1", "it ran once")
+
+
+@test(full=True)
+def surplus_connections_are_refused_and_closed():
+    """Breaks if ports or loops count separately, or a count leaks."""
+    with one_node() as c:
+        node = limited(c, "--connections", "2")
+        kept = [redis_as(node, "app") for _ in range(2)]
+        with native_as(node, "app") as native, \
+                Http(node, basic("app", "sesame")) as web:
+            expect(is_error(redis_as(node, "app").ask("SET", "k", "v"),
+                            "ERR max number of clients"), "a third")
+            expect(web.request("GET", "/v1/kv/k").status == 429, "HTTP")
+            expect(native.receive() is None, "an idle one is closed")
+            kept.pop().close()
+            wait_until(lambda: web.request("GET", "/v1/kv/k").status == 404,
+                       30, "a free connection")
+            kept.append(redis_as(node, "app"))
+            expect(all(r.ask("PING") == "PONG" for r in kept), "HTTP is idle")
+        done(c, "user", "limit", "app", "--connections", "1")
+        expect([r.ask("PING") for r in kept].count("PONG") == 1, "one stays")
+
+
+@test(full=True)
+def an_admin_can_lift_their_own_limits():
+    """Breaks if a mistyped limit locks the only admin out."""
+    with one_node() as c:
+        root = redis_as(c.nodes[1], "root")
+        for bad in ("--requests=0", "--bytes=2T", "--connections=-1"):
+            done(c, "user", "limit", "root", bad, code=2, words="a limit must")
+        done(c, "user", "limit", "root", "--bytes=1", "--connections=1")
+        wait_until(lambda: is_error(root.ask("ECHO", LARGE), "TRYAGAIN"), 30,
+                   "a debt")
+        done(c, "user", "limit", "root", "--bytes=none", "--connections=none")
+        expect(root.ask("PING") == "PONG", "it is lifted")
+
+
+@test(full=True)
+def limits_survive_acl_setuser_and_a_backup():
+    """Breaks if a rewrite of the user drops its limits."""
+    with one_node() as c:
+        node = limited(c, "--requests=7", "--bytes=1M")
+        expect(redis_as(node, "root").ask("ACL", "SETUSER", "app", "reset")
+               == "OK", "ACL SETUSER")
+        done(c, "backup", c.folder + "/backup")
+        with Cluster(1, 1, secure=False, init=("--for-restore",)) as copy:
+            done(copy, "restore", c.folder + "/backup")
+            log_in(copy, "root")
+            user, = json.loads(done(copy, "-o", "json", "user", "show",
+                                    "app").text)
+        expect(user["limits"] == {"requests": 7, "bytes": 1 << 20,
+                                  "connections": 0}, f"{user}")
