@@ -158,7 +158,7 @@ static void users_are_made_shown_and_removed(void **state UNUSED)
 
     talk(fd, "acl setuser default on >one >two >one ~d:* +@read\r\n", OK);
     other = open_with("auth two\r\n");
-    says(fd, "acl setuser default off -got\r\n", "modifier '-get'");
+    says(fd, "acl setuser default off -got\r\n", "modifier '-got'");
     says(fd, "acl setuser default <three\r\n", "'<...': The password you");
     talk(fd, "acl setuser default <two +@write\r\n", OK);
     talk(other, "auth two\r\nauth one\r\nset d:1 v\r\n", WRONGPASS OK OK);
