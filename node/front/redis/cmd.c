@@ -432,7 +432,9 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
         q.keyspace = redis_keyspace_in(l, cmd->database, keyspace);
-    redis_outcome_keyspace(cmd, q.keyspace);
+    if (cmd->timing.from_client && !cmd->timing.in_keyspace)
+        keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
+    cmd->timing.in_keyspace = true;
     if (write) {
         struct redis_write *w = redis_write_place(cmd, part);
         w->crosses = cmd->crosses;

@@ -56,8 +56,8 @@ static bool is_from_client(const struct redis_client *c)
     return !redis_multi_is_replying(c) && (!c->over_http || c->gateway.client);
 }
 
-static void count(struct redis_client *c, enum meter_kind kind,
-                  enum meter_outcome outcome, uint32_t us)
+static inline void count(struct redis_client *c, enum meter_kind kind,
+                         enum meter_outcome outcome, uint32_t us)
 {
     if (outcome != METER_REDIRECTED)
         meter_client(&c->door->l->meter,
@@ -80,11 +80,12 @@ void redis_outcome_stalled(struct redis_client *c)
     newer->until = c->seen;
 }
 
-/* Returns the arrival of the current command if it had to wait, or NULL. */
+/* Returns the arrival of the current command if all of it had to wait, or
+ * NULL. */
 static const struct redis_arrival *arrival_of(const struct redis_client *c)
 {
-    return c->taken < c->arrivals[1].until
-               ? &c->arrivals[c->taken >= c->arrivals[0].until]
+    return c->taken < c->arrivals[1].until && c->ends <= c->arrivals[1].until
+               ? &c->arrivals[c->ends > c->arrivals[0].until]
                : NULL;
 }
 
@@ -112,34 +113,26 @@ void redis_outcome_begin(struct redis_cmd *cmd)
     cmd->timing.client_us = arrival ? arrival->us : cmd->timing.us;
 }
 
-void redis_outcome_replied(struct redis_cmd *cmd, struct slice reply)
+void redis_outcome_error(struct redis_cmd *cmd, struct slice reply)
 {
     cmd->timing.outcome = outcome_of(reply);
 }
 
-void redis_outcome_keyspace(struct redis_cmd *cmd, struct slice name)
-{
-    struct loop *l = cmd->client->door->l;
-
-    if (cmd->timing.from_client && !cmd->timing.in_keyspace && l->shard)
-        keyspace_meter_count(&l->keyspace_meter, shard_map(l->shard), name);
-    cmd->timing.in_keyspace = true;
-}
-
-void redis_outcome_end(struct redis_cmd *cmd)
+static __attribute__((noinline)) void end_unusual(struct redis_cmd *cmd)
 {
     const struct redis_timing *t = &cmd->timing;
     struct redis_client *c = cmd->client;
+    struct loop *l = c->door->l;
     uint32_t now = cmd->done ? node_last_us() : (uint32_t)node_now_us().us;
     uint32_t us = t->paused ? t->client_us : now - t->client_us;
     enum meter_kind kind = kind_of(cmd->what);
     char name[REDIS_KEYSPACE_SIZE];
 
-    if (cmd->replayed)
-        redis_outcome_keyspace(
-            cmd, cmd->database
-                     ? redis_keyspace_in(c->door->l, cmd->database, name)
-                     : slice_str(""));
+    if (cmd->replayed && l->shard) /* redis_submit() counts the others */
+        keyspace_meter_count(&l->keyspace_meter, shard_map(l->shard),
+                             cmd->database
+                                 ? redis_keyspace_in(l, cmd->database, name)
+                                 : slice_str(""));
     /* The client meant the commands after a blocked one to wait, too. */
     if (t->blocked || cmd->what->start == redis_wait)
         c->arrivals[0].us = c->arrivals[1].us = now;
@@ -147,4 +140,16 @@ void redis_outcome_end(struct redis_cmd *cmd)
         count(c, kind, t->outcome, us);
     else if (!t->paused && kind != METER_OTHER && us >= METER_ABANDONED_US)
         count(c, kind, METER_FAILED, us);
+}
+
+void redis_outcome_end(struct redis_cmd *cmd)
+{
+    const struct redis_timing *t = &cmd->timing;
+
+    if (cmd->done && !cmd->replayed && !t->blocked &&
+        cmd->what->start != redis_wait)
+        count(cmd->client, kind_of(cmd->what), t->outcome,
+              node_last_us() - t->client_us);
+    else
+        end_unusual(cmd);
 }

@@ -344,7 +344,8 @@ void redis_stats_end(struct redis_cmd *cmd)
     uint32_t us = t->paused ? t->us : node_last_us() - t->us;
 
     count(d, t->stats, us, reply);
-    redis_outcome_replied(cmd, reply);
+    if (is_error(reply))
+        redis_outcome_error(cmd, reply);
     if (slow_log_is_slow(&d->l->node->slow_log, us))
         note_slow_cmd(cmd, us, reply);
     redis_traffic_reply(cmd, reply);

@@ -170,13 +170,11 @@ void redis_stats_resume(struct redis_cmd *cmd);
 void redis_outcome_stalled(struct redis_client *c);
 /* Counts the current command, which gets `reply` without an operation. */
 void redis_outcome_now(struct redis_client *c, struct slice reply);
-/* Call these when a command starts, when it has its reply, and when that reply
+/* Call these when a command starts, if it gets an error, and when its reply
  * is sent or the client has disconnected. */
 void redis_outcome_begin(struct redis_cmd *cmd);
-void redis_outcome_replied(struct redis_cmd *cmd, struct slice reply);
+void redis_outcome_error(struct redis_cmd *cmd, struct slice reply);
 void redis_outcome_end(struct redis_cmd *cmd);
-/* Counts the command for the keyspace `name`, unless that has been done. */
-void redis_outcome_keyspace(struct redis_cmd *cmd, struct slice name);
 
 /* ---- lookups.c ---- */
 
