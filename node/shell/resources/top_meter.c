@@ -21,7 +21,8 @@ enum {
     ENTRIES = WAYS << SET_BITS,
     PERIOD_MS = 5000,  /* the window is this period and the previous one */
     WINDOW_MIN_MS = 1000,
-    BUDGET = 100,      /* samples in a tick after which a probability halves */
+    ROUND_TICKS = 5,
+    BUDGET = 100,      /* samples in a round after which a probability halves */
     KEYS_SAMPLED = 8,  /* of a message with more keys, by count and by bytes */
     KEYS_PER_COST = 64, /* listing so many keys costs as much as a sample */
     KEYS_KEPT_BYTES = 4096,
@@ -53,7 +54,8 @@ struct sampled_key {
 struct top_tables {
     struct rng rng;
     instant window_began, period_began;
-    unsigned request_cost, byte_cost; /* spent in this tick */
+    unsigned request_cost, byte_cost; /* spent in this round */
+    unsigned ticks;
     struct buf keys; /* struct sampled_key, of the current sample */
     size_t weights;
     struct entry total, entries[TOP_KINDS][ENTRIES];
@@ -109,7 +111,7 @@ static void spend(uint64_t *probability, unsigned *spent, unsigned cost)
 
 static void recover(uint64_t *probability, unsigned *spent)
 {
-    unsigned factor = *spent < BUDGET / 8 ? 4 : *spent < BUDGET / 2 ? 2 : 1;
+    unsigned factor = *spent < BUDGET / 2 ? BUDGET / (*spent + 1) : 1;
 
     *probability = MIN_OF(*probability * factor, ALWAYS);
     *spent = 0;
@@ -117,6 +119,8 @@ static void recover(uint64_t *probability, unsigned *spent)
 
 void top_meter_tick(struct top_meter *m, instant now)
 {
+    if (++m->tables->ticks % ROUND_TICKS)
+        return;
     recover(&m->per_request, &m->tables->request_cost);
     recover(&m->per_byte, &m->tables->byte_cost);
     advance(m->tables, now);

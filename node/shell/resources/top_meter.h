@@ -4,7 +4,7 @@
  * Each request and each reply is sampled with a probability that grows with its
  * size, and is weighted by the inverse of that probability. The probabilities
  * follow the load: a quiet loop counts everything, and a busy one takes a
- * bounded number of samples per tick. A frontend does this:
+ * bounded number of samples per second. A frontend does this:
  *
  *   if (top_meter_draw(m, TOP_REQUEST, bytes)) {
  *       top_meter_key(m, key, 1);      for each key, if any

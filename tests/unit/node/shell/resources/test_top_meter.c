@@ -114,12 +114,12 @@ static void hot_keys_and_large_values_stand_out(void **state UNUSED)
         if (tick == 20)
             offer(TOP_REPLY, "bob", "large", 1000000);
     }
-    assert_in_range(samples, 8 * 1000, 8 * 2500);
+    assert_in_range(samples, 8 * 200, 8 * 800);
     r = rows_by(TOP_BY_REQUESTS);
     is(r[0].name, "hot");
     is(r[0].user, "ann");
-    assert_in_range(r[0].requests / 1000, 21000, 29000);
-    assert_in_range(r[1].requests / 1000, 0, 500);
+    assert_in_range(r[0].requests / 1000, 19000, 31000);
+    assert_in_range(r[1].requests / 1000, 0, 2000);
     r = rows_by(TOP_BY_BYTES);
     is(r[1].name, "large");
     assert_int_equal(r[1].bytes_out / 1000, 1000000 / 8);
