@@ -289,7 +289,6 @@ void exchange_begin(struct exchange *x, struct http_response r)
     r.streamed = true;
     x->event_stream =
         x->source.accepts && r.type && !strcmp(r.type, EVENT_STREAM_TYPE);
-    x->mid_event = false;
     send_response(x, &r);
     server_release_request(x);
     server_move(x, PHASE_STREAMING);
@@ -310,11 +309,8 @@ static void send_chunk(struct exchange *x, struct slice bytes)
 
 void exchange_write(struct exchange *x, struct slice bytes)
 {
-    if (!bytes.size)
-        return;
-    x->mid_event =
-        bytes.size < 2 || memcmp(bytes.data + bytes.size - 2, "\n\n", 2) != 0;
-    send_chunk(x, bytes);
+    if (bytes.size)
+        send_chunk(x, bytes);
 }
 
 bool exchange_explain_end(struct exchange *x, enum status st,
@@ -322,7 +318,7 @@ bool exchange_explain_end(struct exchange *x, enum status st,
 {
     struct buf event = {0};
 
-    if (!x->event_stream || x->mid_event)
+    if (!x->event_stream)
         return false;
     put_error_event(x, code_of(st), status_name(st), message, &event);
     send_chunk(x, buf_slice(&event));

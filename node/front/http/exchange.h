@@ -70,7 +70,7 @@ void exchange_begin(struct exchange *x, struct http_response r);
 void exchange_write(struct exchange *x, struct slice bytes);
 bool exchange_has_room(struct exchange *x);
 /* Writes an event that says why the stream is about to end. Returns false and
- * writes nothing unless the client asked for events and is between two. */
+ * writes nothing unless the client asked for events. */
 bool exchange_explain_end(struct exchange *x, enum status st,
                           const char *message);
 void exchange_end(struct exchange *x);

@@ -63,7 +63,6 @@ struct exchange {
     bool old, last, expects, from_browser;
     struct event_source source; /* released when the response begins */
     bool event_stream; /* the client asked for events, and is getting them */
-    bool mid_event;    /* the last event written is incomplete */
     bool timed;      /* it is yet to be counted: outcomes.h */
     uint32_t began_us;
     size_t scanned;  /* bytes of an incomplete head already examined */

@@ -114,8 +114,6 @@ static void send_body(struct job *j)
         exchange_write(j->x, buf_slice(&j->body));
     buf_clear(&j->body);
     if (j->reply.done) {
-        exchange_explain_end(j->x, STATUS_UNAVAILABLE,
-                             "the node closed the subscription");
         exchange_end(j->x);
         finish(j);
     } else if (!exchange_has_room(j->x)) {
