@@ -1,10 +1,11 @@
 // The requests of the key browser: /v1/kv and /redis, within one keyspace.
 
-import { ApiError, request, requestOnce } from "../api.js";
+import { ApiError, postJson, request, requestOnce } from "../api.js";
 import * as format from "../format.js";
 import {
   fromArray, fromField, fromText, percentEncode, toArray,
 } from "./bytes.js";
+import { COLLECTIONS } from "./types.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /** @typedef {(Bytes | number)[]} Command */
@@ -60,6 +61,10 @@ function revive(name, value, raw) {
     return BigInt(raw.source);
   return value;
 }
+
+/** @param {Command} command */
+const encode = (command) =>
+  command.map((word) => ({ base64: btoa(String(word)) }));
 
 export class Keyspace {
   /**
@@ -141,7 +146,26 @@ export class Keyspace {
       length: line.length,
       expiresAt: line.expires_at_ms,
     } : { key: fromField(line, "prefix"), folder: true });
+    // The keys are worth showing even if their lengths cannot be read.
+    await this.#addLengths(entries).catch(() => {});
     return { entries, cursor: last.cursor };
+  }
+
+  /**
+   * Reads the lengths that a listing omits: those of streams, and all of them
+   * below feature level 7.
+   * @param {Entry[]} entries
+   */
+  async #addLengths(entries) {
+    const missing = entries.filter(
+      ({ type = "", length }) => type in COLLECTIONS && length === undefined);
+    if (!missing.length) return;
+    const commands = missing.map(
+      ({ type = "", key }) => encode([COLLECTIONS[type].length, key]));
+    const response =
+      await postJson(this.url("/redis/pipeline"), commands, this.signal);
+    const replies = await response.json();
+    missing.forEach((entry, i) => (entry.length = replies[i].result));
   }
 
   /** Reads a string's first bytes. @param {Bytes} key @param {number} limit */
@@ -179,12 +203,11 @@ export class Keyspace {
    * @param {Command} command @returns {Promise<any>}
    */
   async run(command, { limit = REPLY_MAX, signal = this.signal } = {}) {
-    const words = command.map((word) => ({ base64: btoa(String(word)) }));
     const response = await requestOnce(this.url("/redis"), {
       method: "POST",
       headers:
         { "Content-Type": "application/json", "Upstash-Encoding": "base64" },
-      body: JSON.stringify(words),
+      body: JSON.stringify(encode(command)),
       signal,
     });
     const body = await readUpTo(response, limit);

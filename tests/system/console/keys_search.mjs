@@ -26,6 +26,7 @@ async function everyType(keys) {
     ["zset", "Highest first", "Lowest first"],
     ["stream", "Newest first", "Oldest first"]]) {
     await keys.open(type);
+    await shows(keys.row(type), "620 items");
     await search(keys, "v1[34]*");
     if (!descending) assert.deepEqual((await numbers(keys)).sort(), expected);
     else {
