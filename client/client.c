@@ -156,6 +156,7 @@ static void on_tick_closed(uv_handle_t *handle)
     calls_release(&c->calls);
     given_ups_release(&c->given_ups);
     buf_release(&c->void_payload);
+    buf_release(&c->unsent_reports);
     identities_release(&c->identities);
     order_release(&c->order);
     routes_release(&c->routes);

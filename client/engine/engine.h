@@ -190,6 +190,7 @@ struct coat_client {
 
     uv_timer_t tick;
     bool ticking;
+    struct buf unsent_reports; /* of struct client_report */
     bool reported; /* a request's end was reported since the last tick */
     uint64_t ticks;
     struct sleep sleep;

@@ -6,6 +6,7 @@
 
 /* A shorter wait before the first attempt is not worth two more frames. */
 enum { LATE_MS = 100 };
+enum { UNSENT_MAX = 4096 * sizeof(struct client_report) };
 
 static bool is_reportable(const struct coat_client *c, const struct request *r)
 {
@@ -25,6 +26,19 @@ static bool send_report(const struct link *l, uint64_t id,
     return conn && conn_send(conn, &header, &part, 1, CONN_NORMAL) == STATUS_OK;
 }
 
+/* Sends the reports of requests that ended while no connection was up. */
+static void send_unsent(const struct link *l)
+{
+    struct buf *unsent = &l->client->unsent_reports;
+    struct client_report m;
+
+    for (; unsent->size; unsent->size -= sizeof m) {
+        memcpy(&m, unsent->data + unsent->size - sizeof m, sizeof m);
+        if (!send_report(l, UINT64_MAX, m))
+            return;
+    }
+}
+
 void reporter_sending(struct link *l, struct request *r, instant now)
 {
     struct client_report m = {.event = REPORT_ERRORS};
@@ -33,6 +47,7 @@ void reporter_sending(struct link *l, struct request *r, instant now)
         return;
     if (!l->reports)
         l->reports = send_report(l, UINT64_MAX, m);
+    send_unsent(l);
     if (r->attempts || r->op == REQUEST_VOID)
         m.event = REPORT_RETRY;
     else if (instant_since(now, r->began).ms >= LATE_MS)
@@ -66,6 +81,7 @@ void reporter_ended(struct coat_client *c, const struct request *r,
                     enum status status)
 {
     const struct link *l;
+    struct client_report m;
     uint64_t ms;
 
     /* The HTTP frontend counts the requests of an embedded client. */
@@ -74,9 +90,13 @@ void reporter_ended(struct coat_client *c, const struct request *r,
         return;
     l = link_for(c, r);
     ms = MAX_OF(instant_since(engine_now(c), r->began).ms, 1);
-    c->reported |= l && send_report(l, UINT64_MAX, (struct client_report){
+    m = (struct client_report){
         .event = REPORT_ENDED,
         .op = (uint8_t)(r->op == REQUEST_SCAN ? OP_SCAN : r->operation),
         .status = (uint8_t)status,
-        .elapsed_ms = (uint32_t)MIN_OF(ms, UINT32_MAX)});
+        .elapsed_ms = (uint32_t)MIN_OF(ms, UINT32_MAX)};
+    if (l && send_report(l, UINT64_MAX, m))
+        c->reported = true;
+    else if (c->unsent_reports.size < UNSENT_MAX)
+        buf_append(&c->unsent_reports, &m, sizeof m);
 }

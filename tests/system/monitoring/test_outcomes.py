@@ -100,9 +100,11 @@ def check_outage(c):
             r.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER,
                                 struct.pack("ii", 1, 0))
 
+    # After 2 s of failures the library reconnects, and a program that ends at
+    # that moment takes its report with it.
     for series, n, act in (
             ("native write", 1,
-             lambda: c.cli("--timeout", "5000", "set", "a", "1", endpoint=1)),
+             lambda: c.cli("--timeout", "1900", "set", "a", "1", endpoint=1)),
             ("redis write", 1, lambda: redis([("SET", "a", 1)])),
             ("redis write", 10, lambda: redis([("EVAL", "", 1, "a")] * 10)),
             ("redis read", 1, impatient),

@@ -339,7 +339,10 @@ static void on_frame(struct conn *c, const struct frame_header *h,
                      struct slice payload)
 {
     struct fake_node *n = conn_user(c);
+    struct client_report m;
 
+    if (h->type == MESSAGE_REPORT && report_decode(payload, &m))
+        n->reported_errors += report_is_error(m.status);
     if (n->stopped || h->type == MESSAGE_REPORT)
         return;
     if (h->type == MESSAGE_WATCH_CANCEL) {

@@ -11,6 +11,7 @@
 
 #include "client/coatcheck.h"
 #include "proto/codec/codec.h"
+#include "proto/codec/report.h"
 #include "proto/map/map.h"
 #include "proto/map/map_change.h"
 #include "proto/op/watch.h"
@@ -62,6 +63,7 @@ struct fake_node {
     unsigned requests;   /* get, set, delete received */
     unsigned answers;    /* to so many of them, then to none; 0: to all */
     unsigned map_requests;
+    unsigned reported_errors;
     unsigned watches, cancels; /* asked for; told to end */
     unsigned part_events; /* of a part at most; 0: many */
     bool no_more_watches; /* refuses them */

@@ -1,0 +1,51 @@
+/* test_reporter.c - which requests the client reports to nodes. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#include "proto/levels.h"
+#include "tests/unit/client/fixture.h"
+
+/* Returns the number of errors reported after a write has lost the client's
+ * only connection. */
+static unsigned errors_at(unsigned level)
+{
+    struct fixture *t = begin(1);
+    struct fake_node *n = &t->f.nodes[0];
+    unsigned errors;
+
+    t->f.map->level = level;
+    n->mode = FAKE_DROP;
+    assert_int_equal(set(t, "k", "v").status, COAT_UNKNOWN);
+    n->mode = FAKE_SERVE;
+    assert_int_equal(set(t, "a", "v").status, COAT_OK);
+    assert_int_equal(set(t, "b", "v").status, COAT_OK);
+    errors = n->reported_errors;
+    stop(t);
+    return errors;
+}
+
+/* Breaks if failures go uncounted while the client reconnects. */
+static void a_report_waits_for_a_connection(void **state UNUSED)
+{
+    assert_int_equal(errors_at(LEVEL_OF_REPORTS), 1);
+}
+
+/* Breaks if a node of the previous release gets an unknown message. */
+static void nothing_is_reported_below_the_level(void **state UNUSED)
+{
+    assert_int_equal(errors_at(LEVEL_OF_REPORTS - 1), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_report_waits_for_a_connection),
+        cmocka_unit_test(nothing_is_reported_below_the_level),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
