@@ -15,8 +15,9 @@ static bool is_counted(const struct client *c, enum op op)
 /* A request that its user's limits held back is not the cluster's failure. */
 static enum meter_outcome outcome_of(const struct client *c, enum status st)
 {
-    bool held_back =
-        st == STATUS_BUSY || st == STATUS_TIMEOUT || st == STATUS_UNKNOWN;
+    bool held_back = st == STATUS_BUSY || st == STATUS_TIMEOUT ||
+                     st == STATUS_UNKNOWN || st == STATUS_EXPIRED ||
+                     st == STATUS_STALE_REQUEST;
 
     return held_back && c->pass.limiter && limiter_is_active(c->pass.limiter)
                ? METER_REJECTED

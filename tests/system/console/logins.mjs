@@ -23,6 +23,8 @@ await run(async (admin, newPage) => {
   await call("shell", `${await command(admin, "Add the user")} ` +
     `--new-password-file - <<'END'\n${ann.password}\nEND`);
   await sees(admin.getByRole("row", { name: "ann" }), "shop");
+  await call("cli", "user", "limit", "ann", "--requests=500", "--bytes=10M");
+  await sees(admin.getByRole("row", { name: "ann" }), "500 requests/s");
   await screenshot(admin, "users");
 
   const page = await newPage({ viewport: { width: 360, height: 700 } });

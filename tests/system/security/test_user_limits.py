@@ -9,13 +9,15 @@ from http_client import API, Http, basic
 from resp import encode
 from scrape import metric
 from security.test_users import add, done, guarded, is_error, log_in, redis_as
+from upgrades.test_mixed_releases import THIRD, build_release, change
 
+OWN_USERS = "it makes its own users"
 BUSY = 10
 LARGE = b"x" * 100_000  # a minute's debt at 1K a second
 
 
 def one_node():
-    return guarded(nodes=1, secure=False, options=[*API, "--threads", "3"])
+    return guarded(nodes=1, options=[*API, "--threads", "3"])
 
 
 def limited(c, *limits):
@@ -37,7 +39,7 @@ def native_sets(count):
         for i in range(1, count + 1))
 
 
-@test
+@test(plain=OWN_USERS)
 def a_debt_is_refused_on_every_port_until_the_limit_is_lifted():
     """Breaks if a port or a token escapes the limit, a refused write runs, a
     transaction loses its MULTI, or a change misses open connections."""
@@ -71,7 +73,7 @@ def a_debt_is_refused_on_every_port_until_the_limit_is_lifted():
             expect(web.request("GET", "/v1/kv/n").body == b"1", "HTTP resumes")
 
 
-@test(full=True)
+@test(full=True, plain=OWN_USERS)
 def pipelines_keep_their_order_and_their_rate():
     """Breaks if a batch or an HTTP pipeline escapes the rate, or a request
     overtakes a refused one. A slow machine cannot break the lower bounds."""
@@ -93,7 +95,7 @@ def pipelines_keep_their_order_and_their_rate():
         expect(int(app.ask("GET", "k")) == codes.count(0), "the last write")
 
 
-@test(full=True)
+@test(full=True, plain=OWN_USERS)
 def replies_count_and_the_library_waits():
     """Breaks if output is free, reconnecting clears a debt, or the library
     reports a refusal instead of retrying."""
@@ -109,7 +111,7 @@ def replies_count_and_the_library_waits():
         expect(c.get("n") == b"1", "it ran once")
 
 
-@test(full=True)
+@test(full=True, plain=OWN_USERS)
 def surplus_connections_are_refused_and_closed():
     """Breaks if ports or loops count separately, or a count leaks."""
     with one_node() as c:
@@ -130,7 +132,7 @@ def surplus_connections_are_refused_and_closed():
         expect([r.ask("PING") for r in kept].count("PONG") == 1, "one stays")
 
 
-@test(full=True)
+@test(full=True, plain=OWN_USERS)
 def an_admin_can_lift_their_own_limits():
     """Breaks if a mistyped limit locks the only admin out."""
     with one_node() as c:
@@ -144,7 +146,7 @@ def an_admin_can_lift_their_own_limits():
         expect(root.ask("PING") == "PONG", "it is lifted")
 
 
-@test(full=True)
+@test(full=True, plain=OWN_USERS)
 def limits_survive_acl_setuser_and_a_backup():
     """Breaks if a rewrite of the user drops its limits."""
     with one_node() as c:
@@ -152,10 +154,30 @@ def limits_survive_acl_setuser_and_a_backup():
         expect(redis_as(node, "root").ask("ACL", "SETUSER", "app", "reset")
                == "OK", "ACL SETUSER")
         done(c, "backup", c.folder + "/backup")
-        with Cluster(1, 1, secure=False, init=("--for-restore",)) as copy:
+        with Cluster(1, 1, init=("--for-restore",)) as copy:
             done(copy, "restore", c.folder + "/backup")
             log_in(copy, "root")
             user, = json.loads(done(copy, "-o", "json", "user", "show",
                                     "app").text)
         expect(user["limits"] == {"requests": 7, "bytes": 1 << 20,
                                   "connections": 0}, f"{user}")
+
+
+@test(full=True, plain=OWN_USERS)
+def limits_wait_for_level_7():
+    """Breaks if release 3 gets limits, or they do not reach every node."""
+    build_release(3)
+    with Cluster(groups=1, start=False) as c:
+        c.nodes[3].daemon = THIRD
+        c.start()
+        add(c, "root", "admin")
+        log_in(c, "root")
+        done(c, "user", "limit", "root", "--bytes=1K", code=4, words="level 7")
+        change(c, 3, "coatcheckd")
+        done(c, "upgrade")
+        wait_until(lambda: not c.cli("user", "limit", "root",
+                                     "--bytes=1K").code, 30, "level 7")
+        for node in c.nodes.values():
+            root = redis_as(node, "root")
+            wait_until(lambda: is_error(root.ask("ECHO", LARGE), "TRYAGAIN"),
+                       30, f"the limit on node {node.number}")
