@@ -1,4 +1,5 @@
 """test_http_events.py - why event streams end, and watches without values."""
+import contextlib
 import json
 
 from cluster import Cluster, expect
@@ -50,6 +51,31 @@ def an_event_source_learns_why_it_ends():
                 watch = h.open("GET", "/v1/watch", None, BROWSER)
                 end()
                 same(last_event(watch)[:2], reason)
+
+
+@test(plain="it has users of its own")
+def an_event_source_is_interrupted_at_a_limit():
+    """Breaks if a user's limit or a full node closes an EventSource, or makes
+    it lose its place."""
+    def is_interrupted(h, status):
+        same(h.request("GET", "/v1/watch").status, status)
+        same(last_event(h.open("GET", "/v1/watch", None,
+                               {**BROWSER, "Last-Event-ID": "place"})),
+             ("interrupted", "BUSY", "place"))
+
+    with guarded(nodes=1, options=[*API, "--connections-max", "256"]) as c, \
+            contextlib.ExitStack() as stack:
+        def connect(user):
+            return stack.enter_context(Http(c.nodes[1], basic(user, "sesame")))
+
+        add(c, "app", "writer")
+        done(c, "user", "limit", "app", "--bytes", "1K")
+        ask(connect("app"), "PUT", "k", 204, b"x" * 500_000)
+        is_interrupted(connect("app"), 429)
+        for _ in range(256 // 4 * 3):
+            watch = connect("root").open("GET", "/v1/watch?key=k")
+            same(stack.enter_context(watch).status, 200)
+        is_interrupted(connect("root"), 503)
 
 
 def store_large_value(c):

@@ -59,10 +59,35 @@ def proxies_pass_keys_conditions_and_events():
                     ask(h, "PUT", key, 204, name)
                     for client in (h, direct):
                         same(ask(client, "GET", key, 200).body, name.encode())
-                same(h.request("GET", "/metrics").status, 403)
+                for key in ("a%00b", "..%2F" * 3):
+                    ask(h, "PUT", "?key=" + key, 204, name)
+                    same(ask(direct, "GET", key, 200).body, name.encode())
+                for path in ("/metrics", "/%6detrics?groups=1"):
+                    same(h.request("GET", path).status, 403)
                 tag = h.request("GET", "/console/").headers["ETag"]
                 same(h.request("GET", "/console/", None, {
                     "If-None-Match": tag[:-1] + '-gzip"'}).status, 304)
+
+
+@test(plain="it has users of its own")
+def only_a_plain_prefix_reaches_the_cookie():
+    """Breaks if X-Forwarded-Prefix can add cookie attributes, or if a long one
+    cuts them off."""
+    with guarded(nodes=1, options=API) as c, Http(c.nodes[1]) as h:
+        def log_in(prefix):
+            return h.request(
+                "POST", "/console/api/session",
+                '{"user": "root", "password": "sesame"}',
+                {"Origin": f"https://127.0.0.1:{c.nodes[1].http_port}",
+                 "Content-Type": "application/json",
+                 "X-Forwarded-Prefix": prefix})
+
+        longest = "/" + "a" * 199
+        same(log_in(longest).headers["Set-Cookie"].split("; ")[1:],
+             [f"Path={longest}/", "HttpOnly", "SameSite=Strict", "Secure"])
+        for prefix in (longest + "a", "/a;Domain=b", "/a,/b", "/a\tb", "a"):
+            got = log_in(prefix)
+            same((got.status, got.headers.get("Set-Cookie")), (400, None))
 
 
 class DyingNode(http.server.BaseHTTPRequestHandler):

@@ -6,7 +6,6 @@
 #include "node/front/http/redis/handler.h"
 
 #include <stdio.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/queue.h>
 
