@@ -63,7 +63,7 @@ function results(report, choices) {
   /** @param {number} n */
   const rate = (n) => (n < 10 ? n.toFixed(1) : count(n));
   return [
-    report.missing_nodes.map(({ node, error }) =>
+    ...report.missing_nodes.map(({ node, error }) =>
       h("p", { class: "notice warn" },
         `The clients of node ${node} are not included: ${error}.`)),
     card(title,
