@@ -223,10 +223,6 @@ UNTESTED["deploy/deps/raft_probe.c"] = \
 UNTESTED |= {f"node/front/{name}.c":
              "see tests/system/security/test_user_limits.py"
              for name in ("limits/limiter", "redis/admin/limits")}
-UNTESTED |= {f"{name}.c": "see tests/system/monitoring/test_outcomes.py"
-             for name in ("node/front/http/outcomes",
-                          "node/front/native/outcomes",
-                          "node/front/redis/stats/outcomes")}
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"

@@ -6,7 +6,6 @@
 
 #include "node/front/backpressure.h"
 #include "node/front/http/json_text.h"
-#include "node/front/http/outcomes.h"
 #include "node/front/http/server.h"
 #include "node/front/limits/limiter.h"
 

@@ -6,7 +6,6 @@
 #include "node/core/budget.h"
 #include "node/front/http/access.h"
 #include "node/front/http/authenticate.h"
-#include "node/front/http/outcomes.h"
 #include "node/front/http/probes.h"
 #include "node/front/limits/limiter.h"
 

@@ -1,6 +1,7 @@
-/* outcomes.c - see outcomes.h. */
-#include "node/front/http/outcomes.h"
-
+/* outcomes.c - counts each request for data once, as its client experienced it.
+ *
+ * The Redis frontend counts the commands of /redis. Such a request is counted
+ * here only if it fails before they run. */
 #include "node/front/http/server.h"
 
 #define KEYS "/v1/kv"

@@ -63,7 +63,7 @@ struct exchange {
     bool old, last, expects, from_browser;
     struct event_source source; /* released when the response begins */
     bool event_stream; /* the client asked for events, and is getting them */
-    bool timed;      /* it is yet to be counted: outcomes.h */
+    bool timed;      /* it is yet to be counted: outcomes.c */
     uint32_t began_us;
     size_t scanned;  /* bytes of an incomplete head already examined */
     bool large_head; /* counted in large_heads */
@@ -136,6 +136,16 @@ void server_resume(struct exchange *x, enum phase to);
  * connection. */
 void server_each(struct http_server *s, enum phase phase,
                  void (*f)(struct exchange *x, void *arg), void *arg);
+
+/* ---- outcomes.c ---- */
+
+/* Starts timing a request whose route is known. */
+void http_outcome_begin(struct exchange *x);
+/* Counts the request, unless that has been done. `error` is a status name, or
+ * NULL for a response that the handler has made. */
+void http_outcome_end(struct exchange *x, unsigned code, const char *error);
+/* Counts a request that will get no response. */
+void http_outcome_abandoned(struct exchange *x);
 
 /* ---- request memory ---- */
 
