@@ -45,6 +45,21 @@ uint32_t listing_identity(const struct coat_scan *s, uint32_t identity)
     return cursor_identity(identity, l->delimiter);
 }
 
+/* The position replaces one bound of the range. A cursor may come from an
+ * application's own users, who can compute its checksum. */
+static bool widens_range(const struct coat_scan *s)
+{
+    bool reverse = s->flags & SCAN_REVERSE;
+    struct slice start = buf_slice(reverse ? &s->end : &s->begin);
+    struct buf position = {0};
+    int order = 0;
+
+    if (start.size && listing_position(s, &position))
+        order = slice_compare(buf_slice(&position), start);
+    buf_release(&position);
+    return reverse ? order > 0 : order < 0;
+}
+
 enum status listing_parse_cursor(struct coat_scan *s, const char *cursor)
 {
     enum status rv = cursor_parse(cursor, CURSOR_SCAN, s->identity, &s->last);
@@ -56,7 +71,7 @@ enum status listing_parse_cursor(struct coat_scan *s, const char *cursor)
         size_max = SCAN_BOUND_BYTES_MAX;
     }
     s->has_last = s->last.size > 0; /* empty: nothing was delivered yet */
-    return s->last.size > size_max ? STATUS_BAD_CURSOR : rv;
+    return s->last.size > size_max || widens_range(s) ? STATUS_BAD_CURSOR : rv;
 }
 
 char *coat_scan_cursor(const struct coat_scan *s)

@@ -20,6 +20,9 @@ static void scan_again(struct slice in)
         if (scan_decode(buf_slice(&b), &again) != STATUS_OK ||
             b.size != in.size || !slice_equal(s.pattern, again.pattern))
             abort();
+        if (!slice_equal(s.listing.delimiter, again.listing.delimiter) ||
+            scan_common_prefix(&s.listing, s.begin).size > s.begin.size)
+            abort();
     }
     buf_release(&b);
 }

@@ -1,4 +1,5 @@
 /* test_listing.c - listings over fake nodes, which send plain pages. */
+#include "client/stream/cursor.h"
 #include "client/stream/listing.h"
 #include "tests/unit/client/fixture.h"
 
@@ -156,6 +157,29 @@ static void counting_and_deleting_refuse_a_delimiter(void **state UNUSED)
     stop(t);
 }
 
+static void a_cursor_cannot_widen_the_range(void **state UNUSED)
+{
+    static const char *const outside[2][2] = {{"a", "a:"}, {"d", "d:"}};
+    struct fixture *t = begin_filled();
+
+    for (unsigned i = 0; i < 8; i++) {
+        struct coat_scan_options o = options_of(i & 1 ? COAT_REVERSE : 0, 0);
+        struct coat_scan *scan;
+        char *cursor;
+
+        o.prefix = COAT_STR("b");
+        assert_false(coat_scan_start(t->c, &o, NULL, NULL, NULL, &scan));
+        cursor = cursor_text(i & 2 ? CURSOR_SCAN_BOUND : CURSOR_SCAN,
+                             scan->identity, slice_str(outside[i & 1][i / 4]));
+        coat_scan_cancel(scan);
+        o.cursor = cursor;
+        assert_int_equal(coat_scan_start(t->c, &o, NULL, NULL, NULL, NULL),
+                         COAT_BAD_CURSOR);
+        free(cursor);
+    }
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -164,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_spent_budget_still_makes_progress),
         cmocka_unit_test(a_running_client_notices_level_7),
         cmocka_unit_test(counting_and_deleting_refuse_a_delimiter),
+        cmocka_unit_test(a_cursor_cannot_widen_the_range),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
