@@ -5,7 +5,7 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             limits|
+#                             limits|listing|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|order|ycsb|kvrocks|all]
 #                            [OPTION...]
@@ -31,6 +31,7 @@
 #   transactions  work across groups, as a ratio to the same within a group
 #   bystanders how long other clients wait during a large MSET or DEL
 #   limits     one user's p99 while another, limited or not, floods the node
+#   listing    how long one level of a million keys takes to list
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
@@ -48,7 +49,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    bystanders | limits | resume | cloud | \
+    bystanders | limits | listing | resume | cloud | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
@@ -87,7 +88,7 @@ list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
         large snapshot scale moves backup idle console secure transactions rest
-        bystanders limits resume latency nodes)
+        bystanders limits listing resume latency nodes)
 for one in "${list[@]}"; do
     PYTHONPATH=$here python3 -B "$here/$one.py" --build "$build" "$@"
 done
