@@ -63,7 +63,7 @@ _FOR_FRONTENDS = [
     "node/shell/", "node/store/", "node/front/audit.h",
     "node/front/authorize.h", "node/front/backpressure.h", "node/front/doors.h",
     "node/front/health.h", "node/front/logins.h", "node/front/throttle.h",
-    "node/front/limits/",
+    "node/front/limits/", "node/front/traffic.h",
 ]
 
 # Which of our headers a folder may include: longest matching key wins.
@@ -210,8 +210,6 @@ UNTESTED = {
     for name in ("activity", "group_slots", "json", "locks", "plan", "survey",
                  "top", "users")
 }
-UNTESTED["client/cli/admin/top_rows.c"] = \
-    "see tests/system/monitoring/test_top.py"
 UNTESTED |= {f"node/shell/cold/{name}.c":
              "see tests/system/capacity/test_cold_reads.py"
              for name in ("fetch_job", "script_prefetch")}

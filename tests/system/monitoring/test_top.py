@@ -102,7 +102,7 @@ def escapes_keys(p, c, r):
     expect(text.count("k... (60000 bytes)") >= 2, text)
 
 
-@test
+@test(full=True)
 def top_counts_the_requests_of_all_ports_once():
     """Breaks if a port or a kind of command is missed or counted twice, or if
     bytes go to the wrong key."""
