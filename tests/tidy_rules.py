@@ -218,9 +218,8 @@ UNTESTED |= {f"deploy/tarball/{name}.c":
              for name in ("isolate", "launcher")}
 UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
-UNTESTED |= {f"node/front/{name}.c":
-             "see tests/system/security/test_user_limits.py"
-             for name in ("limits/limiter", "redis/admin/limits")}
+UNTESTED["node/front/limits/limiter.c"] = \
+    "see tests/system/security/test_user_limits.py"
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"

@@ -269,6 +269,13 @@ void limiter_charge(struct limiter *m, uint64_t bytes)
     unlock(m);
 }
 
+void limiter_exempt(struct limiter *m, uint64_t bytes)
+{
+    m->charged += bytes;
+    allowance_charge_exempt(lock(m), bytes, now_ns());
+    unlock(m);
+}
+
 struct access_limits limiter_spare(struct limiter *m)
 {
     struct access_limits spare = allowance_spare(lock(m), now_ns());

@@ -29,6 +29,9 @@ enum pacing_verdict limiter_admit(struct limiter *m, struct pacing_request r);
 void limiter_next(struct limiter *m);
 /* Charges input whose size was unknown to limiter_admit(). */
 void limiter_charge(struct limiter *m, uint64_t bytes);
+/* Exempts the last `bytes` of output, which answer a PACING_CONTROL request.
+ * Otherwise, fetching the cluster map could use up a small limit. */
+void limiter_exempt(struct limiter *m, uint64_t bytes);
 /* Returns the requests and bytes that could start now. */
 struct access_limits limiter_spare(struct limiter *m);
 /* Returns the seconds after which a retry may succeed; at least 1. */

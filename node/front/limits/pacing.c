@@ -1,8 +1,8 @@
 /* pacing.c - see pacing.h. */
 #include "node/front/limits/pacing.h"
 
-/* A user gets at most 10,000 refusals, 20 MB of refused input or 2,000 control
- * requests a second. */
+/* A user gets at most 10,000 refusals, 2,000 control requests or 20 MB of
+ * either a second. */
 enum {
     REFUSAL_NS = 100000,
     CONTROL_NS = 500000,
@@ -44,6 +44,11 @@ void allowance_charge(struct allowance *a, uint64_t bytes, uint64_t now)
     uint64_t room = excess(now + PACING_DEBT_MAX, a->bytes_until);
 
     spend(&a->bytes_until, MIN_OF(cost_of(bytes, a->limits.bytes), room), now);
+}
+
+void allowance_charge_exempt(struct allowance *a, uint64_t bytes, uint64_t now)
+{
+    spend(&a->overhead_until, bytes * OVERHEAD_BYTE_NS, now);
 }
 
 uint64_t allowance_wait(const struct allowance *a, uint64_t now)

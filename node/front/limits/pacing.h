@@ -81,6 +81,8 @@ struct pacing {
 void allowance_set(struct allowance *a, struct access_limits limits);
 /* Charges bytes that have already been transferred. */
 void allowance_charge(struct allowance *a, uint64_t bytes, uint64_t now);
+/* Charges the reply to a PACING_CONTROL request to the fixed rate. */
+void allowance_charge_exempt(struct allowance *a, uint64_t bytes, uint64_t now);
 /* Returns how long a new request would have to wait. */
 uint64_t allowance_wait(const struct allowance *a, uint64_t now);
 /* Returns the requests and bytes that could start now; UINT64_MAX for a rate

@@ -1,4 +1,5 @@
 /* replies.c - sends replies and watch events to native clients. */
+#include "node/front/limits/limiter.h"
 #include "node/front/native/native.h"
 #include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
@@ -53,6 +54,7 @@ void native_send(struct loop *l, uint64_t conn, uint64_t id, uint16_t type,
                  struct slice payload)
 {
     struct client *c = native_client(native_of(l), conn);
+    size_t before = c ? conn_pending(c->conn) : 0;
     struct buf *out = c ? begin_reply(c, id, type, CONN_NORMAL) : NULL;
 
     if (relay_is_remote(conn))
@@ -69,6 +71,8 @@ void native_send(struct loop *l, uint64_t conn, uint64_t id, uint16_t type,
     else
         buf_append(out, payload.data, payload.size);
     end_reply(c);
+    if (c->pass.limiter)
+        limiter_exempt(c->pass.limiter, conn_pending(c->conn) - before);
     native_end_if_answered(c);
 }
 

@@ -105,6 +105,8 @@ def replies_count_and_the_library_waits():
         log_in(c, "app")
         begin = time.monotonic()
         expect(c.get("large") == LARGE, "the first read")
+        expect(not metric(node, "coatcheck_limit_refused_total"),
+               "fetching the map leaves no debt")
         done(c, "--timeout", "60000", "incr", "n")
         expect(time.monotonic() - begin > 4, "the reply is paid for")
         expect(metric(node, "coatcheck_limit_refused_total"), "it retried")
