@@ -58,7 +58,6 @@ void native_note_request(struct client *c, struct request *q)
         q->from.tag |= (uint32_t)call_kind_of(o)->number << CALL_SHIFT;
     if (l->node->o.slow_keys && row != KEYSPACE_METER_NONE && o->key.size)
         remember_key(c, q);
-    native_traffic_request(c, q);
 }
 
 void native_forget_keys(struct client *c)

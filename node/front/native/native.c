@@ -113,6 +113,9 @@ static void on_data(struct client *c, const struct frame_header *h,
 
     c->under_way++;
     native_outcome_begin(c, q);
+    /* Also sample what will be refused, because its retry does not count. */
+    if (st == STATUS_OK || st == STATUS_BUSY)
+        native_traffic_request(c, q);
     if (!native_admits_data(c)) {
         st = STATUS_BUSY;
         why = c->native->full;
@@ -329,8 +332,8 @@ static bool within_limits(struct client *c, const struct frame_header *h,
     struct request q = {.from = {.conn = native_number(c), .id = h->id}};
     bool asks = h->kind == FRAME_REQUEST;
     enum pacing_verdict verdict;
-    const char *why;
-    enum status st;
+    const char *why = NULL;
+    enum status st = STATUS_OK;
     bool data = asks && translate_request(h->type, payload, &q, &st, &why);
     bool manages = c->pass.who->rights & RIGHT_ADMIN &&
                    (q.operation.op == OP_ACCESS ||
@@ -349,7 +352,9 @@ static bool within_limits(struct client *c, const struct frame_header *h,
     limiter_next(c->pass.limiter);
     if (verdict == PACING_START)
         return true;
-    if (data) {
+    if (data && st != STATUS_OK) {
+        on_data(c, h, &q, st, why);
+    } else if (data) {
         on_data(c, h, &q, STATUS_BUSY, limiter_refusal(verdict));
     } else {
         c->asked++;
