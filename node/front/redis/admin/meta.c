@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "node/front/redis/call.h"
+#include "proto/auth/command_rules.h"
 #include "proto/call/call_names.h"
 
 static void reply_flags(struct redis_client *c, const struct redis_command *w,
@@ -30,6 +31,27 @@ static void reply_flags(struct redis_client *c, const struct redis_command *w,
             resp_simple(out, names[i].name);
     if (redis_keys_move(w))
         resp_simple(out, "movablekeys");
+}
+
+static uint32_t categories_of(const char *name)
+{
+    const struct command_row *row =
+        command_row_find(slice_str(name), slice_of("", 0));
+
+    return row ? row->categories : 0;
+}
+
+static void reply_categories(unsigned protocol, uint32_t categories,
+                             struct buf *out)
+{
+    char name[COMMAND_RULE_BYTES_MAX];
+
+    resp_set(out, protocol, (size_t)__builtin_popcount(categories));
+    for (unsigned i = 0; i < COMMAND_CATEGORIES; i++)
+        if (categories >> i & 1) {
+            snprintf(name, sizeof name, "@%s", command_categories[i]);
+            resp_simple(out, name);
+        }
 }
 
 /* ---- where the keys are, once more: as the newer clients want it told ---- */
@@ -130,7 +152,7 @@ static void reply_info(struct redis_client *c, const struct redis_command *w,
     resp_integer(out, w->first);
     resp_integer(out, w->last);
     resp_integer(out, w->step);
-    resp_set(out, c->protocol, 0); /* categories of access lists: none yet */
+    reply_categories(c->protocol, categories_of(w->name), out);
     resp_set(out, c->protocol, 0); /* hints */
     reply_key_specs(c, w, out);
     resp_array(out, 0); /* subcommands are not listed */
@@ -291,16 +313,18 @@ static void command_getkeys(struct redis_client *c, const struct redis_args *a,
         reply_keys(c, w, &asked, !redis_arg_is(a, 1, "GETKEYS"), out);
 }
 
-/* All, or FILTERBY PATTERN p; the other filters know nothing here. */
+/* COMMAND LIST [FILTERBY PATTERN pattern | FILTERBY ACLCAT category] */
 static void command_list(struct redis_client *c, const struct redis_args *a,
                          struct buf *out)
 {
-    bool by_pattern = a->n == 5 && redis_arg_is(a, 2, "FILTERBY") &&
-                      redis_arg_is(a, 3, "PATTERN");
+    bool filters = a->n == 5 && redis_arg_is(a, 2, "FILTERBY");
+    bool by_pattern = filters && redis_arg_is(a, 3, "PATTERN");
+    bool by_category = filters && redis_arg_is(a, 3, "ACLCAT");
+    uint32_t wanted = by_category ? command_category_find(redis_arg(a, 4)) : 0;
     unsigned n = 0;
 
     (void)c;
-    if (a->n != 2 && !by_pattern) {
+    if (a->n != 2 && !by_pattern && !by_category) {
         redis_error(out, "ERR syntax error");
         return;
     }
@@ -309,7 +333,8 @@ static void command_list(struct redis_client *c, const struct redis_args *a,
             resp_array(out, n);
         for (unsigned i = 0; i < redis_commands_count; i++) {
             const char *name = redis_commands[i].name;
-            if (by_pattern && !redis_glob(redis_arg(a, 4), name))
+            if ((by_pattern && !redis_glob(redis_arg(a, 4), name)) ||
+                (by_category && !(categories_of(name) & wanted)))
                 continue;
             n++;
             if (write)
