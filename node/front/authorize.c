@@ -409,6 +409,8 @@ static void note_flush(const struct login_context *p, const struct request *q,
     allowed = allowed && rights_cover(
         p->who, RIGHT_WRITE, authorize_keyspace(p->guard->l, q->keyspace),
         slice_of("", 0));
+    if (allowed && p->who->denied)
+        allowed = !denials_command(p->who, slice_str("del"), slice_of("", 0));
     audit_flush(login_context_name(p), p->from, "delete_all",
                 q->keyspace.size ? q->keyspace : slice_str("default"), allowed);
 }

@@ -68,6 +68,11 @@ def denials_hold_on_every_port():
         audited(c, "audit_flush_denied", "app", "flushdb", "default")
         audited(c, "audit_flush_denied", "app", "delete_all", "default")
         expect("what=script lacks=command" in c.nodes[1].said(), "no audit")
+        log_in(c, "root")
+        done(c, "role", "grant", "safe", "--commands=+flushdb")
+        log_in(c, "app")
+        done(c, "del", "--match", "*", code=4)  # -del still denies it
+        c.nodes[1].stop()
         expect("audit_flush " not in c.nodes[1].said(), "nothing was flushed")
 
 
@@ -156,6 +161,12 @@ def rules_and_categories_are_those_of_valkey():
             same(set(ours.ask("ACL", "CAT", name)) - {b"xdelex", b"xackdel"},
                  {command for command in theirs.ask("ACL", "CAT", name)
                   if command.split(b"|")[0] in known})
+            listed = ours.ask("COMMAND", "LIST", "FILTERBY", "ACLCAT", name)
+            same(set(listed) | {b"move", b"swapdb"},
+                 {command for command in ours.ask("ACL", "CAT", name)
+                  if b"|" not in command} | {b"move", b"swapdb"})
+            for row in ours.ask("COMMAND", "INFO", *listed):
+                expect(f"@{name.decode()}" in row[6], row)
         for rules in ("+@all -@dangerous +info", "-@all +get +set", "+incr",
                       "+@all -flushall -keys -debug", "+@read +@write -@slow",
                       "+@all -@dangerous +config|get", "+@list +@pubsub +eval",
