@@ -595,6 +595,11 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     read_free(&s->read_pool, x);
 }
 
+unsigned readpath_scans(const struct shard *s)
+{
+    return s->scans + s->scans_passed_on;
+}
+
 /* ---- rounds ---- */
 
 bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)

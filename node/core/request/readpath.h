@@ -56,6 +56,9 @@ void readpath_hedge(struct shard *s);
 /* Executes the reads that a confirmation or applied entry has made ready. */
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx);
 
+/* Returns the number of scan pages in flight, including forwarded ones. */
+unsigned readpath_scans(const struct shard *s);
+
 void readpath_on_read(struct shard *s, const struct event *e,
                       struct effects *fx);
 void readpath_on_scanned(struct shard *s, const struct event *e,

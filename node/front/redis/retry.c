@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/request/readpath.h"
 #include "node/core/txn/progress.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
@@ -547,11 +548,16 @@ static bool waits_for_session(struct redis_cmd *cmd, uint32_t part,
 
 /* A shard refuses scan pages beyond a fixed number in flight. When one is done,
  * this requests a page of the listing that has waited longest. With the timer
- * alone, a burst would get only that many pages per RETRY_EVERY_MS. */
+ * alone, a burst would get only that many pages per RETRY_EVERY_MS.
+ *
+ * It fills only half of the limit. Other frontends and backups retry on timers,
+ * and would starve if every finished page were replaced at once. */
 static void hand_over_page(struct redis *d)
 {
     struct redis_cmd *cmd = TAILQ_FIRST(&d->retrying);
 
+    if (!d->l->shard || readpath_scans(d->l->shard) >= SCANS_MAX / 2)
+        return;
     for (unsigned i = 0; cmd && i < HANDOVER_SEARCH_MAX;
          i++, cmd = TAILQ_NEXT(cmd, in_retrying)) {
         struct operation o;

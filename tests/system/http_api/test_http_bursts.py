@@ -7,6 +7,7 @@ from cluster import Cluster, wait_until
 from harness import skip, test
 from http_api.test_http_keys import ask, refused, same
 from http_client import API, DEFAULT, Http, Response, basic
+from resp import Resp, encode
 from security.test_users import add, done, guarded
 
 CART = "/v1/kv?prefix=cart/&timeout_ms=60000"
@@ -82,6 +83,22 @@ def thousands_of_parallel_http_requests_are_served():
                 refused(receive(one), 404, "NO_KEYSPACE")
         same(receive(h).status, 204)
         same(ask(h, "GET", "a?keyspace=last", 200).body, b"body")
+
+
+@test(full=True, plain="hundreds of TLS handshakes")
+def waiting_redis_listings_leave_room_for_other_scans():
+    """Breaks if waiting KEYS commands take every scan page that is freed."""
+    with Cluster(nodes=1, options=API) as c, Http(c.nodes[1]) as h, \
+            contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(contextlib.closing(
+            Resp(c.nodes[1].redis_port))) for _ in range(200)]
+        clients[0].pipeline([("SET", i, "coat") for i in range(300)])
+        for r in clients:
+            r.socket.sendall(encode(("KEYS", "*none")) * 2000)
+        clients[-1].read()
+        for _ in range(3):
+            same(h.request("GET", "/v1/kv?prefix=99&timeout_ms=20000")
+                 .body.count(b'"coat"'), 1)
 
 
 @test(full=True, plain="it has users of its own")
