@@ -2,7 +2,7 @@
  *
  * An HTTP request can also name a keyspace that SELECT cannot reach. Its number
  * is REDIS_DATABASES plus its ID. Such a database is never created on demand,
- * and supports neither pub/sub nor tracking. */
+ * and supports neither keyspace notifications nor tracking. */
 #ifndef NODE_FRONT_REDIS_DATABASE_H
 #define NODE_FRONT_REDIS_DATABASE_H
 

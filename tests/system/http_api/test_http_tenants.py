@@ -18,6 +18,10 @@ LIBRARY = f"""#!lua name=shop
     redis.register_function('announce', function(KEYS, ARGV) {PUBLISH} end)"""
 
 
+def event(stream):
+    return (stream.readline() + stream.readline()).decode().strip()
+
+
 def add_tenant(c, name):
     """Creates a keyspace and a user for it alone, and returns a token."""
     done(c, "keyspace", "create", name)
@@ -79,13 +83,13 @@ def a_token_may_come_in_x_api_key():
 
 @test(plain="it has users of its own")
 def messages_of_a_named_keyspace_reach_its_readers():
-    """Breaks if any way to publish loses or repeats a message, or if another
-    tenant receives it."""
+    """Breaks if any way to publish loses or repeats a message, or if it
+    reaches another keyspace, even a subscriber with all rights."""
     keys = list("abcdefgh")  # in both groups
     with guarded(options=API) as c, Http(c.nodes[1]) as h, \
             Http(c.nodes[2]) as reader, Http(c.nodes[2]) as stranger, \
             Http(c.nodes[1], basic("root", "sesame")) as root, \
-            closing(redis_as(c.nodes[3], "root")) as sharded:
+            closing(redis_as(c.nodes[3], "root")) as outside:
         stranger.auth = "Bearer " + add_tenant(c, "bank")
         h.auth = reader.auth = "Bearer " + add_tenant(c, "shop")
         wait_keyspace(h, SHOP)
@@ -93,11 +97,8 @@ def messages_of_a_named_keyspace_reach_its_readers():
         run(root, "FUNCTION", "LOAD", LIBRARY)
         ours = reader.open("POST", f"/redis{SHOP}/subscribe/news")
         theirs = stranger.open("POST", "/redis/keyspace/bank/subscribe/news")
-        sharded.ask("SSUBSCRIBE", "news")
-
-        def event(stream):
-            return (stream.readline() + stream.readline()).decode().strip()
-
+        outside.ask("SSUBSCRIBE", "news")
+        outside.ask("PSUBSCRIBE", "*")
         same({event(ours), event(theirs)}, {"data: subscribe,news,1"})
         for verb in ("PUBLISH", "SPUBLISH"):
             for i, (path, *commands) in enumerate([
@@ -112,14 +113,15 @@ def messages_of_a_named_keyspace_reach_its_readers():
                     ("/pipeline", ["INCR", "a"], [verb, "news"])]):
                 commands[-1].append(i)
                 same(post(h, SHOP + path, commands).json()[-1],
-                     {"result": int(commands[-1][0] == verb)})
+                     {"result": int(commands[-1][0] == "PUBLISH")})
                 if verb == "PUBLISH":
                     same(event(ours), f"data: message,news,{i}")
-                else:
-                    same(sharded.read(), [b"smessage", b"news", b"%d" % i])
+        fails(post(h, SHOP + "/publish/__keyevent@0__:del/a"), 403, "NOPERM")
         fails(post(h, "/keyspace/bank/publish/news/x"), 403, "NOPERM")
         run(root, "PUBLISH", "news", "first", query="/keyspace/bank")
         same(event(theirs), "data: message,news,first")
+        same(run(root, "PUBLISH", "news", "numbered"), 1)
+        same(outside.read()[-1], b"numbered")
 
 
 @test(full=True, plain="it starts an earlier release")
@@ -158,7 +160,8 @@ def messages_of_a_named_keyspace_wait_for_level_7():
             wait_until(lambda: post(h, SHOP + "/publish/a/b").status == 200, 30,
                        "level 7")
             c.wait_home(1)
-            with closing(Resp(others[0].redis_port)) as r:
-                r.ask("SUBSCRIBE", "news")
+            with Http(others[0]) as reader:
+                news = reader.open("POST", f"/redis{SHOP}/subscribe/news")
+                same(event(news), "data: subscribe,news,1")
                 done(c, "run", "--keyspace", "shop", *map(str, script), "named")
-                same(r.read()[2], b"named")
+                same(event(news), "data: message,news,named")

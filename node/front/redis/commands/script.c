@@ -241,7 +241,7 @@ void redis_eval_publish(struct loop *l, const struct effect *e)
     unsigned database;
 
     /* This node's map may lag behind the group and lack the keyspace. Its ID is
-     * enough to check the subscribers' rights. */
+     * enough to reach the subscribers of a named keyspace. */
     if (!k || k->state != KEYSPACE_ACTIVE ||
         !redis_database_named(l, slice_str(k->name), &database))
         database = REDIS_DATABASES + e->publish.keyspace;

@@ -197,8 +197,14 @@ void redis_push_write(struct buf *out, unsigned protocol,
     resp_bulk(out, m->text);
 }
 
+/* A named keyspace's messages stay inside it. Otherwise its tenant could forge
+ * messages for every subscriber that may read everything. */
 static bool is_for(struct pushing *p, const struct redis_client *c)
 {
+    unsigned from = p->message->database;
+
+    if (from >= REDIS_DATABASES && from != c->database)
+        return false;
     return !c->ending && !conn_closing(c->conn) && may_read(p, c->pass.who);
 }
 
