@@ -15,6 +15,10 @@
  * @property {URLSearchParams} params The query of `#/page?query`.
  */
 
+const RETRY_MS = 1000;
+const RETRIES_LIMITED = 10;
+const RETRIES_LOST = 2;
+
 /** A failed request. The status is 0 if no response arrived. */
 export class ApiError extends Error {
   /** @param {number} status @param {string} code @param {string} message */
@@ -55,8 +59,29 @@ export async function request(path, options = {}) {
   if (!error)
     throw new ApiError(status, "", `HTTP ${status}`, writes && status >= 500);
   if (typeof error === "string")
-    throw new ApiError(status, error.split(" ")[0], error);
+    throw new ApiError(status, error.split(" ")[0], error, status === 504);
   throw new ApiError(status, error.code, error.message, error.maybe_executed);
+}
+
+/**
+ * Like request(), but retries if the user's limits refuse the request, or the
+ * reply to a write is lost. The request must be safe to repeat.
+ * @param {string} path @param {RequestInit} options
+ */
+export async function requestWithRetries(path, options) {
+  for (let limited = 0, lost = 0; ;) {
+    try {
+      return await request(path, options);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      const fromNode = error.status && error.code;
+      const retry = error.status === 429 ? ++limited <= RETRIES_LIMITED
+        : error.maybeExecuted && !fromNode && ++lost <= RETRIES_LOST;
+      error.maybeExecuted ||= lost > 0;
+      if (!retry) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+  }
 }
 
 /**
@@ -70,7 +95,7 @@ export async function requestOnce(path, options) {
   const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const headers = { ...options.headers, "Idempotency-Key": key };
   try {
-    return await request(path, { ...options, headers });
+    return await requestWithRetries(path, { ...options, headers });
   } catch (error) {
     // Below feature level 7, the node refuses the idempotency key and executes
     // nothing, so resend the request without it.

@@ -1,6 +1,6 @@
 // The requests of the key browser: /v1/kv and /redis, within one keyspace.
 
-import { ApiError, postJson, request, requestOnce } from "../api.js";
+import { ApiError, postJson, requestOnce, requestWithRetries } from "../api.js";
 import * as format from "../format.js";
 import {
   fromArray, fromField, fromText, percentEncode, toArray,
@@ -26,7 +26,12 @@ import { COLLECTIONS } from "./types.js";
  * @typedef {Record<"prefix" | "match" | "type" | "delimiter", Bytes>} Filter
  */
 
-/** @typedef {{entries: Entry[], cursor: string | null}} Listing */
+/**
+ * @typedef {object} Listing
+ * @property {Entry[]} entries
+ * @property {string | null} cursor
+ * @property {Promise<void>} [lengths] Resolves once missing ones are filled in.
+ */
 
 const SCAN_BUDGET_MS = 300;
 const REPLY_MAX = 4 << 20;
@@ -123,6 +128,11 @@ export class Keyspace {
     return this.url("/v1/kv/", { key, ...query });
   }
 
+  /** @param {string} url */
+  #read(url) {
+    return requestWithRetries(url, { signal: this.signal });
+  }
+
   /**
    * Lists the entries that the node finds in a short time, which may be none.
    * Only a null cursor marks the end.
@@ -132,8 +142,7 @@ export class Keyspace {
   async scan(filter, cursor, limit) {
     const query =
       { ...filter, cursor, limit, keys_only: 1, budget_ms: SCAN_BUDGET_MS };
-    const response =
-      await request(this.url("/v1/kv", query), { signal: this.signal });
+    const response = await this.#read(this.url("/v1/kv", query));
     const lines = (await response.text()).trimEnd().split("\n")
       .map((line) => JSON.parse(line));
     const last = lines.pop();
@@ -147,8 +156,8 @@ export class Keyspace {
       expiresAt: line.expires_at_ms,
     } : { key: fromField(line, "prefix"), folder: true });
     // The keys are worth showing even if their lengths cannot be read.
-    await this.#addLengths(entries).catch(() => {});
-    return { entries, cursor: last.cursor };
+    const lengths = this.#addLengths(entries).catch(() => {});
+    return { entries, cursor: last.cursor, lengths };
   }
 
   /**
@@ -170,7 +179,7 @@ export class Keyspace {
 
   /** Reads a string's first bytes. @param {Bytes} key @param {number} limit */
   async get(key, limit) {
-    const response = await request(this.keyUrl(key), { signal: this.signal });
+    const response = await this.#read(this.keyUrl(key));
     const value = await readUpTo(response, limit);
     // Content-Length is no guide: a proxy may have compressed the response.
     const size = value.length > limit ? await this.run(["STRLEN", key]) : 0;

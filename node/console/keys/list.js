@@ -152,6 +152,9 @@ export class KeyList {
       if (isLoading(level)) this.#reloading = false;
     }
     this.#reloading = false;
+    // Each length is a command, which a user's limits can delay.
+    job.show(this.#render(tree));
+    await tree.lengths;
     return this.#render(tree);
   }
 }

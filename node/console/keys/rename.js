@@ -22,6 +22,9 @@ export async function renameKey(keyspace, key) {
   /** @param {string} command @param {Bytes} name */
   const run = (command, name) => keyspace.run([command, key, name])
     .catch((error) => {
+      if (error.message.includes("too much at once"))
+        throw new Error("Nothing was renamed, because this key is too large " +
+          "to move in one transaction.");
       if (error.message !== "ERR no such key") throw error;
       throw new Error("This key no longer exists.");
     });

@@ -32,6 +32,8 @@ export const isLoading = ({ cursor, entries, wanted, error }) =>
 export class KeyTree {
   /** @type {Map<Bytes, Level>} */
   #levels = new Map();
+  /** Resolves once no listing waits for its lengths. */
+  lengths = Promise.resolve();
 
   /**
    * @param {import("./keyspace.js").Keyspace} keyspace
@@ -88,7 +90,8 @@ export class KeyTree {
    * has closed it.
    * @param {Level} level @param {import("./keyspace.js").Listing} listing
    */
-  add(level, { entries, cursor }) {
+  add(level, { entries, cursor, lengths }) {
+    this.lengths = this.lengths.then(() => lengths);
     level.entries.push(...entries);
     level.cursor = cursor;
     const [first, second] = level.entries;

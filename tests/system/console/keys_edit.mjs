@@ -85,7 +85,7 @@ async function list(keys) {
   await holds("LRANGE l 0 -1", ["c", "a", "b"]);
   allow(/status of 504/);
   await keys.page.route("**/redis?*",
-    (route) => route.fulfill({ status: 504, body: "proxy" }), { times: 1 });
+    (route) => route.fulfill({ status: 504, body: "proxy" }), { times: 3 });
   await keys.refused("may have been executed", "Add element");
   await redis("DEL", "l");
   await keys.refused("no longer exists", "Add element");

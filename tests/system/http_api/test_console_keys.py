@@ -67,6 +67,13 @@ def the_key_browser_searches_and_reverses_collections():
 
 
 @test(full=True)
+def the_key_browser_survives_lost_replies_and_limits():
+    """Breaks if a retry writes twice, an unknown outcome looks like a refusal,
+    or a user's limits end a search."""
+    drive("keys_retry.mjs", secure=False)
+
+
+@test(full=True)
 def the_key_browser_shows_and_edits_every_type():
     """Breaks if an edit loses bytes, an expiry time or another client's
     write."""
