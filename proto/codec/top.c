@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/auth/rights.h"
+#include "proto/auth/denials.h"
 
 void top_add(struct top_report *t, const struct top_row *row)
 {
@@ -114,6 +114,10 @@ void top_trim(struct top_report *t)
 /* A truncated name is a prefix of its key, so the check errs towards hiding. */
 void top_hide(struct top_report *t, const struct holder *viewer)
 {
+    /* The report lists key names, so command rules treat it as a scan. */
+    if (viewer && viewer->denied &&
+        denials_command(viewer, slice_str("scan"), slice_str("")))
+        viewer = NULL;
     for (unsigned i = 0; i < t->n; i++) {
         struct top_row *r = &t->rows[i];
         if (r->kind != TOP_KEY || !r->name.size ||

@@ -4,8 +4,8 @@
  * The hot messages are compared with protobuf-c; a map that is accepted has to
  * be valid and to read back as itself. */
 #include "proto/codec/activity.h"
-#include "proto/codec/top.h"
 #include "proto/codec/join.h"
+#include "proto/codec/top.h"
 #include "proto/map/founding.h"
 #include "proto/map/map.h"
 #include "tests/unit/proto/codec_differential.h"

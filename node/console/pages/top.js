@@ -26,7 +26,7 @@ const TITLES =
 
 /** @param {Row} row */
 function keyCell({ key, key_base64 = "", key_size, hidden, keyspace, slot }) {
-  if (hidden) return muted(`Hidden: you may not read it (slot ${slot})`);
+  if (hidden) return muted(`Hidden: you may not list it (slot ${slot})`);
   const text = toEscaped(fromField(key ? { key } : { key_base64 }, "key"));
   const name = h("code", {}, text);
   if (key_size) return [name, muted(`… (${count(key_size)} bytes)`)];

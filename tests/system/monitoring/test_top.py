@@ -15,7 +15,7 @@ from proxy import Proxies
 from redis_txn.test_scripts import same
 from resp import Resp, encode
 from scrape import fetch
-from security.test_users import add, done, log_in
+from security.test_users import add, done, guarded, log_in
 from upgrades.test_mixed_releases import THIRD, build_release, change
 
 REQUESTS, IN, OUT = (f"{what}_per_second"
@@ -84,7 +84,7 @@ def finds_large_values(p, c, r, web):
 def merges_nodes(p, c):
     for number, node in c.nodes.items():
         Resp(node.redis_port).pipeline(
-            [("SELECT", 2), ("SET", p + "all", LARGE),
+            [("GET", "other"), ("SELECT", 2), ("SET", p + "all", LARGE),
              ("SET", f"{p}{number}", LARGE)])
     rates = keys(c, p, IN)
     same(len(rates), 4)
@@ -148,12 +148,15 @@ def names(document):
 
 def hides_keys(_, c):
     reads_as_root(c)
-    for user, other in ("root", "secret"), ("olga", "hidden"):
+    readable = ["open1", "open2", "open3"]
+    for user, wanted in (("root", [*readable, "secret"]),
+                         ("olga", ["hidden", *readable]),
+                         ("nora", ["hidden"] * 4)):
         log_in(c, user)
         with Http(c.nodes[1], basic(user, "sesame")) as web:
             page = web.request("GET", "/console/api/top").json()
         for document in top(c, "key"), page:
-            same(names(document), sorted(["open1", "open2", "open3", other]))
+            same(names(document), wanted)
             same({row["user"] for row in document["keys"]}, {"root"})
     same(top(c, "user")["users"][0]["user"], "root")
 
@@ -161,10 +164,12 @@ def hides_keys(_, c):
 @test(plain="it has users of its own")
 def top_names_only_readable_keys():
     """Breaks if a key's name leaks directly, through the relay or through the
-    console's shared sample."""
+    console's shared sample, or despite a command rule."""
     with hidden(groups=1, options=API) as (c, _):
         c.entry = c.nodes[1].endpoint
         add_operator(c)
+        done(c, "role", "add", "blind", "--commands=-@read")
+        add(c, "nora", "some", "blind")
         eventually(hides_keys, c)
         expect("open1" not in str(fetch(c.nodes[1], "/metrics")), "a label")
 
@@ -198,6 +203,23 @@ def top_names_old_and_paused_nodes():
                     str(round(1000 * BUSY))).text
         c.nodes[3].resume()
         expect("node 3 has no figures" in text, text)
+
+
+@test(full=True, plain="it has users of its own")
+def top_counts_refused_native_requests():
+    """Breaks if a request is missed because its first attempt got BUSY."""
+    def check(p):
+        log_in(c, "app")
+        c.cli("set", "debt", LARGE.decode(), "--timeout", "2000")
+        expect(c.cli("set", p + "refused", "v", "--timeout", "2000").code,
+               "the limit refuses the write")
+        log_in(c, "root")
+        same(keys(c, p, "user"), {"refused": "app"})
+
+    with guarded(nodes=1) as c:
+        add(c, "app", "writer")
+        done(c, "user", "limit", "app", "--bytes", "1K")
+        eventually(check)
 
 
 @test(full=True)
