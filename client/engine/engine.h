@@ -60,6 +60,7 @@ struct link {
     bool shut_out;       /* its last login was wrong */
     bool heard;          /* a frame since it came up */
     bool reports;        /* REPORT_ERRORS was sent */
+    instant busy_until;  /* it has recently replied BUSY: reporter.c */
     instant hurried_at;  /* when its pause was cut short */
     enum status refused; /* the node refused the whole connection */
     uint8_t cluster[ID_BYTES]; /* whose it has said to be, or 0 */

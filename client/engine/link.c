@@ -312,7 +312,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
             l->refused = STATUS_BUSY;
         return;
     }
-    (void)note_answer(l, r);
+    if (reporter_take(l, note_answer(l, r), o.status))
+        return;
     fallback_note(l, o.status);
     engine_reply(c, l, header->id, &o);
     engine_run(c);

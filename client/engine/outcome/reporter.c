@@ -6,6 +6,8 @@
 
 /* A shorter wait before the first attempt is not worth two more frames. */
 enum { LATE_MS = 100 };
+/* Covers a backoff pause and the delay before the next refusal. */
+enum { BUSY_MS = 2500 };
 enum { UNSENT_MAX = 4096 * sizeof(struct client_report) };
 
 static bool is_reportable(const struct coat_client *c, const struct request *r)
@@ -57,20 +59,49 @@ void reporter_sending(struct link *l, struct request *r, instant now)
     r->announced = send_report(l, r->id, m);
 }
 
+bool reporter_take(struct link *l, struct request *r, enum status status)
+{
+    if (status == STATUS_BUSY)
+        l->busy_until = instant_add(engine_now(l->client), MS(BUSY_MS));
+    /* A blank node may run an older release than the cluster's level allows. */
+    if (status != STATUS_BAD_MESSAGE || l->node || !r || !r->announced)
+        return false;
+    r->announced = false;
+    return true;
+}
+
 void reporter_replied(struct request *r, enum status status)
 {
     r->counted |= !r->announced && !report_is_error(status);
+}
+
+static bool is_usable(const struct link *l)
+{
+    return l && l->up && !l->peer->foreign && !link_is_foreign(l);
+}
+
+/* Returns a connection that has recently replied BUSY, or NULL. Only its node
+ * knows whether the user's limits caused an error, and it seems silent while it
+ * delays requests. */
+static const struct link *busy_link(const struct coat_client *c)
+{
+    for (const struct peer *p = c->peers; p; p = p->next)
+        for (unsigned i = 0; i < p->n_links; i++)
+            if (is_usable(p->links[i]) &&
+                !instant_reached(engine_now(c), p->links[i]->busy_until))
+                return p->links[i];
+    return NULL;
 }
 
 /* Returns the connection that is most likely to deliver a report, or NULL. */
 static const struct link *link_for(const struct coat_client *c,
                                    const struct request *r)
 {
-    const struct link *best = r->link && r->link->up ? r->link : NULL;
+    const struct link *best = is_usable(r->link) ? r->link : NULL;
 
     for (const struct peer *p = c->peers; p; p = p->next) {
         const struct link *l = peer_up_link(p);
-        if (l && !p->foreign && !link_is_foreign(l) &&
+        if (is_usable(l) &&
             (!best || p->liveness.heard_tick > best->peer->liveness.heard_tick))
             best = l;
     }
@@ -88,7 +119,9 @@ void reporter_ended(struct coat_client *c, const struct request *r,
     if (r->counted || !is_reportable(c, r) || c->open || c->closing ||
         c->cancelled)
         return;
-    l = link_for(c, r);
+    l = report_is_error(status) ? busy_link(c) : NULL;
+    if (!l)
+        l = link_for(c, r);
     ms = MAX_OF(instant_since(engine_now(c), r->began).ms, 1);
     m = (struct client_report){
         .event = REPORT_ENDED,

@@ -12,6 +12,8 @@ from harness import test
 from http_client import API, Http
 from resp import Error, Resp
 from scrape import fetch, samples
+from security.test_user_limits import LARGE, OWN_USERS, limited
+from security.test_users import guarded, log_in, redis_as
 from upgrades.test_releases import ADMIN, Released
 
 
@@ -146,6 +148,22 @@ def a_failover_that_the_library_hides_is_not_an_error():
             for key in "abcdefgh":
                 c.set(key, b"1", endpoint=1)
         c.nodes[3].resume()
+
+
+@test(full=True, plain=OWN_USERS)
+def a_timeout_at_a_users_limit_is_not_a_failure():
+    """Breaks if the library reports to a node that has not delayed it."""
+    with guarded() as c:
+        c.wait_homes()
+        limited(c, "--bytes", "1K")
+        c.wait_healthy()
+        for node in c.nodes.values():
+            with contextlib.closing(redis_as(node, "app")) as r:
+                r.ask("SET", "large", LARGE)
+        log_in(c, "app")
+        for kind, words in ("read", ["get", "a"]), ("write", ["incr", "a"]):
+            with counts(c.nodes.values(), {f"native {kind} rejected": 1}):
+                c.cli("--timeout", "4800", *words)
 
 
 @test(full=True)

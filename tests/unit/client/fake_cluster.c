@@ -335,6 +335,15 @@ static void on_request(struct fake_node *n, struct conn *c,
     }
 }
 
+static void reject_message(struct conn *c, const struct frame_header *h)
+{
+    struct buf b = {0};
+
+    error_reply_encode(&(struct error_reply){.status = STATUS_BAD_MESSAGE}, &b);
+    fake_send(c, h, MESSAGE_ERROR, &b);
+    buf_release(&b);
+}
+
 static void on_frame(struct conn *c, const struct frame_header *h,
                      struct slice payload)
 {
@@ -343,6 +352,8 @@ static void on_frame(struct conn *c, const struct frame_header *h,
 
     if (h->type == MESSAGE_REPORT && report_decode(payload, &m))
         n->reported_errors += report_is_error(m.status);
+    if (h->type == MESSAGE_REPORT && n->rejects_reports)
+        reject_message(c, h);
     if (n->stopped || h->type == MESSAGE_REPORT)
         return;
     if (h->type == MESSAGE_WATCH_CANCEL) {

@@ -64,6 +64,7 @@ struct fake_node {
     unsigned answers;    /* to so many of them, then to none; 0: to all */
     unsigned map_requests;
     unsigned reported_errors;
+    bool rejects_reports; /* as release 3 does */
     unsigned watches, cancels; /* asked for; told to end */
     unsigned part_events; /* of a part at most; 0: many */
     bool no_more_watches; /* refuses them */

@@ -40,11 +40,26 @@ static void nothing_is_reported_below_the_level(void **state UNUSED)
     assert_int_equal(errors_at(LEVEL_OF_REPORTS - 1), 0);
 }
 
+/* Breaks if the reply to a report ends the request that it announces. */
+static void a_blank_node_may_reject_reports(void **state UNUSED)
+{
+    struct fixture *t = begin_once(1);
+    struct fake_node *n = &t->f.nodes[0];
+
+    t->f.map->level = LEVEL_OF_REPORTS;
+    assert_int_equal(set(t, "a", "v").status, COAT_OK);
+    n->not_initialised = n->rejects_reports = true;
+    n->forgets = 1;
+    assert_int_equal(set(t, "b", "v").status, COAT_OK);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_report_waits_for_a_connection),
         cmocka_unit_test(nothing_is_reported_below_the_level),
+        cmocka_unit_test(a_blank_node_may_reject_reports),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
