@@ -9,6 +9,7 @@
 #include "client/engine/outcome/reporter.h"
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
+#include "proto/auth/over_limit.h"
 
 enum { CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
 
@@ -429,6 +430,22 @@ void engine_put_off(struct coat_client *c, struct request *r,
     delay(c, r, retry_pause(++r->pauses, &c->rng));
 }
 
+/* A node delays the requests of a user who is above a limit. A write that timed
+ * out during that delay would end UNKNOWN, so a late refusal is final. */
+static bool too_late_to_retry(struct coat_client *c, const struct request *r,
+                              const struct outcome *o)
+{
+    enum { MARGIN_MS = 1500 }; /* a backoff pause and the longest usual delay */
+    uint64_t left = instant_since(r->deadline, engine_now(c)).ms;
+    uint64_t timeout = instant_since(r->deadline, r->began).ms;
+    struct slice prefix = slice_str(OVER_LIMIT_PREFIX);
+
+    return o->status == STATUS_BUSY && request_is_write(r) &&
+           !r->order.doubtful && left < MARGIN_MS && left < timeout / 2 &&
+           o->detail.size >= prefix.size &&
+           memcmp(o->detail.data, prefix.data, prefix.size) == 0;
+}
+
 /* `elsewhere`: the refusal named another node. */
 static void refused(struct coat_client *c, struct request *r,
                     const struct outcome *o, bool elsewhere)
@@ -450,7 +467,8 @@ static void refused(struct coat_client *c, struct request *r,
         verdict = VERDICT_WAIT;
     if (is_write && status_retry(o->status) == RETRY_UNSAFE)
         order_doubt(&c->order, &r->order);
-    if (verdict == VERDICT_DONE || r->attempts >= c->settings.attempts_max) {
+    if (verdict == VERDICT_DONE || r->attempts >= c->settings.attempts_max ||
+        too_late_to_retry(c, r, o)) {
         engine_finish(c, r, o);
         return;
     }

@@ -325,9 +325,21 @@ bool exchange_explain_end(struct exchange *x, enum status st,
     return true;
 }
 
+void exchange_pace(struct exchange *x)
+{
+    if (x->pass.limiter)
+        limiter_delay_output(x->pass.limiter);
+}
+
+bool exchange_is_drained(const struct exchange *x)
+{
+    return conn_pending(x->conn) <= SERVER_PENDING_MAX &&
+           !(x->pass.limiter && limiter_output_waits(x->pass.limiter));
+}
+
 bool exchange_has_room(struct exchange *x)
 {
-    if (conn_pending(x->conn) <= SERVER_PENDING_MAX)
+    if (exchange_is_drained(x))
         return true;
     if (x->phase == PHASE_STREAMING)
         server_move(x, PHASE_STALLED);

@@ -69,6 +69,10 @@ void exchange_begin(struct exchange *x, struct http_response r);
  * false. */
 void exchange_write(struct exchange *x, struct slice bytes);
 bool exchange_has_room(struct exchange *x);
+/* Like exchange_has_room(), but does not request a drain callback. */
+bool exchange_is_drained(const struct exchange *x);
+/* Makes exchange_has_room() false until the user's byte limit allows more. */
+void exchange_pace(struct exchange *x);
 /* Writes an event that says why the stream is about to end. Returns false and
  * writes nothing unless the client asked for events. */
 bool exchange_explain_end(struct exchange *x, enum status st,

@@ -266,7 +266,7 @@ static bool owes(const struct loop *l)
 
 static void continue_if_drained(struct exchange *x, void *arg UNUSED)
 {
-    if (conn_pending(x->conn) > SERVER_PENDING_MAX)
+    if (!exchange_is_drained(x))
         return;
     if (x->phase == PHASE_SENDING) {
         exchange_next(x);
@@ -294,7 +294,7 @@ static bool any_drained(const struct http_server *s, enum phase phase)
     const struct exchange *x;
 
     TAILQ_FOREACH(x, &s->in[phase], next)
-        if (conn_pending(x->conn) <= SERVER_PENDING_MAX)
+        if (exchange_is_drained(x))
             return true;
     return false;
 }

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "proto/auth/over_limit.h"
 #include "rpc/conn.h"
 
 enum {
@@ -39,6 +40,7 @@ struct limiter {
     uv_timer_t timer;       /* active while the connection is paused */
     uint64_t charged;       /* the connection's output so far, in bytes */
     uint64_t active_until;  /* see limiter_is_active() */
+    uint64_t output_until;  /* see limiter_delay_output() */
     unsigned surplus_ticks; /* time spent above the connection limit */
     bool delayed, refused;  /* the current request is in these metrics */
 };
@@ -193,6 +195,7 @@ static void set_limits(struct limiter *m, struct access_limits limits)
         (void)pacing_join(&m->pacing, a);
     unlock(m);
     m->limits = limits;
+    m->output_until = 0;
     interrupt_wait(m);
 }
 
@@ -257,6 +260,7 @@ void limiter_next(struct limiter *m)
 {
     pacing_next(&m->pacing);
     m->delayed = m->refused = false;
+    m->output_until = 0;
     if (!m->login->events->per_request)
         return;
     pacing_leave(&m->pacing, lock(m));
@@ -274,6 +278,17 @@ void limiter_exempt(struct limiter *m, uint64_t bytes)
     m->charged += bytes;
     allowance_charge_exempt(lock(m), bytes, now_ns());
     unlock(m);
+}
+
+void limiter_delay_output(struct limiter *m)
+{
+    m->output_until = lock(m)->bytes_until;
+    unlock(m);
+}
+
+bool limiter_output_waits(const struct limiter *m)
+{
+    return now_ns() + PACING_BURST < m->output_until;
 }
 
 struct access_limits limiter_spare(struct limiter *m)
@@ -300,6 +315,6 @@ bool limiter_is_active(const struct limiter *m)
 const char *limiter_refusal(enum pacing_verdict verdict)
 {
     return verdict == PACING_OVER_CONNECTIONS
-               ? "the user's limit of connections to this node is reached"
-               : "the user's limit of requests or bytes a second is reached";
+               ? OVER_LIMIT_PREFIX " of connections to this node is reached"
+               : OVER_LIMIT_PREFIX " of requests or bytes a second is reached";
 }

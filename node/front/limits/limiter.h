@@ -32,6 +32,9 @@ void limiter_charge(struct limiter *m, uint64_t bytes);
 /* Exempts the last `bytes` of output, which answer a PACING_CONTROL request.
  * Otherwise, fetching the cluster map could use up a small limit. */
 void limiter_exempt(struct limiter *m, uint64_t bytes);
+/* Makes limiter_output_waits() true until the bytes so far are paid for. */
+void limiter_delay_output(struct limiter *m);
+bool limiter_output_waits(const struct limiter *m);
 /* Returns the requests and bytes that could start now. */
 struct access_limits limiter_spare(struct limiter *m);
 /* Returns the seconds after which a retry may succeed; at least 1. */

@@ -11,6 +11,9 @@ enum {
     OVERHEAD_BURST_NS = 5000000,
 };
 
+/* This much input may have filled the socket's receive buffer. */
+enum { FULL_INPUT_BYTES = 48 << 10 };
+
 static uint64_t excess(uint64_t value, uint64_t bound)
 {
     return value > bound ? value - bound : 0;
@@ -122,6 +125,24 @@ static bool awaits_replies(const struct pacing *p, const struct allowance *a,
                 PACING_BURST);
 }
 
+/* The library resends a write after 1 s without its reply, or 200 ms without
+ * any. A later refusal no longer proves that the write was not executed, so
+ * refuse before then. Input can wait for two delays before it is refused. */
+#define NATIVE_DELAY_MAX (300 * PACING_MS)
+#define NATIVE_HOLD_MAX (100 * PACING_MS)
+
+/* Returns when the request is refused, unless it can begin by then. */
+static uint64_t deadline_of(const struct pacing *p,
+                            const struct pacing_request *r, uint64_t arrived,
+                            uint64_t start)
+{
+    uint64_t last = arrived + MIN_OF(r->timeout / 4, NATIVE_DELAY_MAX);
+
+    if (!r->timeout)
+        return arrived + PACING_DELAY_MAX;
+    return start <= last ? last : MIN_OF(last, p->since + NATIVE_HOLD_MAX);
+}
+
 static void decide_limited(struct pacing *p, struct allowance *a,
                            const struct pacing_request *r, uint64_t now)
 {
@@ -129,9 +150,10 @@ static void decide_limited(struct pacing *p, struct allowance *a,
     bool patient = r->kind == PACING_PATIENT ||
                    (r->kind == PACING_REFUSABLE_IF_LAST && p->input > p->bytes);
     uint64_t arrived = queued ? MIN_OF(p->since, p->backlog_since) : p->since;
-    uint64_t deadline = arrived + PACING_DELAY_MAX;
     uint64_t wait = allowance_wait(a, now), waited = now - p->since;
     bool joined = pacing_join(p, a);
+    uint64_t deadline =
+        deadline_of(p, r, arrived, joined ? now + wait : UINT64_MAX);
 
     if (queued && p->backlog_refusal) {
         reserve_overhead(p, a, p->backlog_refusal, REFUSAL_NS, now);
@@ -146,6 +168,7 @@ static void decide_limited(struct pacing *p, struct allowance *a,
         p->until = MAX_OF(p->until, now + 1);
     } else {
         p->backlog = p->input;
+        p->overflowed |= p->input >= FULL_INPUT_BYTES;
         p->backlog_refusal =
             joined ? PACING_OVER_RATE : PACING_OVER_CONNECTIONS;
         reserve_overhead(p, a, p->backlog_refusal, REFUSAL_NS, now);
@@ -178,7 +201,10 @@ void pacing_resume(struct pacing *p, uint64_t input, uint64_t now)
     if (p->backlog)
         return;
     p->backlog = input;
-    p->backlog_since = now;
+    /* What follows a full buffer has waited too, so it gets no new delay. */
+    p->overflowed &= now < p->backlog_since + PACING_DELAY_MAX;
+    if (!p->overflowed)
+        p->backlog_since = now;
     p->backlog_refusal = PACING_WAIT;
 }
 

@@ -48,6 +48,7 @@ enum pacing_kind {
 struct pacing_request {
     enum pacing_kind kind;
     uint64_t bytes;
+    uint64_t timeout; /* a native client's, which shortens the delay; or 0 */
     /* The connection's unanswered requests, and the likely size of a reply. */
     uint64_t in_flight, reply_bytes;
 };
@@ -75,6 +76,7 @@ struct pacing {
     /* The next `backlog` bytes of input had arrived by `backlog_since`. */
     uint64_t backlog, backlog_since;
     enum pacing_verdict backlog_refusal; /* WAIT if they are not refused */
+    bool overflowed; /* more may have waited in the client's send buffer */
 };
 
 /* Sets the limits. Changing a rate cancels its debt. */

@@ -345,6 +345,7 @@ static bool within_limits(struct client *c, const struct frame_header *h,
                 : asks  ? PACING_CONTROL
                         : PACING_NOTICE,
         .bytes = FRAME_HEADER_SIZE + payload.size,
+        .timeout = h->remaining.ms * PACING_MS,
         .in_flight = c->under_way,
         .reply_bytes = c->usual});
     if (verdict == PACING_WAIT)

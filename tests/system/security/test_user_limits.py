@@ -114,6 +114,53 @@ def replies_count_and_the_library_waits():
 
 
 @test(full=True, plain=OWN_USERS)
+def a_refused_write_has_a_known_outcome():
+    """Breaks if the library times out, or resends, while it is delayed."""
+    with one_node() as c:
+        redis_as(limited(c, "--bytes", "1K"), "app").ask("ECHO", LARGE)
+        log_in(c, "app")
+        ran = c.cli("--timeout", "5000", "set", "k", "v")
+        expect(ran.code == 4 and "user's limit" in ran.err, ran.err)
+
+
+@test(full=True, plain=OWN_USERS)
+def an_http_list_keeps_to_the_byte_limit():
+    """Breaks if one request can stream the whole keyspace at full speed."""
+    with one_node() as c:
+        node = limited(c, "--bytes", "400K")
+        redis_as(node, "root").pipeline(
+            [["SET", f"k{i}", "x" * 10_000] for i in range(100)])
+        with Http(node, basic("app", "sesame")) as web:
+            begin = time.monotonic()
+            got = web.request("GET", "/v1/kv")
+        expect(b'"done":true,"count":100' in got.body, f"{got.body[-200:]}")
+        expect(time.monotonic() - begin > 2, "1 MB takes 2.4 s")
+
+
+@test(full=True, plain=OWN_USERS)
+def a_connection_is_released_by_every_way_out():
+    """Breaks if a count leaks, or a new password drops the limits."""
+    with one_node() as c:
+        node = limited(c, "--connections=1", "--requests=20")
+        expect(redis_as(node, "root").ask("ACL", "SETUSER", "app", ">other")
+               == "OK", "ACL SETUSER")
+        done(c, "user", "password", "app", "--new-password-file", "-",
+             stdin=b"sesame")
+        done(c, "user", "show", "app", words="20 requests/s")
+        kept = []
+        for leave in (["RESET"], ["AUTH", "root", "sesame"]):
+            kept.append(redis_as(node, "app"))
+            expect(kept[-1].ask("PING") == "PONG", f"before {leave}")
+            kept[-1].ask(*leave)
+        paused = redis_as(node, "app")
+        paused.socket.sendall(encode(["PING"]) * 5000)
+        expect(paused.read() == "PONG", "after AUTH")
+        paused.close()
+        wait_until(lambda: redis_as(node, "app").ask("PING") == "PONG", 30,
+                   "the release of a paused connection")
+
+
+@test(full=True, plain=OWN_USERS)
 def surplus_connections_are_refused_and_closed():
     """Breaks if ports or loops count separately, or a count leaks."""
     with one_node() as c:

@@ -14,6 +14,7 @@
 enum {
     PAGES_BYTES = 1 << 20, /* total size of one page from every group */
     PAGE_BYTES_MIN = 4096,
+    PACE_BYTES = 16 << 10, /* output between checks of the user's limit */
 };
 
 struct scan_stream {
@@ -23,6 +24,7 @@ struct scan_stream {
     struct coat_scan *scan;
     bool keys_only;
     uint64_t limit, count;
+    size_t unpaced; /* bytes since exchange_pace() */
     char *cursor; /* position after the last entry sent */
     bool more;    /* the limit or the budget has ended the scan early */
     struct buf line;
@@ -49,6 +51,7 @@ static void send_line(struct scan_stream *s)
         exchange_begin(s->x, head);
     json_text_raw(&s->line, "}\n");
     exchange_write(s->x, buf_slice(&s->line));
+    s->unpaced += s->line.size;
     buf_clear(&s->line);
 }
 
@@ -96,6 +99,10 @@ static void on_entry(const struct coat_entry *e, void *user)
     s->count++;
     free(s->cursor);
     s->cursor = coat_scan_cursor(s->scan);
+    if (s->unpaced >= PACE_BYTES) {
+        s->unpaced = 0;
+        exchange_pace(s->x);
+    }
     if (!exchange_has_room(s->x)) {
         coat_scan_pause(s->scan);
         buf_release(&s->line);

@@ -12,13 +12,14 @@ enum { SIZE = 100 };
 
 static struct allowance user;
 static struct pacing conn;
-static uint64_t now;
+static uint64_t now, timeout;
 
 static void begin(uint64_t requests, uint64_t bytes, uint64_t connections)
 {
     user = (struct allowance){.limits = {requests, bytes, connections}};
     conn = (struct pacing){0};
     now = PACING_SECOND;
+    timeout = 0;
 }
 
 static uint64_t elapsed_ms(void)
@@ -30,7 +31,8 @@ static uint64_t elapsed_ms(void)
 static enum pacing_verdict submit(enum pacing_kind kind, uint64_t bytes,
                                   uint64_t after)
 {
-    const struct pacing_request r = {.kind = kind, .bytes = bytes};
+    const struct pacing_request r = {
+        .kind = kind, .bytes = bytes, .timeout = timeout};
     enum pacing_verdict verdict;
 
     while (!(verdict = pacing_decide(&conn, &user, &r, now))) {
@@ -122,6 +124,27 @@ static void a_long_backlog_is_refused_slowly(void **state UNUSED)
     assert_int_equal(submit(PACING_REFUSABLE, SIZE, 0), PACING_START);
 }
 
+/* Would break: the library resends a delayed write, which then ends UNKNOWN. */
+static void native_refusals_precede_resends(void **state UNUSED)
+{
+    uint64_t left = 2000;
+
+    begin(300, 0, 0);
+    timeout = 5 * PACING_SECOND;
+    while (left--) /* the receive buffer holds 500 requests */
+        (void)submit(PACING_REFUSABLE, SIZE, (left < 500 ? left : 500) * SIZE);
+    assert_in_range(elapsed_ms(), 300, 550);
+
+    begin(0, 1000, 0);
+    allowance_charge(&user, 5000, now);
+    timeout = 5 * PACING_SECOND;
+    assert_int_equal(submit(PACING_REFUSABLE, SIZE, 0), PACING_OVER_RATE);
+    assert_int_equal(elapsed_ms(), 100);
+    timeout = 40 * PACING_MS;
+    assert_int_equal(submit(PACING_REFUSABLE, SIZE, 0), PACING_OVER_RATE);
+    assert_int_equal(elapsed_ms(), 110);
+}
+
 /* Would break: thousands of large reads start before one reply is charged. */
 static void reads_wait_for_large_replies(void **state UNUSED)
 {
@@ -161,6 +184,7 @@ int main(void)
         cmocka_unit_test(the_debt_for_output_is_bounded),
         cmocka_unit_test(only_the_last_command_is_refused),
         cmocka_unit_test(a_long_backlog_is_refused_slowly),
+        cmocka_unit_test(native_refusals_precede_resends),
         cmocka_unit_test(reads_wait_for_large_replies),
         cmocka_unit_test(only_surplus_connections_are_refused),
     };
