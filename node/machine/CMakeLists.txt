@@ -11,6 +11,8 @@ add_library(coat_machine STATIC
   collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c
   collection/tree_change.c collection/long_member.c collection/removal.c
+  machine_load.c history/history.c
+  history/image_row.c history/images.c history/images_record.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
   move/move_next.c
   flat_record.c ops/machine_assemble.c

@@ -1,12 +1,11 @@
 /* machine.c - the state, entries and commands; records put and removed. */
+#include "node/machine/history/history.h"
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_assemble.h"
 #include "proto/base/planted.h"
 
 #include <assert.h>
 #include <stdlib.h>
-
-enum { SLOT_TABLE_FORMAT = 1, SLOT_TABLE_RECORD_BYTES = 16 + SLOT_TABLE_BYTES };
 
 void machine_init(struct machine *m, uint32_t group)
 {
@@ -28,6 +27,7 @@ void machine_release(struct machine *m)
     parts_clear(&m->parts);
     locks_release(&m->locks);
     move_release(&m->move);
+    history_clear(m);
     buf_release(&m->verify.from);
 }
 
@@ -40,6 +40,7 @@ void machine_step_init(struct machine_step *s, uint64_t seed)
 void machine_step_release(struct machine_step *s)
 {
     write_set_release(&s->set);
+    write_set_release(&s->images);
     view_release(&s->view);
     buf_release(&s->key);
     buf_release(&s->out);
@@ -89,143 +90,6 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
         machine_calls_clear(s->calling);
         machine_assemble_clear(&s->assembly);
     }
-}
-
-/* ---- the state's own records ---- */
-
-/* The slot table's record: u8 format | 7 x 0 | u64 version offset | bits. */
-void machine_put_slots(const struct machine *m, struct write_set *set)
-{
-    uint8_t *at =
-        write_set_put_reserve(set, layout_single_key(LAYOUT_SLOTS),
-                              SLOT_TABLE_RECORD_BYTES);
-
-    memset(at, 0, 8);
-    at[0] = SLOT_TABLE_FORMAT;
-    put_u64(at + 8, m->version_offset);
-    memcpy(at + 16, m->slots, SLOT_TABLE_BYTES);
-}
-
-static void put_map(const struct machine *m, struct write_set *set)
-{
-    struct buf bytes = {0};
-
-    map_encode(m->map, &bytes);
-    write_set_put(set, layout_single_key(LAYOUT_MAP), buf_slice(&bytes));
-    buf_release(&bytes);
-}
-
-void machine_map_changed(struct machine *m, struct machine_step *s)
-{
-    put_map(m, &s->set);
-    s->map_changed = true;
-}
-
-void machine_create(struct machine *m, const struct cluster_map *map,
-                    struct write_set *set)
-{
-    expiry_empty(&m->expiry);
-    written_forget(&m->written);
-    memset(m->slots, 0, sizeof m->slots);
-    for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (map->owner[s] == m->group && !map->restoring)
-            m->slots[s / 8] |= (uint8_t)(1u << (s % 8));
-    machine_put_slots(m, set);
-    if (m->group == 0) {
-        map_free(m->map);
-        m->map = map_copy(map);
-        put_map(m, set);
-    }
-}
-
-enum status machine_load_kept(struct machine *m, const struct write_set *kept)
-{
-    struct write_record r;
-    enum status st = STATUS_OK;
-    size_t at = 0;
-
-    sessions_clear(&m->sessions);
-    keyspaces_clear(&m->keyspaces);
-    parts_clear(&m->parts);
-    locks_release(&m->locks);
-    move_release(&m->move);
-    buf_clear(&m->access);
-    m->remember_until = m->members_epoch = m->trees = 0;
-    while (kept && st == STATUS_OK && !PLANTED(SESSIONS_FORGOTTEN) &&
-           write_set_next(kept, &at, &r))
-        switch (r.key.data[0]) {
-        case LAYOUT_ACCESS:
-            st = machine_access_load(m, r.value);
-            break;
-        case LAYOUT_REMEMBER:
-            st = machine_remember_load(m, r.value);
-            break;
-        case LAYOUT_MEMBERS:
-            st = machine_members_load(m, r.value);
-            break;
-        case LAYOUT_KEYSPACE:
-            st = keyspaces_load(&m->keyspaces, r.key, r.value);
-            break;
-        case LAYOUT_LOCK:
-            st = locks_load(&m->locks, r.key, r.value);
-            break;
-        case LAYOUT_NEXT_TREE:
-            st = machine_trees_load(m, r.value);
-            break;
-        case LAYOUT_PART:
-            if (!PLANTED(PARTS_FORGOTTEN))
-                st = parts_load(&m->parts, r.key, r.value);
-            break;
-        case LAYOUT_MOVE:
-            st = move_decode(r.value, &m->move);
-            break;
-        default:
-            st = sessions_load(&m->sessions, r.key, r.value);
-        }
-    return st;
-}
-
-static enum status check_slots(struct slice record)
-{
-    if (record.size < 1)
-        return STATUS_CORRUPT;
-    if (record.data[0] != SLOT_TABLE_FORMAT)
-        return STATUS_WRONG_VERSION;
-    return record.size == SLOT_TABLE_RECORD_BYTES ? STATUS_OK
-                                                  : STATUS_CORRUPT;
-}
-
-enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
-                               struct slice record)
-{
-    enum status st = check_slots(record);
-
-    if (st == STATUS_OK)
-        memcpy(slots, record.data + 16, SLOT_TABLE_BYTES);
-    return st;
-}
-
-uint64_t machine_version_at(struct slice slots, uint64_t index)
-{
-    return (index + get_u64(slots.data + 8)) << 10 | 1023;
-}
-
-enum status machine_load(struct machine *m, struct slice slots,
-                         struct slice map)
-{
-    enum status st = machine_load_slots(m->slots, slots);
-
-    if (st != STATUS_OK)
-        return st;
-    expiry_forget(&m->expiry);
-    written_forget(&m->written);
-    m->version_offset = get_u64(slots.data + 8);
-    if (m->group == 0) {
-        map_free(m->map);
-        if (map_decode(map, &m->map) != STATUS_OK)
-            return STATUS_CORRUPT;
-    }
-    return STATUS_OK;
 }
 
 /* ---- what the step knows ---- */
@@ -639,7 +503,9 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
                         uint64_t index, struct slice entry)
 {
     s->entry = entry_reader_of(entry);
-    s->entry_records = s->set.records.size;
+    s->entry_records = s->imaged = s->set.records.size;
+    s->entry_made = s->n_made;
+    s->patched = false;
     s->entry_pass = m->move.pass;
     s->clock_ms = MAX_OF(s->clock_ms, s->entry.clock_ms);
     s->previous = m->remember_until > s->clock_ms;
@@ -678,6 +544,7 @@ enum status machine_apply(struct machine *m, struct machine_step *s,
     /* Marks are made of what each entry has written. */
     if (s->unwritten && (s->needs_each || m->move.phase != MOVE_NONE))
         machine_calls_write(s, true);
+    history_entry_end(m, s);
     if (s->gained)
         machine_gain(m, s);
     sessions_entry_end(&m->sessions, index, s->clock_ms, &s->set);

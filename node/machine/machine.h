@@ -54,6 +54,7 @@
 
 #include "node/machine/change.h"
 #include "node/machine/command.h"
+#include "node/machine/history/images.h"
 #include "node/machine/move/move.h"
 #include "node/machine/result.h"
 #include "node/machine/state/expiry.h"
@@ -93,6 +94,7 @@ struct machine {
     struct parts parts;               /* of large commands */
     struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
+    struct images images;             /* for the archive */
     uint64_t members_epoch;           /* no leader whose map is older than that
                                          may change the group's members */
     uint64_t remember_until;          /* of the group clock: entries before it
@@ -185,6 +187,10 @@ struct machine_step {
                                   was */
     size_t entry_records;      /* where it begins in `set` */
     uint32_t entry_pass;       /* move.pass then */
+    unsigned entry_made;       /* n_made then */
+    size_t imaged;             /* `set` has its images up to here */
+    bool patched;              /* the entry has an image of a WRITE_PATCH */
+    struct write_set images;   /* scratch for images_record() */
     bool previous;             /* it lists what was before */
     size_t entry_set, entry_out; /* bytes of `set` and `out` before it */
     size_t uncounted;          /* bytes of `set` that are no part of its room */
@@ -257,8 +263,8 @@ static inline uint64_t machine_version(const struct machine *m, uint64_t index)
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: `slots` is as it was. */
 MUST_CHECK enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
                                           struct slice record);
-/* The rest: the records of kinds 'a', 'e', 'h', 'k', 'l', 'n', 'p', 'r' and 'v'
- * as puts, in the order of their keys; NULL: there are none. */
+/* The rest: the records of kinds 'a', 'e', 'h', 'k', 'l', 'n', 'p', 'r', 'v'
+ * and '~K' as puts, in the order of their keys; NULL: there are none. */
 MUST_CHECK enum status machine_load_kept(struct machine *m,
                                          const struct write_set *kept);
 

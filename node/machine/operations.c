@@ -71,6 +71,7 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
                     machine_discard_need, machine_discard},
     [OP_RECOVER] = {OF_GROUP, LOG_META | LOG_DATA, 0, machine_recover_known,
                     NULL, machine_recover},
+    [OP_CUT] = {OF_GROUP, LOG_DATA, 0, images_cut_known, NULL, images_cut},
     [OP_LEAVE] = {OF_GROUP, LOG_DATA, 0, machine_leave_known, NULL,
                   machine_leave},
 };

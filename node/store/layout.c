@@ -36,6 +36,7 @@ struct slice layout_single_key(enum layout_kind kind)
     case LAYOUT_PAGE:
     case LAYOUT_OWNER:
     case LAYOUT_DEAD:
+    case LAYOUT_HISTORY:
     case LAYOUT_MARK:
     case LAYOUT_DATA:
     case LAYOUT_DEADLINE:
@@ -133,7 +134,8 @@ enum status layout_deadline_key_parse(struct slice key,
                                       struct layout_deadline *d)
 {
     if (key.size <= LAYOUT_DEADLINE_PREFIX_BYTES ||
-        key.size > LAYOUT_KEY_BYTES_MAX || key.data[0] != LAYOUT_DEADLINE)
+        key.size > LAYOUT_DEADLINE_PREFIX_BYTES + KEY_BYTES_MAX ||
+        key.data[0] != LAYOUT_DEADLINE)
         return STATUS_CORRUPT;
     d->deadline = get_be64(key.data + 1);
     d->kind = key.data[9];

@@ -38,6 +38,7 @@
  *   'z' version:u64be keyspace:u32be tree:u64be
  *                                  the tree is dead since that version; u32:
  *                                  its pages have numbers below this
+ *   '~' letter ...                 history: enum layout_history
  *
  * Other letters are free for later kinds. Integers inside keys are big-endian
  * (byte order is number order); inside values little-endian.
@@ -78,6 +79,17 @@ enum layout_kind {
     LAYOUT_OWNER = 'w',
     LAYOUT_DEADLINE = 'x',
     LAYOUT_DEAD = 'z',
+    LAYOUT_HISTORY = '~',
+};
+/* The second byte of a LAYOUT_HISTORY key (level 7; node/machine/history/). */
+enum layout_history {
+    /* State that a machine loads at start. One of the other letters follows. */
+    HISTORY_KEPT = 'K',
+    HISTORY_CUT = 'c',    /* the meta group's log of cuts */
+    HISTORY_EVENT = 'e',  /* changes for durable watches */
+    HISTORY_IMAGE = 'i',  /* changed records for the archive */
+    HISTORY_LEADER = 'l', /* IDs of leaders */
+    HISTORY_SEAL = 's',   /* a group's part of a cut */
 };
 /* Not a record's kind: that of a line 'x' about the fields of a hash. */
 enum { LAYOUT_FIELDS = 'H' };
@@ -89,7 +101,7 @@ enum {
     LAYOUT_OWNER_KEY_BYTES = 13,
     LAYOUT_PAGE_KEY_BYTES = 17,
     LAYOUT_DEAD_KEY_BYTES = 21,
-    LAYOUT_KEY_BYTES_MAX = LAYOUT_DEADLINE_PREFIX_BYTES + KEY_BYTES_MAX,
+    LAYOUT_KEY_BYTES_MAX = 26 + KEY_BYTES_MAX, /* that of an image */
     LAYOUT_VALUE_HEADER_BYTES = 20,
     /* A value, or a first result that has one inside. */
     LAYOUT_VALUE_BYTES_MAX = VALUE_BYTES_MAX + (2 << 20),

@@ -4,12 +4,10 @@
 #include "node/store/layout.h"
 #include "node/store/store_iter.h"
 
-static enum status read_kind(struct store_view *view, uint8_t kind,
-                             struct write_set *out)
+static enum status read_range(struct store_view *view, struct slice lower,
+                              struct slice upper, struct write_set *out)
 {
-    uint8_t lower[1] = {kind}, upper[1] = {(uint8_t)(kind + 1)};
-    struct store_iter_options o = {.lower = slice_of(lower, 1),
-                                   .upper = slice_of(upper, 1),
+    struct store_iter_options o = {.lower = lower, .upper = upper,
                                    .tier = STORE_ANY};
     struct store_iter *it = store_iter_new(view, &o);
     enum status st;
@@ -19,6 +17,22 @@ static enum status read_kind(struct store_view *view, uint8_t kind,
     st = store_iter_status(it);
     store_iter_free(it);
     return st;
+}
+
+static enum status read_kind(struct store_view *view, uint8_t kind,
+                             struct write_set *out)
+{
+    const uint8_t next = (uint8_t)(kind + 1);
+
+    return read_range(view, slice_of(&kind, 1), slice_of(&next, 1), out);
+}
+
+static enum status read_history(struct store_view *view, struct write_set *out)
+{
+    const uint8_t lower[] = {LAYOUT_HISTORY, HISTORY_KEPT};
+    const uint8_t upper[] = {LAYOUT_HISTORY, HISTORY_KEPT + 1};
+
+    return read_range(view, slice_of(lower, 2), slice_of(upper, 2), out);
 }
 
 enum status store_kept(struct store *s, struct write_set *out)
@@ -42,6 +56,8 @@ enum status store_kept(struct store *s, struct write_set *out)
         st = read_kind(view, LAYOUT_SESSION, out);
     if (st == STATUS_OK)
         st = read_kind(view, LAYOUT_MOVE, out);
+    if (st == STATUS_OK)
+        st = read_history(view, out);
     store_view_unref(view);
     return st;
 }

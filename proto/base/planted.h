@@ -224,6 +224,18 @@
     X(NO_TUNNEL, "no path around a broken link is sought")                     \
     X(SLOW_NODE_LEADS, "a slow node keeps its leaders")                        \
     X(DISK_NOT_COMPARED, "leaders move although all disks are slow")           \
+    /* images for the archive */                                               \
+    X(GAP_HIDDEN, "a group that records again hides the gap")                  \
+    X(CUT_NOT_INHERITED, "a move's target keeps its own cut number")           \
+    X(SINCE_NOT_RAISED, "images do not order the owners of a slot")            \
+    X(SEALED_EARLY, "a cut is sealed despite an earlier lock")                 \
+    X(PATCH_NOT_IMAGED, "a large record's new deadline has no image")          \
+    X(IMAGES_PER_STEP, "images depend on how entries are batched")             \
+    X(COMMIT_IN_CURRENT_CUT, "a COMMIT ignores its round's cut number")        \
+    X(GRANT_CUT_IGNORED, "a round ignores the cut numbers of its locks")       \
+    X(DECIDE_CUT_IGNORED, "a round ignores the cut number of its DECIDE")      \
+    X(TREE_RENAMED_IN_PLACE, "a tree changes slots without page images")       \
+    X(SEAL_SURVIVES_RECOVER, "a recovered group keeps its seals")              \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

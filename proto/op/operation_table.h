@@ -198,7 +198,9 @@ enum operation_since {
     /* from the leader: evicts keys: node/machine/state/eviction.h */          \
     X(EVICT, 47, SINCE_6, 0, 0, NULL)                                          \
     /* a piece of a script's long reply: round.h; never in a log */            \
-    X(DOWNLOAD, 48, SINCE_7, KIND_READ | KIND_UNORDERED, 0, NULL)
+    X(DOWNLOAD, 48, SINCE_7, KIND_READ | KIND_UNORDERED, 0, NULL)              \
+    /* from the leader: a cut for the archive: history/images.h */             \
+    X(CUT, 49, SINCE_7, 0, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

@@ -22,6 +22,8 @@ struct lock {
     uint32_t chunk;        /* next log entry of the lock holder's commit */
     uint64_t finished;     /* transaction rounds up to this cannot lock again */
     struct round_id round; /* the holder; number 0: none */
+    /* The group's cut number at the holder's first and last PREPARE. */
+    uint64_t first_cut, last_cut;
     /* Not stored. The log indexes at which the holder first locked, the lock
      * last changed, and the previous holder finished; 0 if that was before the
      * state was loaded. */
