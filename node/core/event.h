@@ -471,6 +471,7 @@ struct effect {
         } scan;
         struct {
             uint64_t token;
+            bool events;        /* `at` is a struct event_query; else: */
             bool evict;         /* `at` is a struct eviction_query; else: */
             bool waste;         /* look for that, */
             uint64_t move;      /* ... of this move (0: dead trees); else: */

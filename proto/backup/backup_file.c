@@ -17,7 +17,8 @@ enum {
     ROW_COUNTED = 1, /* bits of a keyspace's flags in the manifest */
     ROW_ATOMIC = 2,
     ROW_COUNTED_LATE = 4,
-    ROW_EVICT_SHIFT = 3, /* the eviction policy is in the upper bits */
+    ROW_EVICT_SHIFT = 3, /* the eviction policy is in the bits from here */
+    ROW_STREAM = 1 << 16, /* a u64 retention follows the name */
 };
 
 /* ---- chunks ---- */
@@ -111,11 +112,14 @@ static void put_keyspace(const struct map_keyspace *k, struct buf *out)
     buf_u32(out, k->id);
     buf_u32(out, (k->counted ? ROW_COUNTED : 0) | (k->atomic ? ROW_ATOMIC : 0) |
                      (k->counted_late ? ROW_COUNTED_LATE : 0) |
+                     (k->stream_ms ? ROW_STREAM : 0) |
                      (uint32_t)k->evict << ROW_EVICT_SHIFT);
     buf_u64(out, k->keys_max);
     buf_u64(out, k->bytes_max);
     buf_u64(out, k->default_ttl_ms);
     put_text(k->name, out);
+    if (k->stream_ms)
+        buf_u64(out, k->stream_ms);
 }
 
 static void put_group(const struct backup_group *g, struct buf *out)
@@ -195,6 +199,8 @@ static bool take_keyspace(struct reader *r, struct map_keyspace *k)
     k->bytes_max = reader_u64(r);
     k->default_ttl_ms = reader_u64(r);
     name = take_text(r, KEYSPACE_NAME_MAX);
+    k->stream_ms = flags & ROW_STREAM ? reader_u64(r) : 0;
+    flags ^= k->stream_ms ? ROW_STREAM : 0;
     if (r->failed || !name.size ||
         flags >> ROW_EVICT_SHIFT > EVICT_LAST ||
         ((k->evict || k->counted_late) && !k->counted) ||

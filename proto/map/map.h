@@ -41,6 +41,7 @@ enum { /* limits.h */
     LEVEL_OF_NAMES = 4,
     LEVEL_OF_ATOMIC_KEYSPACES = 6,
     LEVEL_OF_EVICTION = 6, /* and of limits for any existing keyspace */
+    LEVEL_OF_CHANGE_STREAMS = 7,
     LEVEL_OF_CLUSTER_PORT = 6,
     LEVEL_OF_READ_LEASES = 6,
     LEVEL_OF_TAKEOVER = 6, /* of another node's address: map_node_move() */
@@ -133,6 +134,7 @@ struct map_keyspace {
                                 its keys live together */
     uint64_t keys_max, bytes_max; /* 0: no limit */
     uint64_t default_ttl_ms; /* 0: none */
+    uint64_t stream_ms;      /* retention of its change stream; 0: none */
     uint64_t changed;        /* the epoch of its last change */
     uint64_t altered;        /* the same if it was not its creation; 0 */
 };

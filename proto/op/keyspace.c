@@ -20,6 +20,8 @@ void keyspace_change_encode(const struct keyspace_change *c, struct buf *out)
     buf_u64(out, c->keys_max);
     buf_u64(out, c->bytes_max);
     buf_u64(out, c->default_ttl_ms);
+    if (c->set & KEYSPACE_SET_STREAM)
+        buf_u64(out, c->stream_ms);
     if (c->action != KEYSPACE_PURGED)
         return;
     buf_u32(out, c->keyspace);
@@ -37,6 +39,8 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
     out->keys_max = reader_u64(&r);
     out->bytes_max = reader_u64(&r);
     out->default_ttl_ms = reader_u64(&r);
+    if (out->set & KEYSPACE_SET_STREAM)
+        out->stream_ms = reader_u64(&r);
     if (out->action == KEYSPACE_PURGED) {
         out->keyspace = reader_u32(&r);
         out->group = reader_u32(&r);
@@ -46,6 +50,7 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
     if (out->action < KEYSPACE_CREATE || out->action > KEYSPACE_PURGED ||
         (client && out->action == KEYSPACE_PURGED) ||
         out->set > KEYSPACE_SET_ALL ||
+        !keyspace_stream_is_valid(out->stream_ms) ||
         (out->set & KEYSPACE_SET_MULTI_KEY) == KEYSPACE_SET_MULTI_KEY ||
         __builtin_popcount(out->set & KEYSPACE_SET_EVICT) > 1 ||
         (out->set & KEYSPACE_SET_TOGETHER && out->action != KEYSPACE_CREATE) ||
@@ -84,6 +89,8 @@ bool keyspace_change_fits_level(const struct cluster_map *map,
 {
     return (!(c->set & KEYSPACE_SET_MULTI_KEY) ||
             map->level >= LEVEL_OF_ATOMIC_KEYSPACES) &&
+           (!(c->set & KEYSPACE_SET_STREAM) ||
+            map->level >= LEVEL_OF_CHANGE_STREAMS) &&
            (!(c->set & KEYSPACE_SET_EVICT) || map->level >= LEVEL_OF_EVICTION);
 }
 
@@ -108,6 +115,8 @@ static void set_fields(struct map_keyspace *k, const struct keyspace_change *c)
         k->atomic = c->set & KEYSPACE_SET_ATOMIC;
     if (c->set & KEYSPACE_SET_EVICT)
         k->evict = (uint8_t)policy_in(c->set);
+    if (c->set & KEYSPACE_SET_STREAM)
+        k->stream_ms = c->stream_ms;
 }
 
 static bool has_limit(const struct map_keyspace *k)
@@ -120,7 +129,7 @@ static bool same_settings(const struct map_keyspace *a,
 {
     return a->keys_max == b->keys_max && a->bytes_max == b->bytes_max &&
            a->default_ttl_ms == b->default_ttl_ms && a->atomic == b->atomic &&
-           a->evict == b->evict;
+           a->evict == b->evict && a->stream_ms == b->stream_ms;
 }
 
 /* ---- creating ---- */
@@ -195,6 +204,7 @@ static enum status create(struct cluster_map *m, struct slice name,
         return STATUS_INVALID;
     k.atomic = at >= 0 ? m->keyspaces[at].atomic
                        : !together && m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
+    k.stream_ms = at >= 0 ? m->keyspaces[at].stream_ms : 0;
     set_fields(&k, c);
     if (k.evict && !has_limit(&k))
         return STATUS_INVALID;
@@ -218,6 +228,9 @@ static enum status create(struct cluster_map *m, struct slice name,
     memcpy(k.name, name.data, name.size);
     m->epoch++;
     k.changed = m->epoch;
+    /* Have all groups start the stream now. If they waited for the first write,
+     * it would not cover a cursor from before that. */
+    k.altered = k.stream_ms ? m->epoch : 0;
     insert(m, &k);
     *id = k.id;
     ++*(together ? &m->next_together : &m->next_keyspace);
@@ -353,6 +366,8 @@ enum status keyspace_restore(struct cluster_map *map,
     if (at >= 0 && map->keyspaces[at].id != k->id)
         return STATUS_EXISTS;
     if ((k->evict || k->counted_late) && map->level < LEVEL_OF_EVICTION)
+        return STATUS_WRONG_VERSION;
+    if (k->stream_ms && map->level < LEVEL_OF_CHANGE_STREAMS)
         return STATUS_WRONG_VERSION;
     row.state = KEYSPACE_ACTIVE;
     row.atomic = k->atomic && !keyspace_is_together(k->id) &&

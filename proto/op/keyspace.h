@@ -4,7 +4,8 @@
  * its value
  *
  *   u8 action | u8 0 | u16 set | u64 keys max | u64 bytes max |
- *   u64 default ttl | then, with PURGED: u32 keyspace | u32 group
+ *   u64 default ttl | with the bit STREAM: u64 stream |
+ *   with PURGED: u32 keyspace | u32 group
  *
  * `set` says which of the three fields are given, and of CREATE whether all
  * keys shall live TOGETHER, in one slot (slot.h). Its reply's argument is the
@@ -19,6 +20,10 @@
  * keyspace that is over a limit loses keys instead of refusing writes
  * (see evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION.
  * INVALID: the keyspace would have a policy and no limit.
+ *
+ * STREAM is the retention of the keyspace's change stream in ms, or 0 for none.
+ * A CREATE without it accepts an existing keyspace's. WRONG_VERSION: given
+ * below LEVEL_OF_CHANGE_STREAMS.
  *
  * An answer is given when it holds at every node and in every group; UNKNOWN:
  * it was done, but a group has no leader who could know it
@@ -82,8 +87,15 @@ enum keyspace_set {
     KEYSPACE_SET_EVICT_OLDEST = KEYSPACE_SET_EVICT_NONE << EVICT_OLDEST,
     KEYSPACE_SET_EVICT = KEYSPACE_SET_EVICT_NONE | KEYSPACE_SET_EVICT_TTL |
                          KEYSPACE_SET_EVICT_OLDEST,
-    KEYSPACE_SET_ALL = 511,
+    KEYSPACE_SET_STREAM = 512,
+    KEYSPACE_SET_ALL = 1023,
 };
+
+/* Returns true if `ms` is 0, or between one second and 365 days. */
+static inline bool keyspace_stream_is_valid(uint64_t ms)
+{
+    return !ms || (ms >= 1000 && ms <= UINT64_C(365) * 24 * 3600 * 1000);
+}
 
 struct keyspace_change {
     enum keyspace_action action;
@@ -91,6 +103,7 @@ struct keyspace_change {
     uint64_t keys_max, bytes_max; /* 0: no limit */
     uint64_t default_ttl_ms;      /* 0: none */
     uint32_t keyspace, group;     /* of PURGED */
+    uint64_t stream_ms;           /* 0: no change stream */
 };
 
 void keyspace_change_encode(const struct keyspace_change *c, struct buf *out);
@@ -121,7 +134,7 @@ void keyspace_group_gone(struct cluster_map *map);
 /* A keyspace of a backup is there again, with the id that it had; `*same`: it
  * was already. EXISTS: another one has its name; TOO_LARGE. The epoch is the
  * caller's to change. It is atomic only if the map's level allows it.
- * WRONG_VERSION: it needs LEVEL_OF_EVICTION. */
+ * WRONG_VERSION: a setting needs a higher level. */
 MUST_CHECK enum status keyspace_restore(struct cluster_map *map,
                                         const struct map_keyspace *k,
                                         bool *same);

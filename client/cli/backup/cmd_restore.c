@@ -87,6 +87,10 @@ static int check_conflicts(struct cli *cli, const struct cluster_map *map,
             return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
                              "backup's keyspace '%s' needs feature level 6: "
                              "run `coatcheck upgrade`", k->name);
+        if (k->stream_ms && map->level < LEVEL_OF_CHANGE_STREAMS)
+            return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
+                             "backup's keyspace '%s' needs feature level 7: "
+                             "run `coatcheck upgrade`", k->name);
         if (has ? has->id != k->id : map_keyspace_given(map, k->id))
             return cli_error(cli, EXIT_REFUSED, "restore: refused: this "
                              "cluster has or had a keyspace that conflicts "

@@ -189,6 +189,7 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
                           .waiting = quota_is_new(q, s->now)};
     struct keyspace_limits l = {.keyspace = k->id, .changed = k->changed,
                                 .flags = flags_of(k),
+                                .stream_ms = k->stream_ms,
                                 .default_ttl_ms = k->default_ttl_ms};
 
     if (k->keys_max) {
@@ -403,6 +404,7 @@ static enum status tell_whole(struct shard *s, struct replica *r,
         .flags = flags_of(k),
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,
         .keys_most = k->keys_max, .bytes_most = k->bytes_max,
+        .stream_ms = k->stream_ms,
         .default_ttl_ms = k->default_ttl_ms};
 
     if (is_told(&r->jobs->told, k) ||
@@ -419,6 +421,7 @@ static enum status tell_policy(struct shard *s, struct replica *r,
     const struct keyspace_limits l = {
         .keyspace = k->id, .changed = k->changed, .evict = k->evict,
         .flags = flags_of(k) | evictor_refusals(s, r->group, k->id),
+        .stream_ms = k->stream_ms,
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,
         .default_ttl_ms = k->default_ttl_ms};
 

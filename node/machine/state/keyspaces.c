@@ -14,10 +14,12 @@ enum {
     FORMAT_2 = 2,
     FORMAT_3 = 3,      /* as long as FORMAT_2 */
     FORMAT_4 = 4,
+    FORMAT_5 = 5,
     BYTES_SHORT = 48,  /* of FORMAT_1, as it once was */
     BYTES_1 = 64,
     BYTES_2 = 72,
     BYTES_4 = 80,
+    BYTES_5 = 96,
     POLICY_MASK = 3,   /* of the byte `eviction` */
     INDEXING = 4,
     COUNTING = 8,
@@ -143,6 +145,8 @@ static enum status load_purged(struct keyspaces *k, uint32_t id,
 
 static size_t record_bytes(uint8_t format)
 {
+    if (format == FORMAT_5)
+        return BYTES_5;
     return format == FORMAT_1 ? BYTES_1 : format < FORMAT_4 ? BYTES_2 : BYTES_4;
 }
 
@@ -155,7 +159,7 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
     if (key.size != LAYOUT_KEYSPACE_KEY_BYTES ||
         key.data[0] != LAYOUT_KEYSPACE || !value.size)
         return STATUS_CORRUPT;
-    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_4)
+    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_5)
         return STATUS_WRONG_VERSION;
     if ((value.size != record_bytes(value.data[0]) &&
          (value.data[0] != FORMAT_1 || value.size != BYTES_SHORT)) ||
@@ -186,6 +190,10 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
         g->default_ttl_ms = get_u64(value.data + 64);
     if (value.size >= BYTES_4)
         g->overdraft = get_u64(value.data + 72);
+    if (value.size >= BYTES_5) {
+        g->stream_ms = get_u64(value.data + 80);
+        g->stream_changed = get_u64(value.data + 88);
+    }
     return STATUS_OK;
 }
 
@@ -204,6 +212,8 @@ static uint8_t *put_record(struct write_set *set, uint32_t id, uint8_t format)
 /* The oldest that can hold it. */
 static uint8_t format_of(const struct group_keyspace *g)
 {
+    if (g->stream_ms)
+        return FORMAT_5;
     if (g->overdraft)
         return FORMAT_4;
     if (g->evict || g->counting || g->flags & KEYSPACE_COUNTED_LATE)
@@ -233,6 +243,10 @@ static void write_living(const struct group_keyspace *g,
         put_u64(at + 64, g->default_ttl_ms);
     if (format >= FORMAT_4)
         put_u64(at + 72, g->overdraft);
+    if (format >= FORMAT_5) {
+        put_u64(at + 80, g->stream_ms);
+        put_u64(at + 88, g->stream_changed);
+    }
 }
 
 /* One record instead of all that were there. */
@@ -286,8 +300,24 @@ void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
     g->keys_most = l->keys_most;
     g->bytes_most = l->bytes_most;
     g->default_ttl_ms = l->default_ttl_ms;
+    if (l->changed >= g->stream_changed) {
+        g->stream_ms = l->stream_ms;
+        g->stream_changed = l->stream_ms ? l->changed : 0;
+    }
     g->flags = l->flags;
     g->wanted_keys = g->wanted_bytes = 0;
+    keyspaces_changed(k, g);
+}
+
+void keyspaces_inherit_stream(struct keyspaces *k,
+                              const struct group_keyspace *from)
+{
+    struct group_keyspace *g = keyspaces_find(k, from->id);
+
+    if (!g || from->stream_changed <= MAX_OF(g->changed, g->stream_changed))
+        return;
+    g->stream_ms = from->stream_ms;
+    g->stream_changed = from->stream_changed;
     keyspaces_changed(k, g);
 }
 
@@ -405,10 +435,13 @@ void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out)
     buf_u64(out, l->keys_most);
     buf_u64(out, l->bytes_most);
     /* Earlier programs, who may follow, stop at what they do not know. */
-    if (l->default_ttl_ms || l->flags & KEYSPACE_UNCOUNTED || l->evict)
+    if (l->default_ttl_ms || l->flags & KEYSPACE_UNCOUNTED || l->evict ||
+        l->stream_ms)
         buf_u64(out, l->default_ttl_ms);
-    if (l->evict)
+    if (l->evict || l->stream_ms)
         buf_u8(out, l->evict);
+    if (l->stream_ms)
+        buf_u64(out, l->stream_ms);
 }
 
 enum status keyspace_limits_decode(struct slice value,
@@ -429,6 +462,7 @@ enum status keyspace_limits_decode(struct slice value,
     if (reader_left(&r))
         out->default_ttl_ms = reader_u64(&r);
     out->evict = reader_left(&r) ? reader_u8(&r) : EVICT_NONE;
+    out->stream_ms = reader_left(&r) ? reader_u64(&r) : 0;
     return r.failed || reader_left(&r) || !out->changed ||
                    out->evict > EVICT_LAST ||
                    (out->flags & KEYSPACE_UNCOUNTED &&

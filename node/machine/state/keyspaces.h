@@ -10,7 +10,8 @@
  *
  *   u8 format | u8 purged | u8 flags | u8 eviction | u32 first | u64 changed |
  *   u64 keys max | u64 bytes max | u64 keys | u64 bytes | u64 keys most |
- *   u64 bytes most | from format 2: u64 default ttl | from 4: u64 overdraft
+ *   u64 bytes most | from format 2: u64 default ttl | from 4: u64 overdraft |
+ *   from 5: u64 stream | u64 stream changed
  *
  * `eviction` is 0 below format 3: the policy, +4 if indexing, +8 if counting.
  *
@@ -60,6 +61,10 @@ struct group_keyspace {
      * freed since. The share cannot show it: it follows the usage. */
     uint64_t overdraft;
     uint64_t default_ttl_ms; /* of a SET that says nothing of it; 0: none */
+    uint64_t stream_ms; /* retention of its change stream; 0: none */
+    /* The map's epoch of `stream_ms`. It is ahead of `changed` if the setting
+     * came with moved slots. 0 without a stream. */
+    uint64_t stream_changed;
     uint8_t evict;      /* enum evict_policy */
     bool counting;      /* `keys` and `bytes` are only changes, modulo 2^64, and
                            no limit holds (eviction.h) */
@@ -122,10 +127,15 @@ struct keyspace_limits {
     uint64_t keys_most, bytes_most;
     uint64_t default_ttl_ms;
     uint8_t evict; /* enum evict_policy */
+    uint64_t stream_ms;
 };
 /* The settings of a keyspace as of epoch `changed`; of older epochs than those
  * known they are passed over. */
 void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l);
+/* Adopts the change stream of `from`, another group's record of a keyspace that
+ * is known here, unless this group has newer settings. */
+void keyspaces_inherit_stream(struct keyspaces *k,
+                              const struct group_keyspace *from);
 void keyspaces_purged(struct keyspaces *k, uint32_t id);
 void keyspaces_purged_all(struct keyspaces *k, uint32_t first, uint32_t last);
 
@@ -148,8 +158,8 @@ void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
 
 /* LIMITS command's value (an OP_KEYSPACE of a data group): u32 keyspace | u64
  * changed | u64 keys max | u64 bytes max | u8 flags | u64 keys most | u64 bytes
- * most | u64 default ttl | u8 evict (the last one, two, four or five may be
- * missing: 0). PURGE's: u32 keyspace. */
+ * most | u64 default ttl | u8 evict | u64 stream (trailing fields from `flags`
+ * on may be missing: 0). PURGE's: u32 keyspace. */
 void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out);
 MUST_CHECK enum status keyspace_limits_decode(struct slice value,
                                               struct keyspace_limits *out);
