@@ -474,7 +474,8 @@ static inline bool machine_is_away(const struct machine *m, uint16_t slot)
            !slots_own(m->slots, slot);
 }
 /* May a tree go from one of the group's keys to another? CROSS_GROUP: only one
- * of them is on its way to another group, and its pages have no marks. */
+ * of them is on its way to another group, and its pages have no marks; or
+ * the archive has its pages under another slot. */
 enum status machine_may_rename(const struct machine *m, uint32_t keyspace,
                                struct slice from, struct slice to);
 /* The state has changed: write it down. */

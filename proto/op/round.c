@@ -176,6 +176,26 @@ bool lock_record_read(struct reader *r, struct lock_record *out)
     return !r->failed;
 }
 
+enum { LOCK_CUT = 'C', LOCK_CUT_BYTES = 9 }; /* in place of a record */
+
+void lock_cut_encode(uint64_t cut, struct buf *out)
+{
+    if (!cut)
+        return;
+    buf_u8(out, LOCK_CUT);
+    buf_u64(out, cut);
+}
+
+uint64_t lock_cut_take(struct slice *records)
+{
+    const uint8_t *at = records->data;
+
+    if (records->size < LOCK_CUT_BYTES || at[0] != LOCK_CUT)
+        return 0;
+    *records = slice_of(at + LOCK_CUT_BYTES, records->size - LOCK_CUT_BYTES);
+    return get_u64(at + 1);
+}
+
 void lock_grant_encode(const struct lock_grant *g, struct operation_reply *out)
 {
     out->clock = g->clock_ms;
@@ -214,12 +234,16 @@ enum status prepare_decode(struct slice value, struct round_id *round,
                                       : slot_set_decode(rest_of(&r), slots);
 }
 
+#define COMMIT_HAS_CUT (UINT64_C(1) << 63)
+
 void commit_encode(const struct commit *c, struct buf *out)
 {
     round_id_encode(c->round, out);
-    buf_u64(out, c->clock_ms);
+    buf_u64(out, c->clock_ms | (c->cut ? COMMIT_HAS_CUT : 0));
     buf_u32(out, c->chunk);
     buf_u32(out, c->chunks);
+    if (c->cut)
+        buf_u64(out, c->cut);
     buf_append(out, c->operations.data, c->operations.size);
 }
 
@@ -231,6 +255,8 @@ enum status commit_decode(struct slice value, struct commit *out)
     out->clock_ms = reader_u64(&r);
     out->chunk = reader_u32(&r);
     out->chunks = reader_u32(&r);
+    out->cut = out->clock_ms & COMMIT_HAS_CUT ? reader_u64(&r) : 0;
+    out->clock_ms &= ~COMMIT_HAS_CUT;
     out->operations = rest_of(&r);
     return r.failed || !out->round.number ||
                    out->chunk >= MAX_OF(out->chunks, 1u) ||

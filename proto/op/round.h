@@ -11,11 +11,13 @@
  *            Locks the slots that `mode` says (enum lock_mode), and reads the
  *            named records. Replies:
  *              OK             the records (struct lock_record), a prefix of
- *                             those named; struct lock_grant
+ *                             those named; struct lock_grant. A cut number
+ *                             may precede them: lock_cut_encode()
  *              NOT_MET        another round holds locks; the value is its id
  *              STALE_REQUEST  this number has finished; `version` is the
  *                             highest that has
- *   COMMIT   round | u64 clock | u32 chunk | u32 chunks | operations
+ *   COMMIT   round | u64 clock | u32 chunk | u32 chunks | [u64 cut] |
+ *            operations. The clock's top bit is set if there is a cut.
  *            Also in the participant's log. If the round holds the locks and
  *            this chunk is the next, executes its calls at `clock`. The last
  *            chunk releases the locks. With no chunks it is an abort. The
@@ -43,7 +45,8 @@
  *            u32 size | segments. Stores the COMMIT under that key in the
  *            script store's keyspace, with the segments of the transactions
  *            whose OUTCOME was executed in this entry. The reply's `argument`
- *            is their number
+ *            is their number. `argument` is the highest cut number of the
+ *            grants, and the reply's `version` is the round's cut number
  *
  *   round    u64 number | u64 random
  *   segment  u16 place of its transaction | u32 size | operations
@@ -59,7 +62,7 @@
 
 enum {
     ROUND_ID_BYTES = 16,
-    COMMIT_HEADER_BYTES = ROUND_ID_BYTES + 16,
+    COMMIT_HEADER_BYTES = ROUND_ID_BYTES + 16, /* without a cut */
     SEGMENT_HEADER_BYTES = 6,
     LOCK_REPLY_BYTES = 1 << 20, /* a single record may exceed this */
     /* Two groups whose clocks differ by more than this cannot take part in the
@@ -168,6 +171,11 @@ void lock_record_encode(const struct lock_record *record, struct buf *out);
 /* Returns false on malformed input. */
 MUST_CHECK bool lock_record_read(struct reader *r, struct lock_record *out);
 
+/* A group that records images (level 7) begins its records with the cut number
+ * of its locks. lock_cut_take() removes and returns it, or returns 0. */
+void lock_cut_encode(uint64_t cut, struct buf *out);
+uint64_t lock_cut_take(struct slice *records);
+
 /* The fields of a successful LOCK reply, apart from the records. */
 struct lock_grant {
     uint64_t clock_ms;
@@ -196,6 +204,9 @@ struct commit {
     uint64_t clock_ms;
     uint32_t chunk, chunks;
     struct slice operations;
+    /* The archive's last cut before the round, or 0. Only that of the first
+     * chunk counts. */
+    uint64_t cut;
 };
 
 void commit_encode(const struct commit *c, struct buf *out);

@@ -143,6 +143,7 @@ struct txn_round {
     unsigned staging;       /* participant whose writes are being logged */
     size_t staged;          /* bytes of those writes proposed so far */
     uint64_t clock_ms;      /* timestamp of the deciding entry */
+    uint64_t cut;           /* highest cut number of the grants and DECIDE */
     /* Estimate of the clients that this round answered and that have not sent
      * their next transaction yet. */
     unsigned returning;

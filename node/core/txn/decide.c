@@ -240,6 +240,7 @@ static void add_decisions(struct shard *s, struct coordinator *c,
         p->has_garbage = true;
     }
     decide = command_of(c, OP_DECIDE, buf_slice(value));
+    decide.operation.argument = round->cut;
     add_own(entry, &decide);
     buf_release(&header);
 }
@@ -329,6 +330,7 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
         if (p->state != PARTICIPANT_LOCKING)
             continue;
         first = commit_of(round, p->number);
+        first.cut = round->cut;
         txn_participant_commit(s, p, &first);
         p->is_awaited = !round->run.large;
         if (round->run.large) {
@@ -389,6 +391,7 @@ static void on_decided(struct shard *s, struct coordinator *c,
         .clock = r->clock};
 
     round->clock_ms = r->clock;
+    round->cut = r->version;
     txn_round_dismiss(round, executed);
     if (executed)
         decided(s, c, executed, fx);

@@ -326,6 +326,10 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
         return;
     }
     if (r->status == STATUS_OK) {
+        struct slice records = r->value;
+        uint64_t cut = lock_cut_take(&records);
+        if (!PLANTED(GRANT_CUT_IGNORED))
+            round->cut = MAX_OF(round->cut, cut);
         /* The previous COMMIT needs no resending: new locks are granted only
          * after it is applied. */
         p->commit_ticket = 0;
@@ -334,7 +338,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
         round->fetched += r->value.size;
         p->has_granted = true;
         p->has_all |= p->asked_all;
-        if (gather_records(round->remote, p, r->value))
+        if (gather_records(round->remote, p, records))
             return;
     }
     g->lost = true;

@@ -319,6 +319,8 @@ static enum status check_lock_read(const struct replica *r, struct read *x,
     const struct lock_request request = request_of(x);
 
     out->locked = k ? &k->slots : NULL;
+    /* Not the group's cut number: that cut may not be released yet. */
+    out->cut = k && request.mode != LOCK_PEEK ? k->last_cut : 0;
     if (request.mode == LOCK_PEEK)
         return STATUS_OK;
     x->locked = k ? (uint16_t)slot_set_count(&k->slots) : 0;

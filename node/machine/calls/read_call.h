@@ -21,6 +21,7 @@ struct read_call {
     /* Slots locked by cross-group transactions (state/locks.h), or NULL. */
     const struct slot_set *locked;
     struct call_piece *piece; /* part of the reply to produce; NULL: all */
+    uint64_t cut;          /* OP_LOCK: the cut number of the locks, or 0 */
 };
 
 /* Returns true if the command reports a TTL, and so needs `now_ms`. */

@@ -134,6 +134,8 @@ void images_inherit(struct doing *d, uint64_t cut)
 
 void images_take(struct doing *d, uint64_t version)
 {
+    if (!d->m->move.other)
+        images_stop(d);
     if (!d->m->images.on || PLANTED(SINCE_NOT_RAISED))
         return;
     d->m->images.since = version;

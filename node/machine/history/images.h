@@ -28,6 +28,12 @@ struct images {
     uint64_t since;    /* the version at which the group last took slots */
 };
 
+/* Returns the cut number to pass on to other groups, or 0. */
+static inline uint64_t images_current_cut(const struct images *images)
+{
+    return images->on ? images->cut : 0;
+}
+
 struct doing;
 struct machine;
 struct machine_step;
@@ -56,7 +62,8 @@ void images_stop(struct doing *d);
  * does not record. */
 void images_inherit(struct doing *d, uint64_t cut);
 
-/* Notes that the group takes slots at `version`. */
+/* Notes that the group takes slots at `version`. Slots from a backup have no
+ * images, so they leave a gap. */
 void images_take(struct doing *d, uint64_t version);
 
 /* Records the entry's writes, and seals the cuts that no lock holds open. */

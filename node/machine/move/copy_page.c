@@ -59,6 +59,8 @@ void copy_head_write(const struct copy_head *h, uint8_t *at)
     put_u64(at + 32, h->version);
     put_u32(at + 40, h->marked_keys);
     put_u32(at + 44, h->marked_bytes);
+    if (h->cut)
+        put_u64(at + 40, h->cut);
 }
 
 /* ---- reading ---- */
@@ -87,6 +89,10 @@ struct copy_reader copy_reader_of(struct slice page)
         .marked_keys = get_u32(at + 40),
         .marked_bytes = get_u32(at + 44),
     };
+    if (r.head.flags & COPY_FROZEN) {
+        r.head.cut = get_u64(at + 40);
+        r.head.marked_keys = r.head.marked_bytes = 0;
+    }
     if (get_u16(at + 2) || !r.head.pass || !r.head.move)
         r.status = STATUS_CORRUPT;
     return r;

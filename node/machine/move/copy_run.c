@@ -1,6 +1,7 @@
 /* copy_run.c - see copy_run.h. */
 #include "node/machine/move/copy_run.h"
 
+#include "node/machine/history/image_row.h"
 #include "node/machine/machine_state.h"
 #include "node/machine/state/sessions.h"
 #include "node/machine/state/tree_owner.h"
@@ -631,6 +632,16 @@ static bool remembers(struct run *r)
            machine_remember_until(value) > r->clock;
 }
 
+static uint64_t current_cut(struct run *r)
+{
+    struct images images = {0};
+    struct slice value;
+
+    if (r->status == STATUS_OK && find(r->in, image_state_key(), &value))
+        r->status = image_state_decode(value, &images);
+    return images_current_cut(&images);
+}
+
 enum status copy_run(const struct copy_source *from,
                      const struct copy_request *ask, struct buf *out)
 {
@@ -648,6 +659,8 @@ enum status copy_run(const struct copy_source *from,
             h.flags |= COPY_FROZEN | (remembers(&r) ? COPY_REMEMBERS : 0);
         if (ask->pass == 1 ? first_pass(&r) : later_pass(&r))
             h.flags |= COPY_END;
+        if (h.flags & COPY_FROZEN && !ask->owned)
+            h.cut = current_cut(&r);
         if (h.flags == COPY_END)
             count_marks(&r, &h);
     }

@@ -579,6 +579,8 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
     struct operation o;
     struct result unused;
 
+    if (first) /* the commit's images may belong to an earlier cut */
+        images_record(d->m, d->s, d->m->images.cut);
     while (first && operation_decode(&rest, &o) == STATUS_OK)
         (void)machine_fence(d, &o);
     if (first)

@@ -317,6 +317,7 @@ void machine_import(struct doing *d, const struct operation *o,
     m->version = page.head.version;
     if (page.head.flags & COPY_REMEMBERS)
         machine_remember(d, &remember, r);
+    images_inherit(d, page.head.cut);
     if (page.head.flags & COPY_END)
         end_pass(m, &page.head);
     machine_put_move(d);

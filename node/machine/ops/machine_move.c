@@ -40,6 +40,9 @@ bool machine_moves_locks(const struct machine *m)
 enum status machine_may_rename(const struct machine *m, uint32_t keyspace,
                                struct slice from, struct slice to)
 {
+    if (m->images.on && !PLANTED(TREE_RENAMED_IN_PLACE) &&
+        slot_in(keyspace, from) != slot_in(keyspace, to))
+        return STATUS_CROSS_GROUP;
     return m->move.phase == MOVE_OUT &&
                    move_has(m->move.slots, slot_in(keyspace, from)) !=
                        move_has(m->move.slots, slot_in(keyspace, to))
@@ -264,6 +267,7 @@ static enum status take(struct doing *d, const struct move_step *s)
     d->s->moved_first = m->move.version;
     buf_clear(&m->move.at);
     count(d, m->move.held, m->move.n_held, 1);
+    images_take(d, m->move.version);
     d->s->gained = d->s->moved = true;
     return STATUS_OK;
 }
@@ -397,6 +401,7 @@ void machine_move(struct doing *d, const struct operation *o, struct result *r)
 
     if (move_step_decode(o->value, &s, &held) != STATUS_OK)
         assert(!"a step that machine_needs() did not let pass");
+    images_record(d->m, d->s, d->m->images.cut);
     d->s->ends = true;
     if (is_done(m, &s)) {
         free(held);

@@ -66,5 +66,7 @@ void machine_recover(struct doing *d, const struct operation *o,
     if (o->value.size > SLOT_TABLE_BYTES + 8)
         machine_trees_beyond(
             d, m->trees + get_u64(o->value.data + SLOT_TABLE_BYTES + 8));
+    if (!PLANTED(SEAL_SURVIVES_RECOVER))
+        images_stop(d); /* the archive may have entries that were lost */
     machine_settle(d, o->value.data, o->argument);
 }

@@ -68,7 +68,22 @@ void machine_prepare(struct doing *d, const struct operation *o,
         return;
     for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
         slots.bits[i] &= m->slots[i];
-    locks_acquire(&m->locks, keyspace, round, &slots, d->s->index, &d->s->set);
+    locks_acquire(&m->locks, keyspace, round, &slots,
+                  images_current_cut(&m->images), d->s->index, &d->s->set);
+}
+
+/* Stores a chunk's images under its round's cut number, so that all groups put
+ * the round between the same two cuts. That number may be an earlier one: the
+ * slots have been locked since, and the lock has delayed the seal. */
+static void record_commit(struct doing *d, struct lock *k,
+                          const struct commit *c)
+{
+    uint64_t own = d->m->images.cut;
+
+    if (!c->chunk)
+        k->last_cut = MAX_OF(k->first_cut, MIN_OF(c->cut, own));
+    images_record(d->m, d->s,
+                  PLANTED(COMMIT_IN_CURRENT_CUT) ? own : k->last_cut);
 }
 
 void machine_commit(struct doing *d, const struct operation *o,
@@ -90,6 +105,8 @@ void machine_commit(struct doing *d, const struct operation *o,
         machine_commit_calls(d, &c);
     if (s->waits)
         return;
+    if (due)
+        record_commit(d, k, &c);
     if (due && c.chunk + 1 < c.chunks)
         locks_advance(locks, k, s->index, &s->set);
     else if (due || !c.chunks)
@@ -126,6 +143,19 @@ void machine_outcome(struct doing *d, const struct operation *o,
     buf_append(&s->out, reply.value.data, reply.value.size);
 }
 
+/* Appends a decision's header with the round's cut number. */
+static void append_header(struct slice header, uint64_t cut, struct buf *out)
+{
+    struct commit c;
+
+    if (cut && commit_decode(header, &c) == STATUS_OK) {
+        c.cut = cut;
+        commit_encode(&c, out);
+    } else {
+        buf_append(out, header.data, header.size);
+    }
+}
+
 void machine_decide(struct doing *d, const struct operation *o,
                     struct result *r)
 {
@@ -135,12 +165,15 @@ void machine_decide(struct doing *d, const struct operation *o,
     struct piece unused;
 
     r->argument = s->executed ? (s->executed & 1023) + 1 : 0;
+    r->version = PLANTED(DECIDE_CUT_IGNORED)
+                     ? o->argument
+                     : MAX_OF(o->argument, images_current_cut(&d->m->images));
     if (s->unwritten) /* flush first, lest deletes undo the puts below */
         machine_calls_write(s, false);
     d->keyspace = EVAL_STORE_KEYSPACE;
     while (r->argument && decision_read(&in, &x)) {
         buf_clear(&s->replies);
-        buf_append(&s->replies, x.header.data, x.header.size);
+        append_header(x.header, r->version, &s->replies);
         segments_join(x.segments, (unsigned)r->argument, &s->replies);
         machine_put_value(d, x.key, NULL, 0, d->version, 0,
                           buf_slice(&s->replies), &unused);

@@ -5,7 +5,7 @@
 
 #include "node/store/layout.h"
 
-enum { FORMAT = 1, KEY_BYTES = 5 };
+enum { FORMAT = 1, FORMAT_WITH_CUTS = 2, KEY_BYTES = 5 };
 
 void locks_release(struct locks *l)
 {
@@ -39,10 +39,14 @@ static void store(struct lock *k, uint64_t index, struct write_set *set)
     struct buf value = {0};
 
     k->changed = index;
-    buf_u32(&value, FORMAT);
+    buf_u32(&value, k->last_cut ? FORMAT_WITH_CUTS : FORMAT);
     buf_u32(&value, k->chunk);
     buf_u64(&value, k->finished);
     round_id_encode(k->round, &value);
+    if (k->last_cut) {
+        buf_u64(&value, k->first_cut);
+        buf_u64(&value, k->last_cut);
+    }
     if (k->round.number)
         slot_set_encode(&k->slots, &value);
     write_set_put(set, key_of(key, k->keyspace), buf_slice(&value));
@@ -73,13 +77,16 @@ enum status locks_admit(const struct locks *l, uint32_t keyspace,
 }
 
 void locks_acquire(struct locks *l, uint32_t keyspace, struct round_id round,
-                   const struct slot_set *slots, uint64_t index,
+                   const struct slot_set *slots, uint64_t cut, uint64_t index,
                    struct write_set *set)
 {
     struct lock *k = find_or_add(l, keyspace);
 
-    if (!k->round.number)
+    if (!k->round.number) {
         k->began = index;
+        k->first_cut = cut;
+    }
+    k->last_cut = MAX_OF(k->last_cut, cut);
     k->round = round;
     for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
         k->slots.bits[i] |= slots->bits[i];
@@ -131,11 +138,15 @@ enum status locks_load(struct locks *l, struct slice key, struct slice value)
     uint32_t format = reader_u32(&r);
     struct lock k = {0};
 
-    if (!r.failed && format != FORMAT)
+    if (!r.failed && format != FORMAT && format != FORMAT_WITH_CUTS)
         return STATUS_WRONG_VERSION;
     k.chunk = reader_u32(&r);
     k.finished = reader_u64(&r);
     k.round = round_id_read(&r);
+    if (format == FORMAT_WITH_CUTS) {
+        k.first_cut = reader_u64(&r);
+        k.last_cut = reader_u64(&r);
+    }
     if (r.failed || key.size != KEY_BYTES ||
         slot_set_decode(reader_bytes(&r, reader_left(&r)), &k.slots))
         return STATUS_CORRUPT;

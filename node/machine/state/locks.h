@@ -7,6 +7,8 @@
  *
  *   u8 format | 3 x 0 | u32 next chunk | u64 finished | round | slots
  *
+ * Format 2 (level 7) has u64 first cut | u64 last cut before the slots.
+ *
  * Pure. */
 #ifndef NODE_MACHINE_STATE_LOCKS_H
 #define NODE_MACHINE_STATE_LOCKS_H
@@ -22,7 +24,8 @@ struct lock {
     uint32_t chunk;        /* next log entry of the lock holder's commit */
     uint64_t finished;     /* transaction rounds up to this cannot lock again */
     struct round_id round; /* the holder; number 0: none */
-    /* The group's cut number at the holder's first and last PREPARE. */
+    /* The group's cut number at the holder's first and last PREPARE. From its
+     * first COMMIT on, `last_cut` is the number for the round's images. */
     uint64_t first_cut, last_cut;
     /* Not stored. The log indexes at which the holder first locked, the lock
      * last changed, and the previous holder finished; 0 if that was before the
@@ -72,9 +75,10 @@ MUST_CHECK enum status locks_admit(const struct locks *l, uint32_t keyspace,
 /* The next functions apply the entry at `index` and write the record to
  * `set`. */
 
-/* Locks `slots` for `round`, which must have passed locks_admit(). */
+/* Locks `slots` for `round`, which must have passed locks_admit(). `cut` is the
+ * group's cut number, or 0 if it records no images. */
 void locks_acquire(struct locks *l, uint32_t keyspace, struct round_id round,
-                   const struct slot_set *slots, uint64_t index,
+                   const struct slot_set *slots, uint64_t cut, uint64_t index,
                    struct write_set *set);
 /* Records that the lock holder has applied one of the log entries of its
  * commit, and that more will follow. */

@@ -135,6 +135,7 @@ enum status lock_read_run(const struct read_call *l, enum read_call_where where,
     if (loop && request.items.size > LOOP_ITEMS_BYTES)
         return STATUS_INCOMPLETE;
     x.peeks = request.mode == LOCK_PEEK;
+    lock_cut_encode(l->cut, out);
     for (unsigned n = 0; st == STATUS_OK && lock_item_read(&r, &item); n++) {
         size_t before = out->size;
         bool lists = lock_name_is_list(item.name);

@@ -138,7 +138,7 @@ static void lock_slot(struct sim_node *n, uint32_t keyspace, uint64_t age_ms)
 
     slot_set_add(&slots, keyspace);
     locks_acquire(locks, keyspace, (struct round_id){4711 + keyspace, 1},
-                  &slots, 1, &set);
+                  &slots, 0, 1, &set);
     locks_find(locks, keyspace)->seen.ms = n->loops[0].shard->now.ms - age_ms;
     write_set_release(&set);
 }

@@ -133,7 +133,7 @@ static void locked_and_moving_keys_stay(void **state)
     order(r);
     slot_set_add(&locked, slot_of(slice_str("a")));
     locks_acquire(&r->m.locks, 0, (struct round_id){.number = 1}, &locked,
-                  r->index, &set);
+                  0, r->index, &set);
     write_set_release(&set);
     r->m.move.phase = MOVE_FROZEN;
     move_add_slot(r->m.move.slots, slot);

@@ -30,7 +30,7 @@ static void take(uint32_t keyspace, unsigned slot)
     const struct slot_set slots = only(slot);
 
     assert_int_equal(locks_admit(&l, keyspace, holder), STATUS_OK);
-    locks_acquire(&l, keyspace, holder, &slots, 10, &set);
+    locks_acquire(&l, keyspace, holder, &slots, 0, 10, &set);
 }
 
 static bool is_locked(unsigned slot)
