@@ -13,6 +13,7 @@ add_library(coat_machine STATIC
   collection/tree_change.c collection/long_member.c collection/removal.c
   machine_load.c history/history.c
   history/image_row.c history/images.c history/images_record.c
+  history/leader_ids.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
   move/move_next.c
   flat_record.c ops/machine_assemble.c

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/blob.h"
 #include "proto/limits.h"
 
 enum {
@@ -130,15 +131,34 @@ void entry_mark_level(uint8_t *entry, unsigned level)
         entry[0] = (uint8_t)MIN_OF(level, (unsigned)FEATURE_LEVEL);
 }
 
+struct blob *entry_with_leader(struct blob *entry, uint32_t id)
+{
+    struct blob *copy = blob_new(entry->size + ENTRY_LEADER_BYTES);
+
+    memcpy(copy->data, entry->data, entry->size);
+    copy->data[1] |= ENTRY_HAS_LEADER;
+    put_u32(copy->data + entry->size, id);
+    blob_unref(entry);
+    return copy;
+}
+
 /* ---- reading ---- */
+
+uint32_t entry_leader(struct slice entry)
+{
+    return entry.size > ENTRY_HEADER_BYTES && entry.data[1] & ENTRY_HAS_LEADER
+               ? get_u32(entry.data + entry.size - ENTRY_LEADER_BYTES)
+               : 0;
+}
 
 struct entry_reader entry_reader_of(struct slice entry)
 {
     struct entry_reader r = {.bytes = reader_of(entry)};
-    size_t table;
+    size_t table, trailer;
 
     r.level = reader_u8(&r.bytes);
-    r.joins = reader_u8(&r.bytes);
+    r.joins = entry_joins(entry);
+    trailer = reader_u8(&r.bytes) & ENTRY_HAS_LEADER ? ENTRY_LEADER_BYTES : 0;
     table = (size_t)reader_u16(&r.bytes) * ENTRY_CLIENT_BYTES;
     r.left = reader_u32(&r.bytes);
     r.clock_ms = reader_u64(&r.bytes);
@@ -148,13 +168,14 @@ struct entry_reader entry_reader_of(struct slice entry)
     else if (r.level != COMMAND_LEVEL &&
              (r.level < LEVEL_OF_MARKED_ENTRIES || r.level > FEATURE_LEVEL))
         r.status = STATUS_WRONG_VERSION;
-    else if (table > reader_left(&r.bytes) || r.left > ENTRY_COMMANDS_MAX)
+    else if (table + trailer > reader_left(&r.bytes) ||
+             r.left > ENTRY_COMMANDS_MAX)
         r.status = STATUS_CORRUPT;
     if (r.status) {
         r.left = 0;
         return r;
     }
-    r.bytes.end -= table;
+    r.bytes.end -= table + trailer;
     r.clients = slice_of(r.bytes.end, table);
     return r;
 }

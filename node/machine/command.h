@@ -2,8 +2,9 @@
  *
  * Little-endian:
  *
- *   entry     u8 level | u8 joins | u16 clients | u32 count |
- *             u64 clock (wall ms) | commands | clients
+ *   entry     u8 level | u8 flags | u16 clients | u32 count |
+ *             u64 clock (wall ms) | commands | clients | u32 leader id, with
+ *             ENTRY_HAS_LEADER
  *   command   u32 size (all of it) | u16 slot | u16 client, or 0xffff |
  *             u32 keyspace | [u64 sequence | u64 not_after] | operation
  *   client    id, 16 bytes | u64 acknowledged
@@ -17,8 +18,9 @@
  * it is the feature level that the leader knew. A command whose result differs
  * between levels goes by it, so that old entries replay as they first ran.
  *
- * `joins` is 1 if a command is a JOIN (parts.h): what that means depends on the
- * entries before, which have to be applied first; else 0.
+ * ENTRY_JOINS is set if a command is a JOIN (parts.h): what that means depends
+ * on the entries before, which have to be applied first. From level 7 on, a
+ * leader's first entries carry its id (history/leader_ids.h).
  *
  * A decoder meets only what this program wrote and a majority kept; still all
  * is bounds-checked, and an op or level it does not know stops the replica
@@ -39,6 +41,10 @@ enum {
     ENTRY_CLIENT_BYTES = 24,
     COMMAND_NO_CLIENT = 0xffff,
 };
+
+enum { ENTRY_JOINS = 1, ENTRY_HAS_LEADER = 2, ENTRY_LEADER_BYTES = 4 };
+
+struct blob;
 
 struct command {
     uint16_t slot;
@@ -81,6 +87,10 @@ void entry_writer_write(struct entry_writer *w, uint64_t clock_ms,
                         uint8_t *at);
 /* Record the cluster's feature level in a written entry. */
 void entry_mark_level(uint8_t *entry, unsigned level);
+/* Takes a written entry, and gives a copy that carries a leader's id. */
+struct blob *entry_with_leader(struct blob *entry, uint32_t id);
+/* Returns the leader id in an entry, or 0. */
+uint32_t entry_leader(struct slice entry);
 
 /* Reading an entry, command by command. */
 struct entry_reader {
@@ -99,7 +109,7 @@ struct entry_reader entry_reader_of(struct slice entry);
 /* Has all before it to be applied before it is looked at? Cheap. */
 static inline bool entry_joins(struct slice entry)
 {
-    return entry.size > 1 && entry.data[1];
+    return entry.size > 1 && entry.data[1] & ENTRY_JOINS;
 }
 /* The next command (slices borrow from the entry). False at the end or on an
  * error: look at `status`. */

@@ -95,6 +95,7 @@ struct machine {
     struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
     struct images images;             /* for the archive */
+    struct leader_ids *leader_ids;    /* history/leader_ids.h */
     uint64_t members_epoch;           /* no leader whose map is older than that
                                          may change the group's members */
     uint64_t remember_until;          /* of the group clock: entries before it

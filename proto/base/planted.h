@@ -173,6 +173,8 @@
     X(AUDIT_NOT_OWNED, "the audit does not ask whose a slot is")               \
     X(AUDIT_ONCE, "a leader looks for lost trees only when it begins")         \
     X(COUNTED_TWICE, "the source goes on counting what it gave")               \
+    X(CURSOR_ID_IGNORED, "a watch resumes in another history of its group")    \
+    X(BARRIER_EXTENDS_SPAN, "a barrier has the id of the previous leader")     \
     X(WATCH_PASSES_MARK, "a watch hears of a key's new group before the old")  \
     X(SCAN_IGNORES_OWNERSHIP, "pages of any two moments make one scan")        \
     X(BORN_WITH_OWN_CLOCK, "a new group believes its first node's clock")      \

@@ -5,6 +5,14 @@
 
 #include "proto/op/scan.h"
 
+#define HAS_ANCHOR (UINT32_C(1) << 31) /* in a part's count of events */
+
+static void put_anchor(struct buf *out, struct watch_anchor anchor)
+{
+    buf_u64(out, anchor.version);
+    buf_u32(out, anchor.id);
+}
+
 void watch_encode(const struct watch_request *m, struct buf *out)
 {
     uint8_t *at = buf_grow(out, WATCH_HEADER_BYTES);
@@ -20,6 +28,8 @@ void watch_encode(const struct watch_request *m, struct buf *out)
     buf_append(out, m->end.data, m->end.size);
     if (m->flags & WATCH_FOLLOWS)
         buf_u32(out, m->slot);
+    if (m->flags & WATCH_ANCHORED)
+        put_anchor(out, m->anchor);
 }
 
 static enum status check(const struct watch_request *m)
@@ -70,6 +80,10 @@ enum status watch_decode(struct slice bytes, struct watch_request *out)
     out->begin = reader_bytes(&r, begin_size);
     out->end = reader_bytes(&r, end_size);
     out->slot = out->flags & WATCH_FOLLOWS ? reader_u32(&r) : WATCH_ANY_SLOT;
+    if (out->flags & WATCH_ANCHORED) {
+        out->anchor.version = reader_u64(&r);
+        out->anchor.id = reader_u32(&r);
+    }
     if (r.failed || reader_left(&r))
         return STATUS_BAD_MESSAGE;
     if (!out->progress_ms)
@@ -161,6 +175,12 @@ void watch_part_owned(struct buf *out, size_t begun, uint32_t owned)
     put_u32(out->data + begun + 20, owned);
 }
 
+void watch_part_anchor(struct buf *part, struct watch_anchor anchor)
+{
+    put_u32(part->data + 16, get_u32(part->data + 16) | HAS_ANCHOR);
+    put_anchor(part, anchor);
+}
+
 enum status watch_part_decode(struct slice bytes, struct watch_part *out)
 {
     out->rows = reader_of(bytes);
@@ -168,6 +188,15 @@ enum status watch_part_decode(struct slice bytes, struct watch_part *out)
     out->clock_ms = reader_u64(&out->rows);
     out->events = reader_u32(&out->rows);
     out->owned = reader_u32(&out->rows);
+    out->anchor = (struct watch_anchor){0};
+    if (out->events & HAS_ANCHOR) {
+        if (reader_left(&out->rows) < WATCH_ANCHOR_BYTES)
+            return STATUS_BAD_MESSAGE;
+        out->events &= ~HAS_ANCHOR;
+        out->rows.end -= WATCH_ANCHOR_BYTES;
+        out->anchor.version = get_u64(out->rows.end);
+        out->anchor.id = get_u32(out->rows.end + 8);
+    }
     return out->rows.failed ? STATUS_BAD_MESSAGE : STATUS_OK;
 }
 

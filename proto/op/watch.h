@@ -11,9 +11,11 @@
  *
  *   request  u8 flags | u8 kind | u16 progress ms / 10 | u32 group |
  *            u64 after | u32 begin size | u32 end size | begin | end |
- *            FOLLOWS: u32 slot
+ *            FOLLOWS: u32 slot | ANCHORED: anchor
  *
- *   part     u64 through | u64 clock | u32 events | u32 owned | events
+ *   part     u64 through | u64 clock | u32 events | u32 owned | events |
+ *            anchor, if the top bit of `events` is set
+ *   anchor   u64 version | u32 id
  *   event    u8 kind | u8 flags | u16 key size | u32 value size |
  *            u32 previous size | u8 key event | u8 then | u8 type | u8 0 |
  *            u64 version | key | value | previous
@@ -63,7 +65,12 @@
  *            former group and go on above `first` in the new one
  *
  * `owned`, in the first part of a watch that FOLLOWS: watch_owned() of the
- * slots that the group had there. Else 0.
+ * slots that the group had there. In its later parts: WATCH_OFFERS_ANCHORS if
+ * it could be ANCHORED and is not. Else 0.
+ *
+ * ROLLBACKS reuse versions. Each part of an ANCHORED watch therefore names the
+ * group's newest version and the id of its history there. A request returns the
+ * last such anchor, or zeros, and is COMPACTED if the history lacks it.
  *
  * Pure; all decoders check bounds; any thread. */
 #ifndef PROTO_OP_WATCH_H
@@ -85,8 +92,9 @@ enum watch_flag {
                                  owns it */
     WATCH_DEEDS = 1u << 4,    /* since feature level 5 */
     WATCH_KEYS_ONLY = 1u << 5, /* since feature level 7; not with PREVIOUS */
+    WATCH_ANCHORED = 1u << 6,  /* since feature level 7 */
 };
-enum { WATCH_FLAGS_ALL = (1u << 6) - 1 };
+enum { WATCH_FLAGS_ALL = (1u << 7) - 1 };
 
 enum watch_kind {
     WATCH_KEY = 1,    /* begin: the key */
@@ -102,10 +110,21 @@ enum {
     WATCH_PART_HEADER_BYTES = 24,
     WATCH_EVENT_BYTES = 24, /* before key, value and previous */
     WATCH_MARK_BYTES = 24,
+    WATCH_ANCHOR_BYTES = 12,
+    WATCH_OFFERS_ANCHORS = 1,
+    WATCH_ENTRY_MASK = 1023, /* a version's position within its log entry */
     WATCH_ANY_SLOT = SLOT_COUNT,
     WATCH_PREVIOUS_BYTES_MAX = 1 << 20,
     /* A part ends here, or behind one larger event. */
     WATCH_PART_BYTES_MAX = 256 * 1024,
+};
+
+#define WATCH_FORKED_TEXT                                                      \
+    "the data was rolled back or restored, or its keyspace was recreated"
+
+struct watch_anchor {
+    uint64_t version;
+    uint32_t id; /* 0: there is no anchor */
 };
 
 struct watch_request {
@@ -116,6 +135,7 @@ struct watch_request {
     uint64_t after;        /* a version */
     uint32_t progress_ms;  /* an idle watch says so this often; 0: default */
     uint32_t slot;         /* with FOLLOWS: of all its keys, or ANY_SLOT */
+    struct watch_anchor anchor; /* with ANCHORED */
 };
 
 void watch_encode(const struct watch_request *m, struct buf *out);
@@ -187,11 +207,14 @@ void watch_part_end(struct buf *out, size_t begun, uint64_t through,
                     uint64_t clock_ms, uint32_t events);
 /* Behind the end. */
 void watch_part_owned(struct buf *out, size_t begun, uint32_t owned);
+/* Appends an anchor to the finished part that fills `part`. */
+void watch_part_anchor(struct buf *part, struct watch_anchor anchor);
 
 struct watch_part {
     uint64_t through, clock_ms;
     uint32_t events, owned;
     struct reader rows;
+    struct watch_anchor anchor;
 };
 /* BAD_MESSAGE */
 MUST_CHECK enum status watch_part_decode(struct slice bytes,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/core/replica/prefetch.h"
+#include "node/machine/history/leader_ids.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
@@ -112,6 +113,17 @@ static void fetch_more(struct shard *s, struct replica *r, bool results,
     fetch_missing(s, r, fx);
 }
 
+static void note_leader(struct replica *r, const struct group_entry *entry)
+{
+    struct applying *a = &r->apply;
+    bool runs = entry->type == ENTRY_COMMAND && a->next != a->skipped;
+
+    leader_ids_apply(&r->machine.leader_ids,
+                     machine_version(&r->machine, a->next - 1) + 1,
+                     blob_slice(runs ? entry->payload : NULL),
+                     &applying_step(a)->set);
+}
+
 /* Entry a->next, or the rest of it. False: it waits. */
 static bool execute_entry(struct shard *s, struct replica *r,
                           const struct group_entry *entry, struct effects *fx)
@@ -123,6 +135,8 @@ static bool execute_entry(struct shard *s, struct replica *r,
                                       s->events->decided, &answering);
     enum status st;
 
+    if (!applying_step(a)->waits)
+        note_leader(r, entry);
     if (entry->type != ENTRY_COMMAND)
         return true;
     if (a->next == a->skipped) {

@@ -7,6 +7,7 @@
 #include "node/core/budget.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
+#include "node/core/watch/anchors.h"
 #include "node/core/watch/move_marks.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watch_filter.h"
@@ -226,6 +227,8 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
 
     if (st == STATUS_OK && is_gone(s, r, keyspace))
         st = replies_no_keyspace(s, from.conn, keyspace);
+    if (st == STATUS_OK && !anchors_admit(s, r, from, keyspace, &m, fx))
+        return;
     if (st == STATUS_OK)
         st = move_marks_refuse(r, keyspace, &m);
     if (st == STATUS_WRONG_VERSION) {
@@ -251,6 +254,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->key_events = m.flags & WATCH_DEEDS;
     w->keys_only = m.flags & WATCH_KEYS_ONLY;
     w->follows = m.flags & WATCH_FOLLOWS;
+    w->anchored = m.flags & WATCH_ANCHORED;
     w->key_slot = move_marks_slot(keyspace, &m);
     w->of_owner =
         w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
@@ -518,7 +522,8 @@ static void part_out(struct shard *s, struct watch *w, struct effects *fx)
 {
     struct effect *e = effects_add(fx, EFFECT_WATCH, w->replica->group);
 
-    w->in_flight = true;
+    anchors_stamp(s, w);
+    w->greeted = w->in_flight = true;
     w->told_at = s->now;
     e->watch.token = (uint64_t)(uintptr_t)w;
     e->watch.to = w->from;
@@ -549,7 +554,6 @@ static void tell(struct shard *s, struct watch *w, struct effects *fx)
  * client can go on, whatever happens. */
 static void greet(struct shard *s, struct watch *w, struct effects *fx)
 {
-    w->greeted = true;
     watch_part_begin(&w->sending);
     account(s, 0, w->sending.cap);
     watch_part_end(&w->sending, 0, w->after, w->replica->applied_clock_ms, 0);

@@ -68,6 +68,7 @@ struct watch {
     bool key_events;               /* ... and what changes no value */
     bool keys_only;           /* needs no values */
     bool follows;             /* is told of slots that move */
+    bool anchored;            /* its parts carry anchors */
     bool of_owner;            /* begins only where its slot is */
     uint32_t key_slot;        /* of all its keys, or WATCH_ANY_SLOT */
     uint32_t owned;           /* watch_owned() where it began */

@@ -2,10 +2,13 @@
 #include "node/machine/history/history.h"
 
 #include "node/machine/history/image_row.h"
+#include "node/machine/history/leader_ids.h"
 
 void history_clear(struct machine *m)
 {
     m->images = (struct images){0};
+    leader_ids_free(m->leader_ids);
+    m->leader_ids = NULL;
 }
 
 enum status history_load(struct machine *m, struct slice key,
@@ -16,6 +19,8 @@ enum status history_load(struct machine *m, struct slice key,
     switch (key.data[2]) {
     case HISTORY_IMAGE:
         return image_state_decode(value, &m->images);
+    case HISTORY_LEADER:
+        return leader_ids_load(&m->leader_ids, key, value);
     default:
         return STATUS_WRONG_VERSION;
     }

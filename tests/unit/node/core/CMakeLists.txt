@@ -21,7 +21,7 @@ coat_unit_tests(
   request/blocked request/large_write request/propose request/readpath
   request/replies request/requests request/script_queue request/slot_hints
   request/forward_term request/overdue request/stalled_reads
-  watch/move_marks watch/remember watch/watches
+  watch/anchors watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(
   txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
@@ -67,6 +67,7 @@ coat_unit_tests(
 coat_unit_tests(
   watch/alone
   WITH ${root}/node/core/watch/watches.c ${root}/node/core/watch/remember.c
+  ${root}/node/core/watch/anchors.c
   ${root}/node/core/watch/recent.c ${root}/node/core/watch/watch_index.c
   ${root}/node/core/watch/move_marks.c ${root}/node/core/watch/watch_filter.c
   ${root}/node/core/effects.c ${root}/node/core/budget.c
