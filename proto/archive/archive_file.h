@@ -1,7 +1,7 @@
 /* archive_file.h - the names and formats of the files in an archive.
  *
  *   archive                            identifies the archive and its cluster
- *   0001-5f3a9c01/                     a timeline: an unbroken series of cuts
+ *   000001-5f3a9c01/                   a timeline: an unbroken series of cuts
  *     timeline                         the cut after which its log starts
  *     head                             a cut up to which its log is complete
  *     base-000000004711-9be0c2d4/      a full backup (backup_file.h)
@@ -20,7 +20,7 @@
  *
  *   file    header | body (raw deflate, or empty)
  *   header  "ccarchiv" | u32 crc32c of the rest of the header | u32 level |
- *           u32 kind | u32 body size | u32 inflated size | u32 its crc32c |
+ *           u32 kind | u32 body size | u32 its crc32c | u32 inflated size |
  *           ARCHIVE_FIELDS x u64: the struct's fields in order, then zeros
  *
  * Little-endian. All decoders fail with CORRUPT, or with WRONG_VERSION for a
