@@ -1,0 +1,35 @@
+/* restore_run.h - restores a backup, or a moment of an archive, into a cluster
+ * that was created with `--for-restore`. Blocking. */
+#ifndef CLIENT_CLI_BACKUP_RESTORE_RUN_H
+#define CLIENT_CLI_BACKUP_RESTORE_RUN_H
+
+#include "client/cli/cli.h"
+#include "proto/archive/archive_file.h"
+
+struct restore_options {
+    const char *location;
+    const char *at;       /* as in moment.h; NULL: the latest cut */
+    const char *timeline; /* NULL: the one that has that moment */
+    /* Restore only the keyspace with this name, and no users. NULL: all. */
+    const char *only;
+    bool skip_unlisted;
+};
+
+struct restore_result {
+    bool unchanged; /* an earlier run had finished; the counts are 0 */
+    bool resumed;
+    uint64_t keys;  /* from the backup, or from the archive's base */
+    unsigned groups, keyspaces;
+    /* For an archive; otherwise 0. */
+    uint64_t sequence, time_ms;
+    uint64_t changes; /* puts and deletes since the base, in all keyspaces */
+    struct archive_name timeline;
+};
+
+/* Verifies the source, restores it and opens the cluster of `cli` to clients.
+ * Prints the chosen moment, progress and errors to cli->err, and returns an
+ * exit code. A call with the same options resumes, at the same cut. */
+MUST_CHECK int restore_run(struct cli *cli, const struct restore_options *o,
+                           struct restore_result *out);
+
+#endif
