@@ -54,6 +54,7 @@
 
 #include "node/machine/change.h"
 #include "node/machine/command.h"
+#include "node/machine/history/event_log.h"
 #include "node/machine/history/images.h"
 #include "node/machine/move/move.h"
 #include "node/machine/result.h"
@@ -95,6 +96,7 @@ struct machine {
     struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
     struct images images;             /* for the archive */
+    struct event_logs events;         /* of change streams */
     struct leader_ids *leader_ids;    /* history/leader_ids.h */
     uint64_t members_epoch;           /* no leader whose map is older than that
                                          may change the group's members */

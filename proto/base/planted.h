@@ -238,6 +238,10 @@
     X(DECIDE_CUT_IGNORED, "a round ignores the cut number of its DECIDE")      \
     X(TREE_RENAMED_IN_PLACE, "a tree changes slots without page images")       \
     X(SEAL_SURVIVES_RECOVER, "a recovered group keeps its seals")              \
+    /* change streams */                                                       \
+    X(STREAM_SEAM_SKIPS, "events are lost between the disk and the ring")      \
+    X(STREAM_TRIM_UNSEEN, "a stream's reader does not check for a trim")       \
+    X(STREAM_NOT_INHERITED, "a stream's setting does not move with slots")     \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

@@ -12,8 +12,7 @@
 #define NODE_MACHINE_HISTORY_EVENT_LOG_H
 
 #include "node/store/write_set.h"
-#include "proto/base/macros.h"
-#include "proto/base/status.h"
+#include "proto/op/watch.h"
 
 struct machine;
 struct machine_step;
@@ -30,9 +29,10 @@ struct event_segment {
 struct event_log {
     uint32_t keyspace;
     uint64_t begin; /* a version */
+    uint64_t bytes; /* of all segments */
     unsigned n;
     struct event_segment segments[EVENT_SEGMENTS_MAX]; /* oldest first */
-    /* Used only while an entry's rows are written. */
+    /* Used only during an append or a trim. */
     struct buf row;
     uint32_t parts;
     bool touched;
@@ -62,9 +62,14 @@ bool event_logs_cover(const struct event_logs *all, uint32_t keyspace,
  * all of the current entry. */
 void event_logs_configure(struct machine *m, struct machine_step *s);
 
-/* Stores the changes of the entry that ends, from s->made[first] on. */
-void event_logs_append(struct machine *m, struct machine_step *s,
-                       unsigned first);
+/* Stores the changes of the entry that ends. */
+void event_logs_append(struct machine *m, struct machine_step *s);
+
+/* Encodes the mark for the slots that this step gave away or took over,
+ * followed by their bitmap, and returns its kind. */
+enum change_kind event_move_mark(const struct machine *m,
+                                 const struct machine_step *s,
+                                 struct buf *value);
 
 /* ---- trimming ---- */
 
@@ -73,7 +78,6 @@ struct event_usage {
     uint64_t oldest_ms; /* group clock of the oldest row; 0: no rows */
     uint64_t due_ms;    /* when a segment next outlives its retention;
                            UINT64_MAX: no rows */
-    uint64_t begin;     /* lowest `begin`; UINT64_MAX: no streams */
 };
 
 /* Takes time proportional to the number of streams. */

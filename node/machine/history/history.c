@@ -7,6 +7,7 @@
 void history_clear(struct machine *m)
 {
     m->images = (struct images){0};
+    event_logs_release(&m->events);
     leader_ids_free(m->leader_ids);
     m->leader_ids = NULL;
 }
@@ -17,6 +18,8 @@ enum status history_load(struct machine *m, struct slice key,
     if (key.size < 3)
         return STATUS_CORRUPT;
     switch (key.data[2]) {
+    case HISTORY_EVENT:
+        return event_logs_load(&m->events, key, value);
     case HISTORY_IMAGE:
         return image_state_decode(value, &m->images);
     case HISTORY_LEADER:

@@ -19,6 +19,8 @@ static inline void history_entry_end(struct machine *m, struct machine_step *s)
 {
     if (m->images.on)
         images_entry_end(m, s);
+    if (m->events.n)
+        event_logs_append(m, s);
 }
 
 #endif

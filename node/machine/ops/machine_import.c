@@ -178,6 +178,12 @@ static void import_keyspace(struct doing *d, const struct copy_item *i)
                                           (KEYSPACE_UNCOUNTED |
                                            KEYSPACE_COUNTED_LATE),
                                  .default_ttl_ms = k.v[0].default_ttl_ms});
+    /* Not in a restore: a backup's epochs are those of another cluster. */
+    if (k.n && k.v[0].stream_ms && d->m->move.other &&
+        !PLANTED(STREAM_NOT_INHERITED)) {
+        keyspaces_inherit_stream(own, &k.v[0]);
+        event_logs_configure(d->m, d->s);
+    }
     keyspaces_release(&k);
 }
 

@@ -113,6 +113,7 @@ void machine_purge(struct doing *d, uint32_t first, uint32_t last)
     forget_rows(d->s, first, last);
     locks_drop(&d->m->locks, first, last, &d->s->set);
     keyspaces_purged_all(&d->m->keyspaces, first, last);
+    event_logs_configure(d->m, d->s);
 }
 
 static void limit(struct doing *d, const struct keyspace_limits *l)
@@ -120,9 +121,12 @@ static void limit(struct doing *d, const struct keyspace_limits *l)
     struct keyspaces *all = &d->m->keyspaces;
     struct group_keyspace *g = keyspaces_find(all, l->keyspace);
     const uint8_t policy = g ? g->evict : EVICT_NONE;
+    const uint64_t stream_ms = g ? g->stream_ms : 0;
 
     keyspaces_limit(all, l);
     g = keyspaces_find(all, l->keyspace);
+    if (g && g->stream_ms != stream_ms)
+        event_logs_configure(d->m, d->s);
     if (!g || g->evict == policy)
         return;
     if (policy)
