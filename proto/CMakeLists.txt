@@ -25,6 +25,7 @@ target_link_libraries(coat_pb PUBLIC PkgConfig::PROTOBUF_C)
 
 add_library(coat_proto STATIC
   alarm.c given_up.c identity.c slot.c slot_set.c
+  archive/archive.c
   auth/access.c auth/access_change.c auth/login.c auth/rights.c
   auth/rights_required.c auth/command_rules.c auth/command_table.c
   auth/denials.c

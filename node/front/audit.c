@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
+#include "proto/archive/archive.h"
 #include "proto/auth/access_change.h"
 #include "proto/backup/backup.h"
 #include "proto/base/log.h"
@@ -203,6 +204,7 @@ static bool describe(const struct operation *o, char *text, size_t size)
 {
     char name[AUDIT_TEXT_SIZE];
     struct access_change users;
+    struct archive_request archive;
     struct backup_request backup;
     struct map_change map;
     struct eval e;
@@ -220,6 +222,11 @@ static bool describe(const struct operation *o, char *text, size_t size)
              backup_request_decode(o->value, &backup) == STATUS_OK &&
              (backup.what == BACKUP_PIN || backup.what == BACKUP_HOLD))
         snprintf(text, size, "backup group=%u", backup.group);
+    else if (o->op == OP_ARCHIVE &&
+             archive_request_decode(o->value, &archive) == STATUS_OK &&
+             (archive.kind == ARCHIVE_START || archive.kind == ARCHIVE_STOP))
+        snprintf(text, size, "archive_%s",
+                 archive.kind == ARCHIVE_START ? "start" : "stop");
     else if (eval_is_of_libraries(o) && eval_decode(o, &e) == STATUS_OK &&
              e.kind == EVAL_LIBRARIES_CHANGE)
         snprintf(text, size, "function_%s",

@@ -15,6 +15,7 @@ add_library(coat_machine STATIC
   history/image_row.c history/images.c history/images_record.c
   history/leader_ids.c
   history/event_log.c history/event_row.c
+  history/cut_log.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
   move/move_next.c
   flat_record.c ops/machine_assemble.c

@@ -54,6 +54,7 @@
 
 #include "node/machine/change.h"
 #include "node/machine/command.h"
+#include "node/machine/history/cut_log.h"
 #include "node/machine/history/event_log.h"
 #include "node/machine/history/images.h"
 #include "node/machine/move/move.h"
@@ -95,6 +96,7 @@ struct machine {
     struct parts parts;               /* of large commands */
     struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
+    struct cut_log cuts;              /* only in the meta group */
     struct images images;             /* for the archive */
     struct event_logs events;         /* of change streams */
     struct leader_ids *leader_ids;    /* history/leader_ids.h */

@@ -72,6 +72,7 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
     [OP_RECOVER] = {OF_GROUP, LOG_META | LOG_DATA, 0, machine_recover_known,
                     NULL, machine_recover},
     [OP_CUT] = {OF_GROUP, LOG_DATA, 0, images_cut_known, NULL, images_cut},
+    [OP_CUT_LOG] = {OF_GROUP, LOG_META, 0, cut_log_known, NULL, cut_log_apply},
     [OP_LEAVE] = {OF_GROUP, LOG_DATA, 0, machine_leave_known, NULL,
                   machine_leave},
 };

@@ -226,6 +226,11 @@
     X(NO_TUNNEL, "no path around a broken link is sought")                     \
     X(SLOW_NODE_LEADS, "a slow node keeps its leaders")                        \
     X(DISK_NOT_COMPARED, "leaders move although all disks are slow")           \
+    /* cuts */                                                                 \
+    X(CUT_NOT_HELD, "a leader applies entries after a cut at once")            \
+    X(CUT_EXPIRY_IGNORED, "a cut counts although a hold had expired")          \
+    X(CUT_TERM_UNCONFIRMED, "a deposed leader confirms a cut")                 \
+    X(CUT_MISSES_GROUP, "a cut counts without a group that just joined")       \
     /* images for the archive */                                               \
     X(GAP_HIDDEN, "a group that records again hides the gap")                  \
     X(CUT_NOT_INHERITED, "a move's target keeps its own cut number")           \

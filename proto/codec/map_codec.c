@@ -230,6 +230,8 @@ static void settings_fill(const struct cluster_map *from,
     to->has_read_leases = to->read_leases = from->read_leases;
     to->has_restoring = to->restoring = from->restoring;
     to->has_last_backup = (to->last_backup = from->last_backup_ms) != 0;
+    to->archive_interval = from->archive_interval_ms;
+    to->has_archive_interval = to->archive_interval != 0;
     to->has_backup = (to->backup = from->backup) != 0;
     to->has_recovered = (to->recovered = from->recovered) != 0;
     to->has_access_epoch = (to->access_epoch = from->access_epoch) != 0;
@@ -430,6 +432,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->restoring = from->restoring;
     to->backup = from->backup;
     to->last_backup_ms = from->last_backup;
+    to->archive_interval_ms = from->archive_interval;
     to->recovered = from->recovered;
     to->access_epoch = from->access_epoch;
     to->replace_after_ms =

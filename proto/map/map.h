@@ -171,6 +171,7 @@ struct cluster_map {
     uint64_t backup;        /* how the id of that one begins; 0: none yet */
     uint64_t last_backup_ms; /* Unix time at which the last completed backup
                                started; 0: none. From LEVEL_OF_BACKUP_TIME */
+    uint64_t archive_interval_ms; /* between cuts; 0: not archiving. Level 7 */
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */
     uint64_t access_epoch;  /* the epoch at which users and roles last changed

@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "proto/archive/archive.h"
 #include "proto/auth/access_change.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/restore.h"
@@ -209,6 +210,16 @@ static enum status check_backup(const struct operation *o, const char **why)
     return invalid(backup_request_decode(o->value, &ask) ? "a malformed backup "
                                                        "request"
                                                      : NULL,
+                   why);
+}
+
+static enum status check_archive(const struct operation *o, const char **why)
+{
+    struct archive_request request;
+
+    return invalid(archive_request_decode(o->value, &request)
+                       ? "a malformed archive request"
+                       : NULL,
                    why);
 }
 

@@ -200,7 +200,12 @@ enum operation_since {
     /* a piece of a script's long reply: round.h; never in a log */            \
     X(DOWNLOAD, 48, SINCE_7, KIND_READ | KIND_UNORDERED, 0, NULL)              \
     /* from the leader: a cut for the archive: history/images.h */             \
-    X(CUT, 49, SINCE_7, 0, 0, NULL)
+    X(CUT, 49, SINCE_7, 0, 0, NULL)                                            \
+    /* a request of an archive's agent: archive.h; never in a log */           \
+    X(ARCHIVE, 50, SINCE_7,                                                    \
+      KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE, 0, check_archive)     \
+    /* from the meta group's leader: history/cut_log.h */                      \
+    X(CUT_LOG, 51, SINCE_7, 0, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

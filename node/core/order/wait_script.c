@@ -76,7 +76,8 @@ static bool is_unordered(const struct routed *q)
     enum op op = q->operation->op;
 
     return !q->group || op == OP_WATCH || op == OP_LEAVE || op == OP_BACKUP ||
-           op == OP_RESTORE || read_mode_of(q->operation) == READ_STALE;
+           op == OP_RESTORE || op == OP_ARCHIVE ||
+           read_mode_of(q->operation) == READ_STALE;
 }
 
 /* Returns true for a script or a cross-group transaction. An OP_DELETE with the

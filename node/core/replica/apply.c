@@ -237,6 +237,14 @@ static void stop_at(struct shard *s, struct replica *r, uint64_t i,
     replica_stop(s, r, REPLICA_FAILED, reason, fx);
 }
 
+/* Returns the last entry that may be applied now. */
+static uint64_t apply_limit(const struct replica *r)
+{
+    return r->apply.hold.index && !PLANTED(CUT_NOT_HELD)
+               ? MIN_OF(r->apply.hold.index, r->committed)
+               : r->committed;
+}
+
 /* Choose the step's entries and name what they need. False: the replica had to
  * stop. */
 static bool collect(struct shard *s, struct replica *r, struct effects *fx)
@@ -248,7 +256,7 @@ static bool collect(struct shard *s, struct replica *r, struct effects *fx)
     machine_step_begin(step, &r->machine, r->applied_clock_ms);
     a->n_settled = 0;
     a->bytes = a->skipped = 0;
-    for (i = r->applied + 1; i <= r->committed; i++) {
+    for (i = r->applied + 1; i <= apply_limit(r); i++) {
         const struct group_entry *e = group_entry_at(r->raft, i);
         enum status st = STATUS_OK;
 
@@ -313,12 +321,29 @@ static void halve(struct applying *a, uint64_t n)
         a->halved++;
 }
 
+/* Returns true if the next committed entry must wait. Ends an expired hold. */
+static bool is_held(struct shard *s, struct replica *r)
+{
+    struct applying *a = &r->apply;
+
+    if (r->applied < apply_limit(r))
+        return false;
+    a->hold.until =
+        instant_min(a->hold.until, instant_add(s->now, a->hold.bound));
+    if (r->role != GROUP_LEADER || instant_reached(s->now, a->hold.until)) {
+        a->hold.index = 0;
+        return false;
+    }
+    shard_wake_by(&s->next_apply, a->hold.until);
+    return true;
+}
+
 void apply_more(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct applying *a = &r->apply;
 
     if (!r->raft || r->mode != REPLICA_SERVING || a->state != APPLY_IDLE ||
-        r->applied >= r->committed)
+        r->applied >= r->committed || is_held(s, r))
         return;
     if (!s->apply_left) { /* votes, heartbeats and clients first */
         s->apply_waiting = true;
@@ -329,6 +354,24 @@ void apply_more(struct shard *s, struct replica *r, struct effects *fx)
         return;
     s->apply_left -= MIN_OF(s->apply_left, a->bytes);
     begin(s, r, fx);
+}
+
+void apply_hold(struct shard *s, struct replica *r, uint64_t index,
+                duration bound, struct effects *fx)
+{
+    r->apply.hold.index = index;
+    r->apply.hold.bound = bound;
+    r->apply.hold.until = INSTANT_NEVER;
+    apply_more(s, r, fx); /* what an earlier hold has delayed */
+}
+
+bool apply_resume(struct shard *s, struct replica *r, struct effects *fx)
+{
+    bool held = r->apply.hold.index;
+
+    r->apply.hold.index = 0;
+    apply_more(s, r, fx);
+    return held;
 }
 
 void apply_committed(struct shard *s, struct replica *r, struct effects *fx)

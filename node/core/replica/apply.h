@@ -65,6 +65,11 @@ struct applying {
     /* Period in which reads kept stalling. */
     instant unread_since, unread_until;
     bool cancelled;            /* discard the fetch or write in flight */
+    struct {                   /* see apply_hold() */
+        uint64_t index;        /* 0: none */
+        duration bound;
+        instant until;         /* INSTANT_NEVER until an entry has to wait */
+    } hold;
 };
 
 static inline struct machine_step *applying_step(struct applying *a)
@@ -82,6 +87,13 @@ enum { APPLY_GATHER_MS = 50, APPLY_GATHER_ENTRIES = 64 };
 void apply_committed(struct shard *s, struct replica *r, struct effects *fx);
 /* Called for a stale read. The follower applies without delay for a while. */
 void apply_for_reader(struct shard *s, struct replica *r, struct effects *fx);
+/* Applies no entry after `index`, the last one in the log, until apply_resume()
+ * or until a committed entry has waited for `bound`. Replaces any earlier
+ * hold. */
+void apply_hold(struct shard *s, struct replica *r, uint64_t index,
+                duration bound, struct effects *fx);
+/* Ends the hold. Returns false if it had already ended. */
+bool apply_resume(struct shard *s, struct replica *r, struct effects *fx);
 void apply_on_fetched(struct shard *s, const struct event *e,
                       struct effects *fx);
 void apply_on_applied(struct shard *s, const struct event *e,

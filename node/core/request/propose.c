@@ -116,6 +116,23 @@ bool propose_ahead(struct shard *s, struct replica *r,
     return st == STATUS_OK;
 }
 
+uint64_t propose_own_now(struct shard *s, struct replica *r,
+                         const struct operation *o, enum receiver to,
+                         uint64_t id, struct effects *fx)
+{
+    const struct waiter w = {.from = {.conn = ORIGIN_SELF, .id = id, .tag = to},
+                             .op = o->op, .deadline = INSTANT_NEVER};
+    struct entry_writer entry = {0};
+    uint64_t stamp;
+    bool submitted =
+        !s->stopping && !s->log_full &&
+        entry_writer_add(&entry, &(struct command){.operation = *o}) &&
+        propose_ahead(s, r, &entry, &w, &stamp, fx);
+
+    entry_writer_release(&entry);
+    return submitted && r->raft ? group_last(r->raft) : 0;
+}
+
 static void note_begin(struct batch *open, const struct waiter *last,
                        instant now)
 {

@@ -40,6 +40,12 @@ bool propose_ahead(struct shard *s, struct replica *r,
                    struct entry_writer *entry, const struct waiter *waiters,
                    uint64_t *stamp, struct effects *fx);
 
+/* Submits an internal command now, in an entry of its own. Its reply goes to
+ * `to`, under `id`. Returns the entry's index, or 0 if nothing was kept. */
+uint64_t propose_own_now(struct shard *s, struct replica *r,
+                         const struct operation *o, enum receiver to,
+                         uint64_t id, struct effects *fx);
+
 /* Refuses the unsubmitted writes after a loss of leadership. */
 void propose_deposed(struct shard *s, struct replica *r, struct effects *fx);
 

@@ -21,7 +21,7 @@ _Static_assert(NATIVE_KEY_LOG_BYTES >= KEY_BYTES_MAX + sizeof(struct trailer),
 static bool has_keys(enum op op)
 {
     return op != OP_SCAN && op != OP_LEAVE && op != OP_BACKUP &&
-           op != OP_RESTORE && !operation_is(op, KIND_META);
+           op != OP_RESTORE && op != OP_ARCHIVE && !operation_is(op, KIND_META);
 }
 
 static void log_key(const struct client *c, uint64_t id, struct slice key)

@@ -7,6 +7,7 @@
 void history_clear(struct machine *m)
 {
     m->images = (struct images){0};
+    cut_log_release(&m->cuts);
     event_logs_release(&m->events);
     leader_ids_free(m->leader_ids);
     m->leader_ids = NULL;
@@ -20,6 +21,8 @@ enum status history_load(struct machine *m, struct slice key,
     switch (key.data[2]) {
     case HISTORY_EVENT:
         return event_logs_load(&m->events, key, value);
+    case HISTORY_CUT:
+        return cut_log_load(&m->cuts, key, value);
     case HISTORY_IMAGE:
         return image_state_decode(value, &m->images);
     case HISTORY_LEADER:
