@@ -41,7 +41,8 @@
  *    goes to another group keeps the order of its changes.
  *  - Each group keeps its latest changes in memory (some MiB). A watch that
  *    asks for older ones, or is read too slowly, ends with COAT_COMPACTED: read
- *    everything with a scan, and watch again.
+ *    everything with a scan, and watch again. coat_keyspace_set_stream() keeps
+ *    changes on disk, across restarts.
  *
  * Both can be resumed after the last entry or event delivered, also in another
  * process: keep the text that coat_scan_cursor() or coat_watch_cursor()
@@ -247,6 +248,10 @@ enum coat_watch_flag {
      * large for the history does not end the watch. Cannot be combined with
      * COAT_WATCH_PREVIOUS. */
     COAT_WATCH_KEYS_ONLY = 1 << 2,
+    /* A change stream lacks the values of strings above 16 KiB that were edited
+     * in place. Deliver such a change with the type COAT_PUT_OMITTED, instead
+     * of ending with COAT_COMPACTED. */
+    COAT_WATCH_MAY_OMIT = 1 << 3,
 };
 
 /* Which changes. Begin with COAT_WATCH_OPTIONS, which means all, and set one of
@@ -302,6 +307,7 @@ enum coat_before {
 };
 
 enum { COAT_DELETE_EVICTED = 1 }; /* by the keyspace's eviction policy */
+enum { COAT_PUT_OMITTED = 128 };  /* a string: see COAT_WATCH_MAY_OMIT */
 
 struct coat_event {
     enum coat_event_kind kind;
@@ -394,6 +400,30 @@ enum coat_status coat_watch_next(struct coat_watch *watch, unsigned timeout,
 
 /* Close a watch that was opened on a session; NULL is legal. */
 void coat_watch_close(struct coat_watch *watch);
+
+/* ---- change streams ---- */
+
+/* Keep a keyspace's changes on disk for `retention` ms, so that its watches can
+ * resume within that time. After COAT_OK, every later write is kept. 0 turns
+ * the stream off and deletes it. Errors as coat_keyspace_alter(), and:
+ *
+ *   COAT_INVALID        `retention` is below one second or above 365 days
+ *   COAT_WRONG_VERSION  the cluster is below feature level 7; a node of an
+ *                       earlier release answers COAT_BAD_MESSAGE */
+enum coat_status coat_keyspace_set_stream(struct coat_client *client,
+                                          const char *name, uint64_t retention,
+                                          const struct coat_call *how,
+                                          coat_on_reply *on_reply, void *user);
+enum coat_status coat_keyspace_set_stream_wait(struct coat_session *session,
+                                               const char *name,
+                                               uint64_t retention,
+                                               const struct coat_call *how,
+                                               const struct coat_reply **reply);
+
+/* The retention in ms as the client last heard it; 0: no stream, or no such
+ * keyspace. It is current during and after coat_keyspaces_wait(). */
+uint64_t coat_keyspace_stream(const struct coat_client *client,
+                              const char *name);
 
 #ifdef __cplusplus
 }

@@ -1,8 +1,9 @@
 /* keyspace.c - keyspaces: made, changed, dropped and listed. */
+#include "client/keyspace.h"
+
 #include "client/engine/engine.h"
 #include "client/operate.h"
 #include "client/session.h"
-#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 _Static_assert(
@@ -17,16 +18,11 @@ _Static_assert(
         (int)COAT_KEYSPACE_EVICT_OLDEST == (int)KEYSPACE_SET_EVICT_OLDEST,
     "one number each");
 
-static enum coat_status submit(struct coat_client *c,
-                               enum keyspace_action action, const char *name,
-                               const struct coat_keyspace *settings,
-                               const struct coat_call *how,
-                               coat_on_reply *on_reply, void *user)
+struct keyspace_change keyspace_change_of(enum keyspace_action action,
+                                          const struct coat_keyspace *settings)
 {
-    struct keyspace_change change = {.action = action};
-    struct operation o = {.op = OP_KEYSPACE, .key = slice_str(name)};
-    struct buf value = {0};
-    enum coat_status rv;
+    /* The stream's bit in `set` is INVALID unless a retention is added. */
+    struct keyspace_change change = {.action = action, .stream_ms = UINT64_MAX};
 
     if (settings) {
         change.set = settings->set;
@@ -34,11 +30,33 @@ static enum coat_status submit(struct coat_client *c,
         change.bytes_max = settings->bytes_max;
         change.default_ttl_ms = settings->default_ttl;
     }
+    return change;
+}
+
+enum coat_status keyspace_submit(struct coat_client *c, const char *name,
+                                 struct keyspace_change change,
+                                 const struct coat_call *how,
+                                 coat_on_reply *on_reply, void *user)
+{
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str(name)};
+    struct buf value = {0};
+    enum coat_status rv;
+
     keyspace_change_encode(&change, &value);
     o.value = buf_slice(&value);
     rv = operate_submit(c, &o, how, on_reply, user);
     buf_release(&value);
     return rv;
+}
+
+static enum coat_status submit(struct coat_client *c,
+                               enum keyspace_action action, const char *name,
+                               const struct coat_keyspace *settings,
+                               const struct coat_call *how,
+                               coat_on_reply *on_reply, void *user)
+{
+    return keyspace_submit(c, name, keyspace_change_of(action, settings), how,
+                           on_reply, user);
 }
 
 enum coat_status coat_keyspace_create(struct coat_client *client,
@@ -66,6 +84,28 @@ enum coat_status coat_keyspace_drop(struct coat_client *client,
                                     coat_on_reply *on_reply, void *user)
 {
     return submit(client, KEYSPACE_DROP, name, NULL, how, on_reply, user);
+}
+
+enum coat_status coat_keyspace_set_stream(struct coat_client *client,
+                                          const char *name, uint64_t retention,
+                                          const struct coat_call *how,
+                                          coat_on_reply *on_reply, void *user)
+{
+    const struct keyspace_change change = {.action = KEYSPACE_ALTER,
+                                           .set = KEYSPACE_SET_STREAM,
+                                           .stream_ms = retention};
+
+    return keyspace_submit(client, name, change, how, on_reply, user);
+}
+
+uint64_t coat_keyspace_stream(const struct coat_client *client,
+                              const char *name)
+{
+    const struct cluster_map *map = client->routes.map;
+    const struct map_keyspace *k =
+        map ? map_keyspace_named(map, slice_str(name)) : NULL;
+
+    return k ? k->stream_ms : 0;
 }
 
 static void tell(const struct map_keyspace *k, coat_on_keyspace *on_keyspace,

@@ -133,6 +133,15 @@ enum coat_status coat_keyspace_alter_wait(
     return WAIT(s, reply, coat_keyspace_alter, name, settings, how);
 }
 
+enum coat_status coat_keyspace_set_stream_wait(struct coat_session *s,
+                                               const char *name,
+                                               uint64_t retention,
+                                               const struct coat_call *how,
+                                               const struct coat_reply **reply)
+{
+    return WAIT(s, reply, coat_keyspace_set_stream, name, retention, how);
+}
+
 enum coat_status coat_keyspace_drop_wait(struct coat_session *s,
                                          const char *name,
                                          const struct coat_call *how,

@@ -251,6 +251,7 @@ TESTED_BY = {
     "node/core/txn/upload.c": "coordinator",
     "node/core/txn/download.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
+    "node/core/watch/watch_parts.c": "watches",
     "node/machine/types/dump/dump.c": "restore",
     "node/machine/state/eviction.c": "machine_evict",
     "node/settings.c": "config",

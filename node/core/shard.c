@@ -582,7 +582,8 @@ static void on_stop(struct shard *s)
 static void on_job(struct shard *s, const struct event *e, struct effects *fx)
 {
     if (e->type == EVENT_COPIED &&
-        (reclaimer_on_copied(s, e, fx) || evictor_on_copied(s, e, fx)))
+        (reclaimer_on_copied(s, e, fx) || evictor_on_copied(s, e, fx) ||
+         stream_reads_on_copied(s, e, fx)))
         return;
     if (e->type == EVENT_COPIED)
         mover_on_copied(s, e, fx);

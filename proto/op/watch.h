@@ -50,6 +50,9 @@
  * KEYS_ONLY: changes come without values, so the watch continues past a value
  * that the history lacks.
  *
+ * MAY_OMIT: where a change stream lacks the value of a paged string, the PUT
+ * comes with the type 128 and no value. Other watches are COMPACTED there.
+ *
  * SLOTS THAT MOVE. A group tells what it changes itself, so who watches has to
  * go from group to group with the slots. Where it gave some away, or got some,
  * each group's history has a MARK, in its place among the changes. A watch that
@@ -93,8 +96,9 @@ enum watch_flag {
     WATCH_DEEDS = 1u << 4,    /* since feature level 5 */
     WATCH_KEYS_ONLY = 1u << 5, /* since feature level 7; not with PREVIOUS */
     WATCH_ANCHORED = 1u << 6,  /* since feature level 7 */
+    WATCH_MAY_OMIT = 1u << 7,  /* since feature level 7 */
 };
-enum { WATCH_FLAGS_ALL = (1u << 7) - 1 };
+enum { WATCH_FLAGS_ALL = (1u << 8) - 1 };
 
 enum watch_kind {
     WATCH_KEY = 1,    /* begin: the key */

@@ -81,6 +81,7 @@ planted_tests(
   node/core/request/forward_term
   node/core/request/readpath node/core/request/replies
   node/core/request/script_queue node/core/scan_moving
+  node/core/watch/stream_reads node/machine/history/event_log
   node/core/watch/move_marks node/machine/move/move_storm
   node/machine/ops/machine_map node/machine/ops/machine_sweep
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions

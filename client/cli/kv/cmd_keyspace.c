@@ -8,6 +8,7 @@
 #include "client/cli/kv/keys.h"
 #include "client/cli/parse.h"
 #include "client/engine/engine.h"
+#include "client/keyspace.h"
 #include "client/session.h"
 #include "proto/codec/codec.h"
 #include "proto/op/keyspace.h"
@@ -15,11 +16,13 @@
 
 enum {
     KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER, KEY_MULTI_KEY, KEY_EVICT,
+    KEY_STREAM,
 };
 
 struct keyspace_args {
     const char *verb, *name;
     struct coat_keyspace settings;
+    uint64_t stream_ms;
 };
 
 static const struct argp_option options[] = {
@@ -33,6 +36,9 @@ static const struct argp_option options[] = {
     {"default-ttl", KEY_TTL, "TIME", 0,
      "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
      "(0: none)", 0},
+    {"stream", KEY_STREAM, "TIME", 0,
+     "Keep changes on disk for this long, so that watches can resume after "
+     "restarts: 30m, 24h, 7d (off: delete them)", 0},
     {"together", KEY_TOGETHER, 0, 0,
      "With create: keep all keys in one group, which makes transactions "
      "faster", 0},
@@ -66,13 +72,58 @@ static void take_policy(const char *arg, struct argp_state *state,
     k->set = (k->set & ~(unsigned)KEYSPACE_SET_EVICT) | bit;
 }
 
+static void take_stream(const char *arg, struct argp_state *state,
+                        struct keyspace_args *a)
+{
+    a->settings.set |= KEYSPACE_SET_STREAM;
+    a->stream_ms = 0;
+    if (!strcmp(arg, "off") || !strcmp(arg, "0"))
+        return;
+    if (!parse_duration(arg, &a->stream_ms) ||
+        !keyspace_stream_is_valid(a->stream_ms))
+        argp_error(state, "--stream must be a time from 1s to 365d, or off, "
+                          "not '%s'", arg);
+}
+
+static void check_args(const struct keyspace_args *a, struct argp_state *state)
+{
+    const struct coat_keyspace *k = &a->settings;
+    bool list;
+
+    if (!a->verb)
+        argp_error(state, "expected create, alter, drop or list");
+    list = !strcmp(a->verb, "list");
+    if (!list && strcmp(a->verb, "create") != 0 &&
+        strcmp(a->verb, "alter") != 0 && strcmp(a->verb, "drop") != 0)
+        argp_error(state, "expected create, alter, drop or list, not '%s'",
+                   a->verb);
+    if (list == (a->name != NULL))
+        argp_error(state, list ? "list takes no name"
+                               : "missing keyspace name");
+    if (a->name && keyspace_check(slice_str(a->name)))
+        argp_error(state, "a keyspace name must be 1 to 64 characters from "
+                          "A-Z a-z 0-9 . _ -, not '%.100s'", a->name);
+    if (k->set && (list || !strcmp(a->verb, "drop")))
+        argp_error(state, "%s takes no settings", a->verb);
+    if (!k->set && !strcmp(a->verb, "alter"))
+        argp_error(state, "alter needs at least one setting to change");
+    if (k->set & COAT_KEYSPACE_TOGETHER && !strcmp(a->verb, "alter"))
+        argp_error(state, "--together can only be set when a keyspace is "
+                          "created");
+    if (k->set & COAT_KEYSPACE_TOGETHER && k->set & KEYSPACE_SET_MULTI_KEY)
+        argp_error(state, "--multi-key does not apply with --together, "
+                          "which keeps all keys in one group");
+}
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct keyspace_args *a = state->input;
     struct coat_keyspace *k = &a->settings;
-    bool list;
 
     switch (key) {
+    case KEY_STREAM:
+        take_stream(arg, state, a);
+        return 0;
     case KEY_KEYS:
         k->set |= COAT_KEYSPACE_KEYS;
         if (!parse_u64(arg, &k->keys_max))
@@ -107,29 +158,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         *(state->arg_num ? &a->name : &a->verb) = arg;
         return 0;
     case ARGP_KEY_END:
-        if (!a->verb)
-            argp_error(state, "expected create, alter, drop or list");
-        list = !strcmp(a->verb, "list");
-        if (!list && strcmp(a->verb, "create") != 0 &&
-            strcmp(a->verb, "alter") != 0 && strcmp(a->verb, "drop") != 0)
-            argp_error(state, "expected create, alter, drop or list, not '%s'",
-                       a->verb);
-        if (list == (a->name != NULL))
-            argp_error(state, list ? "list takes no name"
-                                   : "missing keyspace name");
-        if (a->name && keyspace_check(slice_str(a->name)))
-            argp_error(state, "a keyspace name must be 1 to 64 characters from "
-                              "A-Z a-z 0-9 . _ -, not '%.100s'", a->name);
-        if (k->set && (list || !strcmp(a->verb, "drop")))
-            argp_error(state, "%s takes no settings", a->verb);
-        if (!k->set && !strcmp(a->verb, "alter"))
-            argp_error(state, "alter needs at least one setting to change");
-        if (k->set & COAT_KEYSPACE_TOGETHER && !strcmp(a->verb, "alter"))
-            argp_error(state, "--together can only be set when a keyspace is "
-                              "created");
-        if (k->set & COAT_KEYSPACE_TOGETHER && k->set & KEYSPACE_SET_MULTI_KEY)
-            argp_error(state, "--multi-key does not apply with --together, "
-                              "which keeps all keys in one group");
+        check_args(a, state);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -184,6 +213,13 @@ static const char *evict_refusal(const struct keys *k,
     return NULL;
 }
 
+/* A node of an earlier release cannot decode --stream. */
+static bool lacks_streams(const struct keyspace_args *a, enum coat_status rv)
+{
+    return a->settings.set & KEYSPACE_SET_STREAM &&
+           (rv == COAT_WRONG_VERSION || rv == COAT_BAD_MESSAGE);
+}
+
 /* What the cluster means by its refusal. */
 static const char *meaning(const struct keys *k, const struct keyspace_args *a,
                            enum coat_status rv)
@@ -212,20 +248,23 @@ static const char *meaning(const struct keys *k, const struct keyspace_args *a,
 static int change(struct keys *k, const struct keyspace_args *a)
 {
     struct coat_client *c = coat_session_client(k->session);
+    struct keyspace_change request =
+        keyspace_change_of(!strcmp(a->verb, "create")  ? KEYSPACE_CREATE
+                           : !strcmp(a->verb, "alter") ? KEYSPACE_ALTER
+                                                       : KEYSPACE_DROP,
+                           &a->settings);
     enum coat_status rv;
     char what[128];
 
-    if (!strcmp(a->verb, "create"))
-        rv = coat_keyspace_create(c, a->name, &a->settings, NULL,
-                                  coat_session_reply, k->session);
-    else if (!strcmp(a->verb, "alter"))
-        rv = coat_keyspace_alter(c, a->name, &a->settings, NULL,
-                                 coat_session_reply, k->session);
-    else
-        rv = coat_keyspace_drop(c, a->name, NULL, coat_session_reply,
-                                k->session);
+    request.stream_ms = a->stream_ms;
+    rv = keyspace_submit(c, a->name, request, NULL, coat_session_reply,
+                         k->session);
     rv = keys_wait(k, rv, NULL);
     snprintf(what, sizeof what, "keyspace %s %.100s", a->verb, a->name);
+    if (lacks_streams(a, rv))
+        return cli_fail(k->cli, what, COAT_WRONG_VERSION,
+                        "--stream needs feature level 7: upgrade all nodes, "
+                        "then run `coatcheck upgrade`");
     if (rv)
         return cli_fail(k->cli, what, rv, meaning(k, a, rv));
     if (k->cli->output == OUTPUT_JSON) {
@@ -242,6 +281,7 @@ static int change(struct keys *k, const struct keyspace_args *a)
 /* ---- list ---- */
 
 struct listing {
+    const struct coat_client *client;
     struct report report;
     json_t *json;
 };
@@ -251,7 +291,9 @@ static void list_one(const char *name, const struct coat_keyspace *k,
 {
     struct listing *l = user;
     json_t *j = json_object();
-    char keys[24] = "", bytes[24] = "", ttl[32] = "";
+    char keys[24] = "", bytes[24] = "", ttl[32] = "", stream[32] = "";
+    const uint64_t stream_ms =
+        k->dropping ? 0 : coat_keyspace_stream(l->client, name);
     bool together = k->set & COAT_KEYSPACE_TOGETHER;
     const char *multi = k->set & COAT_KEYSPACE_ATOMIC ? "atomic" : "per-key";
     const char *evict = keyspace_evict_name(k->set);
@@ -262,9 +304,11 @@ static void list_one(const char *name, const struct coat_keyspace *k,
         size_format(k->bytes_max, bytes);
     if (k->default_ttl)
         duration_format(k->default_ttl, ttl);
+    if (stream_ms)
+        duration_format(stream_ms, stream);
     report_row(&l->report, (const char *const[]){
                                name, keys, bytes, ttl, together ? "" : multi,
-                               k->set & KEYSPACE_SET_EVICT ? evict : "",
+                               k->set & KEYSPACE_SET_EVICT ? evict : "", stream,
                                k->dropping ? "being removed"
                                : together  ? "together"
                                            : ""});
@@ -274,6 +318,7 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     json_object_set_new(j, "bytes_max", json_u64(k->bytes_max));
     json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
     json_object_set_new(j, "evict", json_string(evict));
+    json_object_set_new(j, "stream_ms", json_u64(stream_ms));
     json_object_set_new(j, "dropping", json_boolean(k->dropping));
     json_object_set_new(j, "together", json_boolean(together));
     json_object_set_new(j, "multi_key",
@@ -307,8 +352,10 @@ static int list(struct keys *k)
                                                    {"DEFAULT TTL", true},
                                                    {"MULTI-KEY", false},
                                                    {"EVICT", false},
+                                                   {"STREAM", true},
                                                    {"", false}};
-    struct listing l = {.json = json_array()};
+    struct listing l = {.client = session_client(k->session),
+                        .json = json_array()};
     enum coat_status rv;
     int code = EXIT_DONE;
 

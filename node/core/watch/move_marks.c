@@ -1,8 +1,6 @@
 /* move_marks.c - see move_marks.h. */
 #include "node/core/watch/move_marks.h"
 
-#include <assert.h>
-
 #include "node/core/shard_state.h"
 #include "proto/slot.h"
 
@@ -18,20 +16,11 @@ uint32_t move_marks_slots_owned(const uint8_t *slots)
 struct change move_marks_change(const struct replica *r, uint64_t version,
                                 struct buf *value)
 {
-    const struct machine_step *step = &r->apply.steps[r->apply.step];
-    const struct move *move = &r->machine.move;
-    const struct watch_mark m = {
-        .last = step->moved_last,
-        .first = step->moved_first,
-        .other = move->other,
-        .left = move_marks_slots_owned(r->machine.slots),
-    };
+    const enum change_kind kind =
+        event_move_mark(&r->machine, &r->apply.steps[r->apply.step], value);
 
-    assert(move->phase == MOVE_GIVEN || move->phase == MOVE_TAKEN);
-    watch_mark_encode(&m, value);
-    buf_append(value, move->slots, sizeof move->slots);
     return (struct change){
-        .kind = move->phase == MOVE_GIVEN ? CHANGE_GIVEN : CHANGE_TAKEN,
+        .kind = kind,
         .value = buf_slice(value),
         .version = version,
     };

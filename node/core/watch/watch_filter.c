@@ -59,3 +59,14 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                ? "previous values are not kept that far back"
                : NULL;
 }
+
+const char *watch_filter_stored_error(const struct watch *w,
+                                      const struct watch_event *e)
+{
+    if (e->type != LAYOUT_TYPE_PAGED || w->previous)
+        return watch_filter_error(w, RECENT_EVENT, e);
+    return w->keys_only || w->may_omit
+               ? NULL
+               : "the stream omits the value of a large string that was "
+                 "edited in place";
+}

@@ -20,4 +20,8 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
 const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                                const struct watch_event *e);
 
+/* The same for an event from a change stream. */
+const char *watch_filter_stored_error(const struct watch *w,
+                                      const struct watch_event *e);
+
 #endif

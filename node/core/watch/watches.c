@@ -11,6 +11,7 @@
 #include "node/core/watch/move_marks.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watch_filter.h"
+#include "node/core/watch/watch_private.h"
 #include "proto/base/planted.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
@@ -23,6 +24,7 @@ struct watches *watches_new(void)
 
     x->next_progress = INSTANT_NEVER;
     x->next_remember = INSTANT_NEVER;
+    stream_reads_init(&x->reads);
     return x;
 }
 
@@ -65,7 +67,7 @@ static void bucket_in(struct watch **head, struct watch *w)
     *head = w;
 }
 
-static void mark(struct shard *s, struct watch *w)
+void watch_wake(struct shard *s, struct watch *w)
 {
     if (w->dirty)
         return;
@@ -74,23 +76,18 @@ static void mark(struct shard *s, struct watch *w)
     s->watches->dirty = w;
 }
 
-static void account(struct shard *s, size_t before, size_t now)
+void watch_clear(struct shard *s, struct buf *b)
 {
-    s->watches->bytes = s->watches->bytes - before + now;
-}
-
-static void clear(struct shard *s, struct buf *b)
-{
-    account(s, b->cap, 0);
+    watch_account(s->watches, b->cap, 0);
     if (b->cap > 4096)
         buf_release(b);
     buf_clear(b);
-    account(s, 0, b->cap);
+    watch_account(s->watches, 0, b->cap);
 }
 
-static void watch_free(struct shard *s, struct watch *w)
+void watch_free(struct shard *s, struct watch *w)
 {
-    account(s, w->out.cap + w->sending.cap + w->bounds_size, 0);
+    watch_account(s->watches, w->out.cap + w->sending.cap + w->bounds_size, 0);
     s->watches->count--;
     *w->all_slot = w->all_next;
     if (w->all_next)
@@ -109,6 +106,7 @@ static void watch_leave(struct shard *s, struct watch *w)
     if (w->state == WATCH_ENDED)
         return;
     w->state = WATCH_ENDED;
+    stream_reads_cancel(&s->watches->reads, w);
     watch_index_remove(&d->index, &w->range);
     *w->slot = w->next;
     if (w->next)
@@ -121,12 +119,12 @@ static void watch_leave(struct shard *s, struct watch *w)
     d->waiting -= w->waits;
     w->waits = false;
     w->replica = NULL;
-    clear(s, &w->out);
-    mark(s, w); /* freed there, if nothing is in flight */
+    watch_clear(s, &w->out);
+    watch_wake(s, w); /* freed there, if nothing is in flight */
 }
 
-static void watch_end(struct shard *s, struct watch *w, enum status why,
-                      struct effects *fx)
+void watch_end(struct shard *s, struct watch *w, enum status why,
+               struct effects *fx)
 {
     uint32_t group = w->replica->group;
 
@@ -135,8 +133,8 @@ static void watch_end(struct shard *s, struct watch *w, enum status why,
 }
 
 /* It has come to what was not listed for it, or is not kept any more. */
-static void watch_compacted(struct shard *s, struct watch *w,
-                            struct effects *fx)
+void watch_compacted(struct shard *s, struct watch *w,
+                     struct effects *fx)
 {
     struct reply reply = {.status = STATUS_COMPACTED};
 
@@ -216,6 +214,18 @@ static void refuse_elsewhere(struct shard *s, struct origin from,
     replies_send(s, from, OP_WATCH, &reply, fx);
 }
 
+static bool has_position(const struct replica *r, uint32_t keyspace,
+                         const struct watch_request *m)
+{
+    if (m->flags & WATCH_FROM_NOW)
+        return true;
+    /* A place beyond the end is of a history that has gone back. */
+    return m->after <= r->watched->recent.through &&
+           (m->after >= r->watched->recent.begin ||
+            (!(m->flags & WATCH_DEEDS) &&
+             event_logs_cover(&r->machine.events, keyspace, m->after)));
+}
+
 void watches_begin(struct shard *s, struct replica *r, struct origin from,
                    uint32_t keyspace, struct slice request,
                    struct effects *fx)
@@ -238,9 +248,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (st == STATUS_OK && (s->watches->count >= WATCHES_MAX ||
                             s->watches->bytes >= WATCH_SHARD_BYTES))
         st = STATUS_TOO_MANY;
-    /* A place beyond the end is of a history that has gone back. */
-    if (st == STATUS_OK && !(m.flags & WATCH_FROM_NOW) &&
-        (m.after < d->recent.begin || m.after > d->recent.through))
+    if (st == STATUS_OK && !has_position(r, keyspace, &m))
         st = STATUS_COMPACTED;
     if (st != STATUS_OK) {
         replies_refuse(s, from, OP_WATCH, r->group, st, fx);
@@ -253,6 +261,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->previous = m.flags & WATCH_PREVIOUS;
     w->key_events = m.flags & WATCH_DEEDS;
     w->keys_only = m.flags & WATCH_KEYS_ONLY;
+    w->may_omit = m.flags & WATCH_MAY_OMIT;
     w->follows = m.flags & WATCH_FOLLOWS;
     w->anchored = m.flags & WATCH_ANCHORED;
     w->key_slot = move_marks_slot(keyspace, &m);
@@ -266,9 +275,8 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     }
     else if (PLANTED(WATCH_SKIPS))
         w->after = d->recent.through;
-    w->state = WATCH_BEHIND;
-    if (!recent_find(&d->recent, w->after, &w->at))
-        assert(!"looked at above");
+    w->state =
+        recent_find(&d->recent, w->after, &w->at) ? WATCH_BEHIND : WATCH_STORED;
     set_range(w, keyspace, &m);
     watch_index_add(&d->index, &w->range);
     list_in(&d->first, w);
@@ -280,8 +288,8 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (w->previous)
         remember_want(s);
     s->watches->count++;
-    account(s, 0, w->bounds_size);
-    mark(s, w);
+    watch_account(s->watches, 0, w->bounds_size);
+    watch_wake(s, w);
 }
 
 void watches_cancel(struct shard *s, struct origin from, bool whole,
@@ -302,15 +310,15 @@ void watches_cancel(struct shard *s, struct origin from, bool whole,
 
 /* ---- events into parts ---- */
 
-static bool has_room(const struct shard *s, const struct watch *w,
-                     const struct watch_event *e)
+bool watch_has_room(const struct shard *s, const struct watch *w,
+                    const struct watch_event *e)
 {
     return s->watches->bytes < WATCH_FULL_BYTES ||
            w->out.size + watch_event_bytes(e) <= WATCH_SMALL_BYTES;
 }
 
-static void append(struct shard *s, struct watch *w,
-                   const struct watch_event *e)
+void watch_append(struct shard *s, struct watch *w,
+                  const struct watch_event *e)
 {
     size_t before = w->out.cap;
 
@@ -318,7 +326,9 @@ static void append(struct shard *s, struct watch *w,
         watch_part_begin(&w->out);
     watch_event_encode(e, &w->out);
     w->out_events++;
-    account(s, before, w->out.cap);
+    w->last_count = e->version == w->last_version ? w->last_count + 1 : 1;
+    w->last_version = e->version;
+    watch_account(s->watches, before, w->out.cap);
 }
 
 struct matching {
@@ -337,17 +347,17 @@ static void on_match(void *arg, struct watch_range *range)
         (m->event.kind == CHANGE_DEED && !w->key_events))
         return;
     e = watch_filter_of(w, &m->event);
-    if (watch_filter_is_unlisted(w, &e) || !has_room(m->shard, w, &e) ||
+    if (watch_filter_is_unlisted(w, &e) || !watch_has_room(m->shard, w, &e) ||
         (w->out.size &&
          w->out.size + watch_event_bytes(&e) > WATCH_LIVE_BYTES_MAX) ||
         (w->in_flight && m->shard->watches->bytes > WATCH_SHARD_BYTES)) {
         w->state = WATCH_BEHIND;
         w->at = m->place;
-        mark(m->shard, w);
+        watch_wake(m->shard, w);
         return;
     }
-    append(m->shard, w, &e);
-    mark(m->shard, w);
+    watch_append(m->shard, w, &e);
+    watch_wake(m->shard, w);
 }
 
 static size_t recent_bytes_max(const struct shard *s)
@@ -375,7 +385,7 @@ void watches_listed(struct shard *s, struct replica *r)
         w->owned = d->owned;
         if (!recent_find(&d->recent, w->after, &w->at))
             assert(!"the end of the history");
-        mark(s, w);
+        watch_wake(s, w);
     }
 }
 
@@ -443,228 +453,9 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
             continue;
         w->state = WATCH_BEHIND;
         w->at = place;
-        mark(s, w);
+        watch_wake(s, w);
     }
     buf_release(&value);
-}
-
-/* ---- parts on their way ---- */
-
-/* Read the history up to the end or as far as this turn allows. False: it is
- * not kept any more. */
-static bool catch_up(struct shard *s, struct watch *w, size_t *left)
-{
-    const struct recent *h = &w->replica->watched->recent;
-    struct watch_event e;
-    uint32_t keyspace;
-
-    while (w->out.size < WATCH_PART_BYTES_MAX && *left) {
-        struct recent_place before = w->at;
-        struct watch_event told;
-        enum recent_read kind = recent_next(h, &w->at, &keyspace, &e);
-        switch (kind) {
-        case RECENT_GONE:
-            return false;
-        case RECENT_END:
-            w->state = WATCH_LIVE;
-            return true;
-        case RECENT_EVENT:
-        case RECENT_LARGE:
-            break;
-        }
-        *left -= MIN_OF(*left, watch_event_bytes(&e));
-        if (!watch_filter_concerns(w, keyspace, &e))
-            continue;
-        w->untold = watch_filter_error(w, kind, &e);
-        if (w->untold && e.type == LAYOUT_TYPE_PAGED) {
-            /* for its client's next attempt */
-            remember_want_key(w->replica, keyspace, e.key);
-            remember_want(s);
-        }
-        if (w->untold) {
-            w->at = before;
-            return w->out_events != 0; /* what comes before it is told */
-        }
-        told = watch_filter_of(w, &e);
-        w->lacks_room = !has_room(s, w, &told);
-        s->watches->lack_room |= w->lacks_room;
-        if (w->lacks_room ||
-            (w->out.size &&
-             w->out.size + watch_event_bytes(&told) > WATCH_PART_BYTES_MAX)) {
-            w->at = before;
-            return true;
-        }
-        append(s, w, &told);
-    }
-    return true;
-}
-
-/* Everything up to which version is in the parts now? */
-static uint64_t through_of(const struct watch *w)
-{
-    const struct recent *h = &w->replica->watched->recent;
-    struct recent_place at = w->at;
-    struct watch_event e;
-    uint32_t keyspace;
-
-    if (w->state == WATCH_LIVE)
-        return MAX_OF(h->through, w->after);
-    switch (recent_next(h, &at, &keyspace, &e)) {
-    case RECENT_EVENT:
-    case RECENT_LARGE:
-        return MAX_OF(e.version - 1, w->after);
-    default:
-        return w->after;
-    }
-}
-
-static void part_out(struct shard *s, struct watch *w, struct effects *fx)
-{
-    struct effect *e = effects_add(fx, EFFECT_WATCH, w->replica->group);
-
-    anchors_stamp(s, w);
-    w->greeted = w->in_flight = true;
-    w->told_at = s->now;
-    e->watch.token = (uint64_t)(uintptr_t)w;
-    e->watch.to = w->from;
-    e->watch.part = buf_slice(&w->sending);
-    shard_wake_by(&s->watches->next_progress,
-                  instant_add(s->now, MS(w->progress_ms)));
-}
-
-static void tell(struct shard *s, struct watch *w, struct effects *fx)
-{
-    struct buf empty = w->sending;
-
-    if (!w->out.size) {
-        account(s, w->out.cap, 0);
-        watch_part_begin(&w->out);
-        account(s, 0, w->out.cap);
-    }
-    w->after = through_of(w);
-    watch_part_end(&w->out, 0, w->after, w->replica->applied_clock_ms,
-                   w->out_events);
-    w->sending = w->out;
-    w->out = empty;
-    w->out_events = 0;
-    part_out(s, w, fx);
-}
-
-/* The first part says where the watch begins, and nothing else: from there the
- * client can go on, whatever happens. */
-static void greet(struct shard *s, struct watch *w, struct effects *fx)
-{
-    watch_part_begin(&w->sending);
-    account(s, 0, w->sending.cap);
-    watch_part_end(&w->sending, 0, w->after, w->replica->applied_clock_ms, 0);
-    if (w->follows)
-        watch_part_owned(&w->sending, 0, w->owned);
-    part_out(s, w, fx);
-}
-
-static bool progress_due(const struct shard *s, const struct watch *w)
-{
-    return instant_reached(s->now,
-                           instant_add(w->told_at, MS(w->progress_ms)));
-}
-
-static void look_at(struct shard *s, struct watch *w, size_t *left,
-                    struct effects *fx)
-{
-    if (w->state == WATCH_ENDED) {
-        assert(!w->replica);
-        if (!w->in_flight)
-            watch_free(s, w);
-        return;
-    }
-    if (w->in_flight || w->waits)
-        return; /* marked again when that ends */
-    if (!w->greeted) {
-        greet(s, w, fx);
-        return;
-    }
-    if (w->state == WATCH_BEHIND && !catch_up(s, w, left)) {
-        watch_compacted(s, w, fx);
-        return;
-    }
-    if (w->out_events || progress_due(s, w)) {
-        tell(s, w, fx);
-    } else if (w->state == WATCH_BEHIND && !w->lacks_room) {
-        mark(s, w); /* a turn allows no more */
-    }
-}
-
-static void tick(struct shard *s)
-{
-    instant next = INSTANT_NEVER;
-
-    for (unsigned i = 0; i < s->n_replicas; i++)
-        for (struct watch *w = s->replicas[i]->watched->first; w; w = w->next) {
-            instant due = instant_add(w->told_at, MS(w->progress_ms));
-            if (instant_reached(s->now, due))
-                mark(s, w);
-            else
-                next = instant_min(next, due);
-        }
-    s->watches->next_progress = next;
-}
-
-/* Is there room again for those that wait for it? */
-static bool room_is_back(const struct shard *s)
-{
-    return s->watches->lack_room && s->watches->bytes < WATCH_FULL_BYTES;
-}
-
-static void tell_of_room(struct shard *s)
-{
-    s->watches->lack_room = false;
-    for (struct watch *w = s->watches->all; w; w = w->all_next) {
-        if (w->lacks_room)
-            mark(s, w);
-        w->lacks_room = false;
-    }
-}
-
-void watches_turn(struct shard *s, struct effects *fx)
-{
-    size_t left = WATCH_TURN_BYTES;
-    struct watch *list;
-
-    if (room_is_back(s))
-        tell_of_room(s);
-    if (instant_reached(s->now, s->watches->next_progress))
-        tick(s);
-    list = s->watches->dirty;
-    s->watches->dirty = NULL;
-    while (list) {
-        struct watch *w = list;
-        list = w->dirty_next;
-        w->dirty = false;
-        look_at(s, w, &left, fx);
-    }
-}
-
-bool watches_want_turn(const struct shard *s)
-{
-    return s->watches->dirty || room_is_back(s);
-}
-
-instant watches_wake_at(const struct shard *s)
-{
-    return instant_min(s->watches->next_progress, s->watches->next_remember);
-}
-
-void watches_on_taken(struct shard *s, const struct event *e)
-{
-    struct watch *w = (struct watch *)(uintptr_t)e->watch_taken.token;
-
-    assert(w->in_flight);
-    w->in_flight = false;
-    clear(s, &w->sending);
-    shard_wake_by(&s->watches->next_progress,
-                  instant_add(w->told_at, MS(w->progress_ms)));
-    if (w->state == WATCH_ENDED || w->state == WATCH_BEHIND || w->out_events)
-        mark(s, w);
 }
 
 /* The shard ends: what is in flight will not be answered. */
@@ -680,5 +471,6 @@ void watches_free(struct shard *s)
 {
     while (s->watches->all)
         watch_free(s, s->watches->all);
+    stream_reads_release(&s->watches->reads);
     free(s->watches);
 }

@@ -9,6 +9,8 @@
  *      |                            +----------------------- BEHIND: reads
  *      +----------------------------------------------------> the history
  *
+ *   STORED: a watch that the history cannot serve reads its keyspace's change
+ *   stream, if there is one, and is BEHIND afterwards (stream_reads.h)
  *   ENDED: was told why; stays until its last part is taken
  *
  * A watch has at most one part on its way (EFFECT_WATCH, answered by
@@ -36,7 +38,9 @@
 #include "node/core/budget.h"
 #include "node/core/event.h"
 #include "node/core/watch/recent.h"
+#include "node/core/watch/stream_reads.h"
 #include "node/core/watch/watch_index.h"
+#include "node/machine/history/event_row.h"
 
 struct replica;
 struct shard;
@@ -53,7 +57,7 @@ enum {
 #define WATCH_SHARD_BYTES (budget(BUDGET_WATCH_OUTPUT) / 4)
 #define WATCH_FULL_BYTES budget(BUDGET_WATCH_OUTPUT)
 
-enum watch_state { WATCH_LIVE, WATCH_BEHIND, WATCH_ENDED };
+enum watch_state { WATCH_LIVE, WATCH_BEHIND, WATCH_STORED, WATCH_ENDED };
 
 struct watch {
     struct watch_range range;
@@ -67,6 +71,7 @@ struct watch {
     bool previous;            /* wants to know what was before */
     bool key_events;               /* ... and what changes no value */
     bool keys_only;           /* needs no values */
+    bool may_omit;            /* accepts a stored event without its value */
     bool follows;             /* is told of slots that move */
     bool anchored;            /* its parts carry anchors */
     bool of_owner;            /* begins only where its slot is */
@@ -81,6 +86,14 @@ struct watch {
     struct recent_place at;  /* of BEHIND */
     struct buf out, sending;  /* parts; `out` begins with its header */
     uint32_t out_events;
+    uint64_t last_version;    /* of the last event that was put into a part */
+    uint32_t last_count;      /* events of that version so far */
+    struct {
+        TAILQ_ENTRY(watch) link;
+        bool pending;         /* a read is queued or running */
+        struct event_position at;
+        uint32_t skip;        /* events that it already got from the history */
+    } stored;
     uint8_t *bounds;          /* range.begin and .end point into it */
     size_t bounds_size;
     instant told_at;
@@ -95,6 +108,7 @@ struct watches {
     bool lack_room;           /* some of them may */
     instant next_progress;
     instant next_remember;    /* see remember.c */
+    struct stream_reads reads;
 };
 
 /* Of a replica; zero-initialised is empty. */

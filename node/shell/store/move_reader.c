@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "node/machine/history/event_row.h"
 #include "node/machine/move/move_cleanup.h"
 #include "node/machine/state/eviction.h"
 #include "node/shell/loop.h"
@@ -194,6 +195,21 @@ static enum status eviction_work(void *job)
     return st;
 }
 
+static enum status events_work(void *job)
+{
+    struct copy_job *j = job;
+    const struct event_query q = event_query_decode(j->ask.at);
+    const struct event_position behind = {q.until + 1};
+    uint8_t end[EVENT_ROW_KEY_BYTES];
+    /* The bound avoids stepping over the next keyspace's trimmed rows. */
+    struct copy_walk walk = {.view = j->job.view,
+                             .upper = event_row_key(end, q.keyspace, behind)};
+    const struct copy_source from = copy_walk_begin(&walk);
+
+    return copy_walk_end(&walk,
+                         event_rows_read(&from, &q, &j->bytes, &j->next));
+}
+
 static void copy_done(void *job)
 {
     struct copy_job *j = job;
@@ -249,6 +265,11 @@ void move_reader_begin(struct loop *l, const struct effect *e)
         /* Choosing keys to evict gets normal priority, as writes may be waiting
          * for the space. */
         j->job.background = a != EVICTION_REMOVE;
+    }
+    if (e->copy.events) {
+        j->job.work = events_work;
+        j->job.lane = READ_LANE_BULK;
+        j->job.background = false;
     }
     j->group = e->group;
     j->token = e->copy.token;

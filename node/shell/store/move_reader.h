@@ -1,5 +1,5 @@
 /* move_reader.h - reads, on workers, the records that a slot move copies or
- * leaves behind, and those that eviction needs. */
+ * leaves behind, and those that eviction and change streams need. */
 #ifndef NODE_SHELL_STORE_MOVE_READER_H
 #define NODE_SHELL_STORE_MOVE_READER_H
 

@@ -1,5 +1,6 @@
 /* cluster_copy.c - store scans for slot moves, their cleanup, eviction and
  * backups. See cluster.h. */
+#include "node/machine/history/event_row.h"
 #include "node/machine/move/move_cleanup.h"
 #include "node/machine/state/eviction.h"
 #include "proto/backup/backup.h"
@@ -193,6 +194,9 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
         struct copy_source whole = from;
         whole.enough = NULL;
         k->status = eviction_scan(&whole, &evict, &k->bytes, &k->next);
+    } else if (e->copy.events) {
+        const struct event_query q = event_query_decode(ask.at);
+        k->status = event_rows_read(&from, &q, &k->bytes, &k->next);
     } else if (e->copy.waste) {
         k->status =
             move_cleanup_run(&from, ask.move, ask.at, &k->bytes, &k->next);

@@ -68,10 +68,12 @@ coat_unit_tests(
   watch/alone
   WITH ${root}/node/core/watch/watches.c ${root}/node/core/watch/remember.c
   ${root}/node/core/watch/anchors.c
+  ${root}/node/core/watch/stream_reads.c ${root}/node/core/watch/watch_parts.c
   ${root}/node/core/watch/recent.c ${root}/node/core/watch/watch_index.c
   ${root}/node/core/watch/move_marks.c ${root}/node/core/watch/watch_filter.c
   ${root}/node/core/effects.c ${root}/node/core/budget.c
   LIBS coat_machine coat_proto)
+coat_unit_tests(watch/stream_reads LIBS coat_sim)
 
 # The longest by far where it is sanitized: first, not last.
 set_tests_properties(unit_node_core_shard_cluster PROPERTIES COST 50)

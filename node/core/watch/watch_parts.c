@@ -1,0 +1,234 @@
+/* watch_parts.c - fills the parts of watches that are behind, and sends all
+ * parts. See watches.h. */
+#include <assert.h>
+
+#include "node/core/shard_state.h"
+#include "node/core/watch/anchors.h"
+#include "node/core/watch/remember.h"
+#include "node/core/watch/watch_filter.h"
+#include "node/core/watch/watch_private.h"
+
+/* Read the history up to the end or as far as this turn allows. False: it is
+ * not kept any more. */
+static bool catch_up(struct shard *s, struct watch *w, size_t *left)
+{
+    const struct recent *h = &w->replica->watched->recent;
+    struct watch_event e;
+    uint32_t keyspace;
+
+    while (w->out.size < WATCH_PART_BYTES_MAX && *left) {
+        struct recent_place before = w->at;
+        struct watch_event told;
+        enum recent_read kind = recent_next(h, &w->at, &keyspace, &e);
+        switch (kind) {
+        case RECENT_GONE:
+            return stream_reads_enter(w);
+        case RECENT_END:
+            w->state = WATCH_LIVE;
+            return true;
+        case RECENT_EVENT:
+        case RECENT_LARGE:
+            break;
+        }
+        *left -= MIN_OF(*left, watch_event_bytes(&e));
+        if (!watch_filter_concerns(w, keyspace, &e))
+            continue;
+        w->untold = watch_filter_error(w, kind, &e);
+        if (w->untold && e.type == LAYOUT_TYPE_PAGED) {
+            /* for its client's next attempt */
+            remember_want_key(w->replica, keyspace, e.key);
+            remember_want(s);
+        }
+        if (w->untold && kind == RECENT_LARGE && stream_reads_enter(w))
+            return true;
+        if (w->untold) {
+            w->at = before;
+            return w->out_events != 0; /* what comes before it is told */
+        }
+        told = watch_filter_of(w, &e);
+        w->lacks_room = !watch_has_room(s, w, &told);
+        s->watches->lack_room |= w->lacks_room;
+        if (w->lacks_room ||
+            (w->out.size &&
+             w->out.size + watch_event_bytes(&told) > WATCH_PART_BYTES_MAX)) {
+            w->at = before;
+            return true;
+        }
+        watch_append(s, w, &told);
+    }
+    return true;
+}
+
+/* Everything up to which version is in the parts now? */
+static uint64_t through_of(const struct watch *w)
+{
+    const struct recent *h = &w->replica->watched->recent;
+    struct recent_place at = w->at;
+    struct watch_event e;
+    uint32_t keyspace;
+
+    if (w->state == WATCH_LIVE)
+        return MAX_OF(h->through, w->after);
+    if (w->state == WATCH_STORED)
+        return w->after;
+    switch (recent_next(h, &at, &keyspace, &e)) {
+    case RECENT_EVENT:
+    case RECENT_LARGE:
+        return MAX_OF(e.version - 1, w->after);
+    default:
+        return w->after;
+    }
+}
+
+static void part_out(struct shard *s, struct watch *w, struct effects *fx)
+{
+    struct effect *e = effects_add(fx, EFFECT_WATCH, w->replica->group);
+
+    anchors_stamp(s, w);
+    w->greeted = w->in_flight = true;
+    w->told_at = s->now;
+    e->watch.token = (uint64_t)(uintptr_t)w;
+    e->watch.to = w->from;
+    e->watch.part = buf_slice(&w->sending);
+    shard_wake_by(&s->watches->next_progress,
+                  instant_add(s->now, MS(w->progress_ms)));
+}
+
+static void tell(struct shard *s, struct watch *w, struct effects *fx)
+{
+    struct buf empty = w->sending;
+
+    if (!w->out.size) {
+        watch_account(s->watches, w->out.cap, 0);
+        watch_part_begin(&w->out);
+        watch_account(s->watches, 0, w->out.cap);
+    }
+    w->after = through_of(w);
+    watch_part_end(&w->out, 0, w->after, w->replica->applied_clock_ms,
+                   w->out_events);
+    w->sending = w->out;
+    w->out = empty;
+    w->out_events = 0;
+    part_out(s, w, fx);
+}
+
+/* The first part says where the watch begins, and nothing else: from there the
+ * client can go on, whatever happens. */
+static void greet(struct shard *s, struct watch *w, struct effects *fx)
+{
+    watch_part_begin(&w->sending);
+    watch_account(s->watches, 0, w->sending.cap);
+    watch_part_end(&w->sending, 0, w->after, w->replica->applied_clock_ms, 0);
+    if (w->follows)
+        watch_part_owned(&w->sending, 0, w->owned);
+    part_out(s, w, fx);
+}
+
+static bool progress_due(const struct shard *s, const struct watch *w)
+{
+    return instant_reached(s->now,
+                           instant_add(w->told_at, MS(w->progress_ms)));
+}
+
+static void look_at(struct shard *s, struct watch *w, size_t *left,
+                    struct effects *fx)
+{
+    if (w->state == WATCH_ENDED) {
+        assert(!w->replica);
+        if (!w->in_flight)
+            watch_free(s, w);
+        return;
+    }
+    if (w->in_flight || w->waits)
+        return; /* marked again when that ends */
+    if (!w->greeted) {
+        greet(s, w, fx);
+        return;
+    }
+    if ((w->state == WATCH_BEHIND && !catch_up(s, w, left)) ||
+        (w->state == WATCH_STORED && w->untold && !w->out_events)) {
+        watch_compacted(s, w, fx);
+        return;
+    }
+    if (w->state == WATCH_STORED && !w->out_events)
+        stream_reads_request(&s->watches->reads, w);
+    if (w->out_events || progress_due(s, w)) {
+        tell(s, w, fx);
+    } else if (w->state == WATCH_BEHIND && !w->lacks_room) {
+        watch_wake(s, w); /* a turn allows no more */
+    }
+}
+
+static void tick(struct shard *s)
+{
+    instant next = INSTANT_NEVER;
+
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        for (struct watch *w = s->replicas[i]->watched->first; w; w = w->next) {
+            instant due = instant_add(w->told_at, MS(w->progress_ms));
+            if (instant_reached(s->now, due))
+                watch_wake(s, w);
+            else
+                next = instant_min(next, due);
+        }
+    s->watches->next_progress = next;
+}
+
+/* Is there room again for those that wait for it? */
+static bool room_is_back(const struct shard *s)
+{
+    return s->watches->lack_room && s->watches->bytes < WATCH_FULL_BYTES;
+}
+
+static void tell_of_room(struct shard *s)
+{
+    s->watches->lack_room = false;
+    for (struct watch *w = s->watches->all; w; w = w->all_next) {
+        if (w->lacks_room)
+            watch_wake(s, w);
+        w->lacks_room = false;
+    }
+}
+
+void watches_turn(struct shard *s, struct effects *fx)
+{
+    size_t left = WATCH_TURN_BYTES;
+    struct watch *list;
+
+    if (room_is_back(s))
+        tell_of_room(s);
+    if (instant_reached(s->now, s->watches->next_progress))
+        tick(s);
+    list = s->watches->dirty;
+    s->watches->dirty = NULL;
+    while (list) {
+        struct watch *w = list;
+        list = w->dirty_next;
+        w->dirty = false;
+        look_at(s, w, &left, fx);
+    }
+    stream_reads_turn(s, fx);
+}
+
+bool watches_want_turn(const struct shard *s)
+{
+    return s->watches->dirty || room_is_back(s) || stream_reads_want_turn(s);
+}
+
+instant watches_wake_at(const struct shard *s)
+{
+    return instant_min(s->watches->next_progress, s->watches->next_remember);
+}
+
+void watches_on_taken(struct shard *s, const struct event *e)
+{
+    struct watch *w = (struct watch *)(uintptr_t)e->watch_taken.token;
+
+    assert(w->in_flight);
+    w->in_flight = false;
+    watch_clear(s, &w->sending);
+    shard_wake_by(&s->watches->next_progress,
+                  instant_add(w->told_at, MS(w->progress_ms)));
+    if (w->state != WATCH_LIVE || w->out_events)
+        watch_wake(s, w);
+}

@@ -1,0 +1,31 @@
+/* watch_private.h - what the files that implement watches.h share. */
+#ifndef NODE_CORE_WATCH_WATCH_PRIVATE_H
+#define NODE_CORE_WATCH_WATCH_PRIVATE_H
+
+#include "node/core/watch/watches.h"
+
+/* Makes the next watches_turn() look at `w`. */
+void watch_wake(struct shard *s, struct watch *w);
+
+/* These end `w` and tell its client why. It is freed in a later turn. */
+void watch_end(struct shard *s, struct watch *w, enum status why,
+               struct effects *fx);
+void watch_compacted(struct shard *s, struct watch *w, struct effects *fx);
+void watch_free(struct shard *s, struct watch *w);
+
+/* Records that a watch's buffer has changed its capacity. */
+static inline void watch_account(struct watches *x, size_t before, size_t now)
+{
+    x->bytes = x->bytes - before + now;
+}
+/* Empties a watch's buffer, and frees it if it is large. */
+void watch_clear(struct shard *s, struct buf *b);
+
+/* Returns true if the shard's memory budget allows appending `e`. */
+bool watch_has_room(const struct shard *s, const struct watch *w,
+                    const struct watch_event *e);
+/* Copies `e` to the watch's next part. */
+void watch_append(struct shard *s, struct watch *w,
+                  const struct watch_event *e);
+
+#endif

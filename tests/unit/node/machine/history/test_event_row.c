@@ -1,0 +1,76 @@
+/* test_event_row.c - reading event rows in batches. */
+#include "tests/unit/node/machine/history/streaming.h"
+
+static struct side g;
+static struct event_query q;
+
+static int setup(void **state UNUSED)
+{
+    side_init(&g, 1, 10);
+    stream_set(&g, 0, 5, HOUR);
+    q = (struct event_query){.after = stream_head(&g), .bytes_max = 1};
+    return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+    side_release(&g);
+    return 0;
+}
+
+static void progress_never_passes_half_a_transaction(void **state UNUSED)
+{
+    static char line[20000];
+    const uint64_t before = q.after;
+
+    snprintf(line, sizeof line, "mset a %09000d b %09000d", 1, 2);
+    stream_call(&g, 0, NOW, line);
+    stream_call(&g, 0, NOW, "del a");
+    q.until = stream_head(&g);
+    stream_call(&g, 0, NOW, "del b");
+    assert_string_equal(stream_next(&g, &q), "+a:9000 ");
+    assert_int_equal(q.after, before);
+    assert_string_equal(stream_next(&g, &q), "+b:9000 ");
+    assert_int_equal(q.after, before + 1024);
+    assert_string_equal(stream_next(&g, &q), "-a:0 ");
+    assert_int_equal(q.after, q.until);
+}
+
+static void a_narrow_range_is_read_in_bounded_steps(void **state UNUSED)
+{
+    for (unsigned i = 0; i < EVENT_SCAN_BYTES_MAX / 15000; i++)
+        stream_call(&g, 0, NOW, "setrange z 16000 x");
+    stream_call(&g, 0, NOW, "mset a 1 b 1 c 1");
+    q.until = stream_head(&g);
+    q.begin = slice_str("b");
+    q.end = slice_str("c");
+    assert_string_equal(stream_next(&g, &q), "");
+    assert_string_equal(stream_next(&g, &q), "+b:1 ");
+}
+
+static void a_damaged_row_is_not_skipped(void **state UNUSED)
+{
+    uint8_t key[EVENT_ROW_KEY_BYTES];
+    struct write_set set = {0};
+
+    stream_call(&g, 0, NOW, "set a 1");
+    q.until = stream_head(&g);
+    write_set_put(&set, event_row_key(key, 0, (struct event_position){q.until}),
+                  slice_str("short"));
+    mem_table_apply(&g.r.store, &set);
+    write_set_release(&set);
+    assert_string_equal(stream_next(&g, &q), "CORRUPT");
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(progress_never_passes_half_a_transaction),
+        TEST(a_narrow_range_is_read_in_bounded_steps),
+        TEST(a_damaged_row_is_not_skipped),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
