@@ -2,6 +2,8 @@
 #include "node/core/receivers.h"
 
 #include "node/core/control/controller.h"
+#include "node/core/history/cut_driver.h"
+#include "node/core/history/cut_hold.h"
 #include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/reclaimer.h"
@@ -34,6 +36,12 @@ void receivers_deliver(struct shard *s, struct origin to, enum op op,
         break;
     case RECEIVER_CONTROLLER:
         controller_decided(s, r);
+        break;
+    case RECEIVER_CUT_DRIVER:
+        cut_driver_on_commit(s, to.id, r->status);
+        break;
+    case RECEIVER_CUT_HOLD:
+        cut_hold_on_reply(s, to, op, r->status);
         break;
     case RECEIVER_EVICTOR:
         evictor_decided(s, group, (uint32_t)(to.id >> 32), r);

@@ -23,6 +23,7 @@ struct jobs *jobs_new(void)
     j->verify.next = INSTANT_NEVER;
     j->mover.next = INSTANT_NEVER;
     j->users.next = INSTANT_NEVER;
+    j->cuts.next = INSTANT_NEVER;
     j->pacing.next = INSTANT_NEVER;
     j->fitness = fitness_new();
     return j;
@@ -35,6 +36,8 @@ void jobs_free(struct jobs *j)
     spread_release(&j->spread);
     controller_free(j->controller);
     mover_release(&j->mover);
+    cut_driver_release(&j->cuts);
+    archive_replies_release(&j->archive_replies);
     reclaimer_release(&j->reclaimer);
     buf_release(&j->users.document);
     buf_release(&j->users.told);
@@ -78,6 +81,7 @@ void jobs_role(struct shard *s, struct replica *r)
     members_role(s, r);
     verify_role(s, r);
     mover_role(s, r);
+    cut_driver_wake(s);
     spread_again(s);
 }
 
@@ -90,6 +94,7 @@ void jobs_map(struct shard *s)
     members_map(s);
     verify_map(s);
     mover_map(s);
+    cut_driver_wake(s);
     spread_again(s);
 }
 
@@ -106,6 +111,7 @@ instant jobs_wake_at(const struct shard *s)
     t = instant_min(t, j->verify.next);
     t = instant_min(t, j->mover.next);
     t = instant_min(t, j->users.next);
+    t = instant_min(t, j->cuts.next);
     t = instant_min(t, j->pacing.next);
     return instant_min(t, j->leaving.next);
 }

@@ -7,6 +7,9 @@
 #define NODE_CORE_JOBS_JOBS_H
 
 #include "node/core/control/controller.h"
+#include "node/core/history/archive_requests.h"
+#include "node/core/history/cut_driver.h"
+#include "node/core/history/cut_hold.h"
 #include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/fitness/log_pacing.h"
 #include "node/core/jobs/fitness/slowdown.h"
@@ -33,6 +36,8 @@ struct jobs {
     struct verify_jobs verify;
     struct mover mover;
     struct users_job users;
+    struct cut_driver cuts;
+    struct archive_replies archive_replies;
     struct slowdown slowdown;
     struct log_pacing pacing;
     struct fitness_state *fitness;
@@ -51,6 +56,7 @@ struct group_jobs {
     struct group_members_job members;
     struct group_verify verify;
     struct group_mover mover;
+    struct cut_hold cut;
     struct group_slowdown slowdown;
     struct group_log_pacing pacing;
     instant recover_again; /* earliest retry of OP_RECOVER */

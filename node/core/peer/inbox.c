@@ -2,6 +2,7 @@
 #include "node/core/peer/inbox.h"
 
 #include "node/core/control/controller.h"
+#include "node/core/history/cut_driver.h"
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/spread.h"
@@ -178,6 +179,8 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return on_fitness(s, p, body);
     case ITEM_PRESSURE:
         return slowdown_on_report(s, p, body);
+    case ITEM_CUT:
+        return cut_driver_on_item(s, p, body, fx);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

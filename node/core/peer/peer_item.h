@@ -43,6 +43,7 @@ enum item_type {
     ITEM_PROGRESS, /* u32 keyspace: txn/progress.h. Level 7 */
     ITEM_FITNESS,  /* fitness.h. Level 7 */
     ITEM_PRESSURE, /* slowdown.h. Level 7 */
+    ITEM_CUT,      /* history/cut_message.h. Level 7 */
 };
 
 enum { ITEM_HEADER_BYTES = 8 };

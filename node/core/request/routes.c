@@ -3,12 +3,14 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/control/controller.h"
+#include "node/core/history/archive_requests.h"
 #include "node/core/jobs/backup_marks.h"
 #include "node/core/move/restore.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/participant.h"
+#include "proto/archive/archive.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/restore.h"
 #include "proto/op/await.h"
@@ -42,6 +44,16 @@ static enum status locate_restore(const struct operation *o,
     enum status st = restore_request_decode(o->value, &ask);
 
     *to = (struct route_target){.names_group = true, .group = ask.group};
+    return st;
+}
+
+static enum status locate_archive(const struct operation *o,
+                                  struct route_target *to)
+{
+    struct archive_request request;
+    enum status st = archive_request_decode(o->value, &request);
+
+    *to = (struct route_target){.names_group = true, .group = request.group};
     return st;
 }
 
@@ -107,6 +119,7 @@ static bool serve_script(struct shard *s, struct replica *r,
 }
 
 static const struct route routes[] = {
+    [OP_ARCHIVE] = {locate_archive, archive_requests_write},
     [OP_AWAIT] = {locate_await, NULL},
     [OP_BACKUP] = {locate_backup, serve_backup},
     [OP_COMMIT] = {locate_participant, participant_commit},

@@ -98,6 +98,18 @@ void mover_release(struct mover *m UNUSED)
 {
 }
 
+void cut_driver_release(struct cut_driver *d UNUSED)
+{
+}
+
+void cut_driver_wake(struct shard *x UNUSED)
+{
+}
+
+void archive_replies_release(struct archive_replies *replies UNUSED)
+{
+}
+
 void mover_map(struct shard *x UNUSED)
 {
 }
