@@ -343,6 +343,7 @@ struct event {
             bool log_full;       /* refuse deletes, too: the log's last space
                                     is for votes */
             uint64_t free_bytes; /* that may still be filled; 0: unknown */
+            uint64_t history_bytes; /* `history-mib`; 0: unknown */
             bool no_replicas;    /* too few files may be open for one more */
             uint16_t pressure;   /* on the stores: store/rocks/pressure.h */
         } disk;
@@ -465,6 +466,7 @@ struct effect {
             struct slice request; /* proto/op/scan.h, or of a backup; until
                                      EVENT_SCANNED */
             bool backup;
+            bool archive;         /* `request` is an archive_request */
             uint64_t gone_ms;     /* what has a deadline up to here has expired,
                                      whatever clock the state has */
             uint64_t due_ms;      /* request/overdue.h */

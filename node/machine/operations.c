@@ -1,6 +1,7 @@
 /* operations.c - the state machine's table of operations. */
 #include "node/machine/operations.h"
 
+#include "node/machine/history/trim.h"
 #include "node/machine/machine_state.h"
 
 /* An operation on a key. Its flags determine what it reads beyond `want`. */
@@ -73,6 +74,7 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
                     NULL, machine_recover},
     [OP_CUT] = {OF_GROUP, LOG_DATA, 0, images_cut_known, NULL, images_cut},
     [OP_CUT_LOG] = {OF_GROUP, LOG_META, 0, cut_log_known, NULL, cut_log_apply},
+    [OP_TRIM] = {OF_GROUP, LOG_DATA, 0, trim_known, NULL, trim_apply},
     [OP_LEAVE] = {OF_GROUP, LOG_DATA, 0, machine_leave_known, NULL,
                   machine_leave},
 };

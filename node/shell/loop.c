@@ -14,6 +14,7 @@
 #include "node/shell/cold/fetch_job.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/frontends.h"
+#include "node/shell/history/image_reader.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/links.h"
@@ -293,6 +294,8 @@ static void walk(struct loop *l, const struct effect *e)
 {
     if (e->type == EFFECT_SCAN && e->scan.backup)
         backups_serve(l, e);
+    else if (e->type == EFFECT_SCAN && e->scan.archive)
+        image_reader_begin(l, e);
     else if (e->type == EFFECT_SCAN)
         scans_begin(l, e);
     else if (e->type == EFFECT_COPY)

@@ -232,6 +232,8 @@
     X(CUT_TERM_UNCONFIRMED, "a deposed leader confirms a cut")                 \
     X(CUT_MISSES_GROUP, "a cut counts without a group that just joined")       \
     /* images for the archive */                                               \
+    X(TRIM_UNNOTICED, "a reader of images ignores the trimmed mark")           \
+    X(TRIM_LOCALLY, "a replica trims its events by its own limit")             \
     X(GAP_HIDDEN, "a group that records again hides the gap")                  \
     X(CUT_NOT_INHERITED, "a move's target keeps its own cut number")           \
     X(SINCE_NOT_RAISED, "images do not order the owners of a slot")            \

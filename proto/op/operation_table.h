@@ -205,7 +205,9 @@ enum operation_since {
     X(ARCHIVE, 50, SINCE_7,                                                    \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE, 0, check_archive)     \
     /* from the meta group's leader: history/cut_log.h */                      \
-    X(CUT_LOG, 51, SINCE_7, 0, 0, NULL)
+    X(CUT_LOG, 51, SINCE_7, 0, 0, NULL)                                        \
+    /* from the leader: deletes stored changes: history/trim.h */              \
+    X(TRIM, 52, SINCE_7, 0, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

@@ -41,7 +41,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
         r = xmalloc(sizeof *r);
     }
     r->next = NULL;
-    r->stale = r->meta = r->backup = r->absence = r->wide = false;
+    r->stale = r->meta = r->backup = r->archive = r->absence = r->wide = false;
     r->confirmed = r->may_lease = false;
     r->in_lane = r->rereads = r->overtaken = false;
     r->after = r->index = r->due_ms = 0;

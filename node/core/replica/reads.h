@@ -31,6 +31,7 @@ struct read {
     struct origin from;
     enum op op;          /* GET, LOOK, LOCK, SCAN, WATCH, AWAIT; else a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
+    bool archive;        /* OP_SCAN: it is an OP_ARCHIVE */
     instant deadline;
     uint32_t group;
     uint64_t replica;    /* whose store is asked */

@@ -30,6 +30,7 @@ static void scan_store(struct read *x, struct effects *fx)
     e->scan.gone_ms = x->gone_ms;
     e->scan.due_ms = x->due_ms;
     e->scan.backup = x->backup;
+    e->scan.archive = x->archive;
 }
 
 static void refuse(struct shard *s, struct read *x, enum status why,
@@ -98,6 +99,10 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
         read_free(&s->read_pool, x);
         return;
     }
+    if (x->archive) { /* sealed images depend on no lock or deadline */
+        scan_store(x, fx);
+        return;
+    }
     if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace)) {
         refuse(s, x, replies_no_keyspace(s, x->from.conn, x->keyspace), fx);
         return;
@@ -163,8 +168,8 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
 {
     const struct operation *o = &q->operation;
     bool whole = o->op == OP_LOOK || o->op == OP_LOCK;
-    bool backup = o->op == OP_BACKUP;
-    bool scan = o->op == OP_SCAN || backup, key = o->op == OP_GET;
+    bool backup = o->op == OP_BACKUP, archive = o->op == OP_ARCHIVE && r->group;
+    bool scan = o->op == OP_SCAN || backup || archive, key = o->op == OP_GET;
     struct read *x = NULL;
 
     if (!scan || s->scans < SCANS_MAX)
@@ -185,6 +190,7 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
         memcpy(x->key, o->value.data, o->value.size);
     x->op = scan ? OP_SCAN : o->op;
     x->backup = backup;
+    x->archive = archive;
     x->keyspace = keyspace;
     x->from = q->from;
     x->group = r->group;

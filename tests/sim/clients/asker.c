@@ -136,7 +136,7 @@ static void new_sequence(struct asker *x)
 /* It names a group, not a key; what comes back has no clock or version. */
 static bool is_of_group(enum op op)
 {
-    return op == OP_SCAN || op == OP_BACKUP;
+    return op == OP_SCAN || op == OP_BACKUP || op == OP_ARCHIVE;
 }
 
 static bool crosses(const struct asker *x)
@@ -556,7 +556,7 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
     if (e->reply.to.id != x->id || !x->busy)
         return; /* to one that has been answered */
     if (e->reply.op != x->o.op &&
-        (x->o.op != OP_BACKUP || e->reply.op != OP_SCAN)) /* it is read so */
+        (!is_of_group(x->o.op) || e->reply.op != OP_SCAN)) /* it is read so */
         bad(x, r, "an answer to something else");
     if (!current && (!write || !outcome(x, r->status)))
         return;

@@ -516,9 +516,9 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
 /* ---- cluster_copy.c ---- */
 
 void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e);
-/* No views are kept here: PIN and HOLD are answered with what tells of the view
- * (BACKUP_VIEW_BYTES), and behind it the items of all its pages. */
-void copy_backup(struct cluster *c, struct sim_loop *l, const struct effect *e);
+/* Performs EFFECT_SCAN. No views are kept, so a backup's PIN and HOLD return
+ * the view (BACKUP_VIEW_BYTES), followed by the items of all its pages. */
+void copy_scan(struct cluster *c, struct sim_loop *l, const struct effect *e);
 
 /* ---- cluster_due.c ---- */
 

@@ -1,8 +1,10 @@
 /* cluster_copy.c - store scans for slot moves, their cleanup, eviction and
  * backups. See cluster.h. */
 #include "node/machine/history/event_row.h"
+#include "node/machine/history/image_read.h"
 #include "node/machine/move/move_cleanup.h"
 #include "node/machine/state/eviction.h"
+#include "proto/archive/archive.h"
 #include "proto/backup/backup.h"
 #include "tests/sim/cluster/cluster.h"
 
@@ -143,7 +145,8 @@ static void add_pages(struct copying *k)
     buf_release(&at);
 }
 
-void copy_backup(struct cluster *c, struct sim_loop *l, const struct effect *e)
+static void copy_backup(struct cluster *c, struct sim_loop *l,
+                        const struct effect *e)
 {
     struct sim_replica *r = cluster_replica(l->node, e->group);
     struct copying *k = xcalloc(1, sizeof *k);
@@ -166,6 +169,37 @@ void copy_backup(struct cluster *c, struct sim_loop *l, const struct effect *e)
     }
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
                   k);
+}
+
+static void copy_images(struct cluster *c, struct sim_loop *l,
+                        const struct effect *e)
+{
+    struct sim_replica *r = cluster_replica(l->node, e->group);
+    struct copying *k = xcalloc(1, sizeof *k);
+    const struct copy_source from = source_of(k);
+    struct archive_request request;
+
+    if (!r)
+        cluster_fail(c, "node %u has no group %u", l->node->id, e->group);
+    k->c = c;
+    k->t = &r->open->live;
+    k->backup = true;
+    k->token = e->scan.token;
+    k->status = archive_request_decode(e->scan.request, &request);
+    if (k->status == STATUS_OK)
+        k->status = image_read(&from, &request, &k->bytes);
+    cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
+                  k);
+}
+
+void copy_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
+{
+    if (e->scan.archive)
+        copy_images(c, l, e);
+    else if (e->scan.backup)
+        copy_backup(c, l, e);
+    else
+        stream_scan(c, l, e);
 }
 
 /* Scans the store for a slot move, its cleanup or eviction. Reads now, when the

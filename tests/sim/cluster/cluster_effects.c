@@ -648,7 +648,7 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         stream_part(c, l, e);
         break;
     case EFFECT_SCAN:
-        (e->scan.backup ? copy_backup : stream_scan)(c, l, e);
+        copy_scan(c, l, e);
         break;
     case EFFECT_COPY:
         copy_look(c, l, e);

@@ -1,0 +1,169 @@
+/* image_read.c - see image_read.h.
+ *
+ * Rows are stored by cut and then slot, but are sent by slot and then cut. A
+ * request usually spans one cut; void cuts add more, which are merged here. A
+ * position is the store key of the next row. */
+#include "node/machine/history/image_read.h"
+
+#include "node/machine/history/image_row.h"
+#include "proto/archive/archive.h"
+#include "proto/archive/images.h"
+#include "proto/base/planted.h"
+
+enum { EXHAUSTED = UINT16_MAX };
+
+/* The unread rows of one cut. */
+struct run {
+    uint64_t cut;
+    uint16_t slot; /* of the first, or EXHAUSTED */
+};
+
+struct merge {
+    const struct copy_source *view;
+    const struct archive_request *request;
+    struct image_key start; /* request->at, or zeroed */
+    struct buf runs, scratch;
+    struct slice key;       /* at the iterator */
+    struct image_key row;   /* `key`, parsed */
+    enum status status;
+};
+
+static enum status read_seal(const struct copy_source *view, uint64_t from,
+                             uint64_t to, struct image_seal *seal)
+{
+    uint8_t key[IMAGE_CUT_KEY_BYTES];
+    struct images state = {0};
+    struct slice value;
+    size_t size;
+
+    if (view->get(view->of, image_state_key(), &value, &size)) {
+        enum status st = image_state_decode(value, &state);
+        if (st != STATUS_OK)
+            return st;
+    }
+    if (from < state.trimmed && !PLANTED(TRIM_UNNOTICED))
+        return STATUS_COMPACTED;
+    if (to > state.sealed)
+        return STATUS_NOT_MET;
+    if (!view->get(view->of, image_cut_key(key, HISTORY_SEAL, to), &value,
+                   &size))
+        return STATUS_NOT_FOUND;
+    return image_seal_decode(value, seal);
+}
+
+/* Parses the iterator's key. Returns false after the requested cuts. */
+static bool load_row(struct merge *m)
+{
+    uint8_t end[IMAGE_CUT_KEY_BYTES];
+
+    if (m->status != STATUS_OK || !m->view->key(m->view->of, &m->key) ||
+        slice_compare(m->key,
+                      image_cut_key(end, HISTORY_IMAGE, m->request->to)) >= 0)
+        return false;
+    m->status = image_key_parse(m->key, &m->row);
+    return m->status == STATUS_OK;
+}
+
+static bool seek(struct merge *m, uint64_t cut, uint16_t slot)
+{
+    uint8_t prefix[IMAGE_PREFIX_BYTES];
+    struct slice key =
+        image_prefix(prefix, &(struct image_key){.cut = cut, .slot = slot});
+
+    if (m->request->at.size && cut == m->start.cut && slot == m->start.slot)
+        key = m->request->at;
+    m->view->seek(m->view->of, key);
+    return load_row(m);
+}
+
+/* Lists the cuts that have rows from the start position on. */
+static void find_runs(struct merge *m)
+{
+    uint64_t cut = m->request->from;
+
+    while (seek(m, cut, m->start.slot + (cut < m->start.cut))) {
+        if (m->row.cut == cut) {
+            const struct run run = {cut++, m->row.slot};
+            buf_append(&m->runs, &run, sizeof run);
+        } else {
+            cut = m->row.cut;
+        }
+    }
+}
+
+/* Returns the oldest cut among those with the lowest slot, or NULL. */
+static struct run *next_run(const struct merge *m)
+{
+    struct run *runs = (void *)m->runs.data, *best = NULL;
+
+    for (size_t i = 0; i < m->runs.size / sizeof *runs; i++)
+        if (runs[i].slot < (best ? best->slot : EXHAUSTED))
+            best = &runs[i];
+    return best;
+}
+
+/* Appends rows, and returns the next position. */
+static struct slice append_rows(struct merge *m, struct buf *out)
+{
+    const struct copy_source *view = m->view;
+    const size_t empty = out->size;
+    const size_t limit =
+        m->request->bytes ? m->request->bytes : ARCHIVE_PAGE_BYTES;
+
+    for (struct run *run, *last = NULL; (run = next_run(m)); last = run) {
+        struct archive_image image;
+
+        if (run != last && !seek(m, run->cut, run->slot))
+            break; /* a read error, which the caller checks for */
+        if (out->size > empty && out->size + view->size(view->of) > limit)
+            return m->key;
+        image = (struct archive_image){
+            m->row.slot, m->row.cut, m->row.since,
+            image_item(&m->row, view->value(view->of), &m->scratch)};
+        archive_image_append(&image, out);
+        view->next(view->of);
+        run->slot =
+            load_row(m) && m->row.cut == run->cut ? m->row.slot : EXHAUSTED;
+    }
+    return slice_str("");
+}
+
+static enum status read_page(const struct copy_source *view,
+                             const struct archive_request *request,
+                             struct buf *out)
+{
+    struct merge m = {.view = view, .request = request};
+    struct image_seal seal;
+
+    if (request->from > request->to)
+        return STATUS_INVALID;
+    if (request->at.size &&
+        (image_key_parse(request->at, &m.start) != STATUS_OK ||
+         m.start.cut < request->from || m.start.cut >= request->to))
+        return STATUS_INVALID;
+    m.status = read_seal(view, request->from, request->to, &seal);
+    if (m.status != STATUS_OK)
+        return m.status;
+    find_runs(&m);
+    archive_page_begin(seal.id, out);
+    archive_page_end(append_rows(&m, out), out);
+    buf_release(&m.runs);
+    buf_release(&m.scratch);
+    return m.status;
+}
+
+enum status image_read(const struct copy_source *view,
+                       const struct archive_request *request, struct buf *out)
+{
+    struct image_seal seal;
+    enum status st;
+
+    if (request->kind == ARCHIVE_IMAGES)
+        return read_page(view, request, out);
+    st = read_seal(view, request->to, request->to, &seal);
+    if (st == STATUS_OK)
+        archive_seal_encode(&(struct archive_seal){seal.id, seal.version,
+                                                   seal.clock_ms, seal.slots},
+                            out);
+    return st;
+}
