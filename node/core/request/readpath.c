@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/backup_barrier.h"
+#include "node/core/history/archive_requests.h"
 #include "node/core/jobs/users.h"
 #include "node/core/move/mover.h"
 #include "node/core/peer/lease.h"
@@ -438,6 +439,8 @@ void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
             blocked_confirmed(s, r, x, fx);
         else if (x->op == OP_ACCESS_READ)
             answer_users(s, r, x, fx);
+        else if (x->op == OP_ARCHIVE)
+            archive_requests_read(s, r, x, fx);
         else
             replies_send(s, x->from, x->op, &(struct reply){0}, fx);
         read_free(&s->read_pool, x);
