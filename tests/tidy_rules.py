@@ -228,6 +228,8 @@ UNTESTED["node/shell/query/script_query.c"] = \
 TESTED_BY = {
     "proto/auth/command_table.c": "command_rules",
     "node/core/receivers.c": "shard_cluster",
+    "node/core/history/archive_requests.c": "cut_driver",
+    "node/core/history/cut_message.c": "cut_driver",
     "node/core/move/move_cleanup.c": "mover",
     "node/core/move/move_source.c": "mover",
     "node/core/move/move_transport.c": "mover",

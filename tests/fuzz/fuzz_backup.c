@@ -4,6 +4,7 @@
  * so that the body is parsed. Accepted input must round-trip. */
 #include <stdlib.h>
 
+#include "proto/archive/archive.h"
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
@@ -55,12 +56,41 @@ static void chunk(struct slice items)
             abort();
 }
 
+static void must_start_with(struct slice in, struct buf *encoded)
+{
+    in.size = MIN_OF(in.size, encoded->size);
+    if (!slice_equal(in, buf_slice(encoded)))
+        abort();
+    buf_clear(encoded);
+}
+
+static void archive_messages(struct slice in)
+{
+    struct reader r = reader_of(in);
+    struct archive_request request;
+    struct archive_status status;
+    struct archive_cut cut;
+    struct buf b = {0};
+
+    if (archive_request_decode(in, &request) == STATUS_OK)
+        archive_request_encode(&request, &b);
+    must_start_with(in, &b);
+    if (archive_status_decode(in, &status) == STATUS_OK)
+        archive_status_encode(&status, &b);
+    must_start_with(in, &b);
+    if (archive_cut_decode(&r, &cut) == STATUS_OK)
+        archive_cut_encode(&cut, &b);
+    must_start_with(in, &b);
+    buf_release(&b);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct backup_chunk c;
 
     if (!size)
         return 0;
+    archive_messages(slice_of(data, size));
     if (data[0] % 3 == 0)
         manifest(slice_of(data + 1, size - 1));
     else if (data[0] % 3 == 1)

@@ -4,6 +4,7 @@
  * same bytes again. Manifests' names have to be safe as file names. */
 #include <stdlib.h>
 
+#include "node/core/history/cut_message.h"
 #include "node/core/peer/peer_item.h"
 #include "node/core/jobs/quota.h"
 #include "node/core/request/rounds.h"
@@ -89,6 +90,18 @@ static void uses(struct slice body)
     buf_release(&b);
 }
 
+static void cuts(struct slice body)
+{
+    uint8_t bytes[CUT_MESSAGE_BYTES];
+    struct cut_message m;
+
+    if (!cut_message_decode(body, &m))
+        return;
+    cut_message_encode(&m, bytes);
+    if (memcmp(bytes, body.data, sizeof bytes) != 0)
+        abort();
+}
+
 static void confirm(void *arg, const struct round_entry *e)
 {
     unsigned *confirmed = arg;
@@ -126,6 +139,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         requests(body);
         snapshots(body);
         uses(body);
+        cuts(body);
         round_answers(body);
     }
     return 0;

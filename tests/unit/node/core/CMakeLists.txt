@@ -8,6 +8,7 @@ coat_unit_tests(
   jobs/leader_transfer jobs/leaving jobs/members jobs/quota jobs/reaper
   jobs/reclaimer jobs/recover jobs/spread jobs/tenancy jobs/users jobs/verify
   jobs/eviction/evictor
+  history/cut_driver history/cut_hold
   move/mover move/restore
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot

@@ -1,0 +1,189 @@
+/* test_cut_hold.c - a leader hides what follows a cut until the release. The
+ * tests act as the driver. */
+#include "tests/unit/node/core/scripting.h"
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/shard_state.h"
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, scripting_end)
+
+enum { BOUND_MS = 300, SETTLE_MS = 100 };
+
+static struct replica *replica;
+static uint64_t base; /* the group's cut number at the start */
+
+/* Sends a message about the cut `id`, which also orders the cuts. */
+static void drive(enum cut_message_type type, uint64_t id)
+{
+    const struct cut_message m = {.type = type, .group = 1, .id = id,
+                                  .number = base + id, .hold_ms = BOUND_MS};
+    struct sim_loop *l = loop_of(leader, 1);
+
+    cut_message_send(l->shard, l->shard->o.node, &m);
+    loop_arm(&t.c, l);
+    trial_run(&t, 5);
+}
+
+static bool confirms(uint64_t id)
+{
+    assert_int_not_equal(replica->jobs->cut.id, 0);
+    drive(CUT_RELEASE, id);
+    trial_run(&t, SETTLE_MS);
+    return !replica->jobs->cut.id;
+}
+
+static int setup(void **state)
+{
+    const struct archive_request start = {
+        .kind = ARCHIVE_START, .interval_ms = ARCHIVE_INTERVAL_MAX_MS};
+    struct operation o = {.op = OP_ARCHIVE, .key = slice_str("-")};
+    struct buf value = {0};
+
+    scripting_start(state);
+    archive_request_encode(&start, &value);
+    o.value = buf_slice(&value);
+    number_of(ask(leader, 0, o, NULL));
+    buf_release(&value);
+    trial_run(&t, 2000);
+    replica = trial_replica(leader, 1);
+    base = replica->machine.images.cut;
+    assert_int_not_equal(base, 0);
+    return 0;
+}
+
+/* Would break: a client sees a write after this group's cut, and then writes
+ * before another group's. A restore has the effect without its cause. */
+static void nothing_after_the_cut_is_visible(void **state UNUSED)
+{
+    struct told *before = plain(leader, 0, OP_INCR), *reads[4];
+    unsigned answered;
+
+    trial_run(&t, 2);
+    drive(CUT_HOLD, 1);
+    plain(leader, 1, OP_INCR);
+    trial_run(&t, SETTLE_MS);
+    assert_true(before->answered);
+    assert_true(replica->committed > replica->applied);
+    answered = n_told;
+    reads[0] = plain(leader, 2, OP_GET);
+    reads[1] = plain(follower, 3, OP_GET);
+    reads[2] = script(leader, 4, "r");
+    reads[3] = script(follower, 5, "r");
+    trial_run(&t, SETTLE_MS);
+    assert_int_equal(n_told, answered);
+    assert_true(confirms(1));
+    for (size_t i = 0; i < ARRAY_LEN(reads); i++)
+        assert_int_equal(number_of(reads[i]), 2);
+}
+
+/* Would break: a script reads the writes of another in its batch, and is
+ * answered although those follow the cut. */
+static void a_batch_of_scripts_is_held_as_a_whole(void **state UNUSED)
+{
+    struct told *write, *read;
+
+    drive(CUT_HOLD, 1);
+    write = script(leader, 0, "rw");
+    read = script(leader, 1, "r");
+    trial_run(&t, SETTLE_MS);
+    assert_false(write->answered || read->answered);
+    assert_true(confirms(1));
+    assert_int_equal(number_of(read), 1);
+}
+
+/* Would break: a dead driver stops the group, or a late one gets its cut. */
+static void an_expired_hold_confirms_nothing(void **state UNUSED)
+{
+    struct told *write;
+
+    drive(CUT_HOLD, 1);
+    write = plain(leader, 0, OP_INCR);
+    trial_run(&t, BOUND_MS + SETTLE_MS);
+    assert_true(write->answered);
+    assert_false(confirms(1));
+}
+
+/* Would break: one slow leader voids cuts although no client is waiting. */
+static void a_hold_that_delays_nothing_does_not_expire(void **state UNUSED)
+{
+    drive(CUT_HOLD, 1);
+    trial_run(&t, 5000);
+    assert_true(confirms(1));
+}
+
+/* Would break: a cut counts although a new leader served writes after it. */
+static void an_isolated_leader_confirms_nothing(void **state UNUSED)
+{
+    drive(CUT_HOLD, 1);
+    trial_run(&t, SETTLE_MS);
+    trial_isolate(&t, leader, true);
+    assert_false(confirms(1));
+    trial_isolate(&t, leader, false);
+}
+
+/* Would break: a deposed driver ends or uses the hold of its successor. */
+static void the_higher_cut_of_two_drivers_wins(void **state UNUSED)
+{
+    struct told *write;
+
+    drive(CUT_HOLD, 1);
+    drive(CUT_HOLD, 3);
+    write = plain(leader, 0, OP_INCR);
+    drive(CUT_HOLD, 2);
+    drive(CUT_CANCEL, 2);
+    assert_false(confirms(1));
+    assert_false(write->answered);
+    assert_true(confirms(3));
+    assert_true(write->answered);
+}
+
+/* Would break: a cut counts under a number that an earlier leader has used. */
+static void a_cut_must_raise_the_number(void **state UNUSED)
+{
+    replica->jobs->cut.number = 0;
+    base--;
+    drive(CUT_HOLD, 1);
+    assert_false(confirms(1));
+}
+
+/* Would break: clients wait for the whole bound after a cut has failed. */
+static void a_cancelled_hold_ends_at_once(void **state UNUSED)
+{
+    struct told *write;
+
+    drive(CUT_HOLD, 1);
+    write = plain(leader, 0, OP_INCR);
+    drive(CUT_CANCEL, 1);
+    trial_run(&t, SETTLE_MS);
+    assert_true(write->answered);
+}
+
+/* Would break: every run of a slow script that lists keys meets a cut. */
+static void cuts_do_not_starve_a_listing_script(void **state UNUSED)
+{
+    struct told *slow = script(leader, 0, "ksa");
+
+    for (uint64_t id = 1; !slow->answered; id++) {
+        drive(CUT_HOLD, id);
+        drive(CUT_RELEASE, id);
+        trial_run(&t, ARCHIVE_INTERVAL_MIN_MS);
+    }
+    assert_int_equal(slow->status, STATUS_OK);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(nothing_after_the_cut_is_visible),
+        TEST(a_batch_of_scripts_is_held_as_a_whole),
+        TEST(an_expired_hold_confirms_nothing),
+        TEST(a_hold_that_delays_nothing_does_not_expire),
+        TEST(an_isolated_leader_confirms_nothing),
+        TEST(the_higher_cut_of_two_drivers_wins),
+        TEST(a_cut_must_raise_the_number),
+        TEST(a_cancelled_hold_ends_at_once),
+        TEST(cuts_do_not_starve_a_listing_script),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
