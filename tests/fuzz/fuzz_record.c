@@ -5,6 +5,7 @@
  * A checksum is put right first, so that what is behind it is reached. */
 #include <stdlib.h>
 
+#include "node/machine/history/event_log.h"
 #include "node/machine/state/locks.h"
 #include "node/store/layout.h"
 #include "raft/members.h"
@@ -87,6 +88,17 @@ static void lock(struct slice in)
     locks_release(&l);
 }
 
+static void event_state(struct slice in)
+{
+    const struct slice key = slice_of("~Ke\0\0\0\7\1", 8);
+    struct event_logs all = {0};
+
+    for (unsigned i = 0; i < 2; i++)
+        if (!event_logs_load(&all, key, in) && all.v->n > EVENT_SEGMENTS_MAX)
+            abort();
+    event_logs_release(&all);
+}
+
 static void members(struct slice in)
 {
     struct members m;
@@ -136,7 +148,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static void (*const kinds[])(struct slice) = {
         data_key, deadline_key, value, fence, members, group_record,
-        group_record_right, lock};
+        group_record_right, lock, event_state};
 
     if (size)
         kinds[data[0] % ARRAY_LEN(kinds)](slice_of(data + 1, size - 1));
