@@ -30,6 +30,7 @@ add_library(coat_proto STATIC
   auth/rights_required.c auth/command_rules.c auth/command_table.c
   auth/denials.c
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
+  backup/restore_split.c
   archive/images.c
   base/crc.c base/decimal.c base/glob.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c

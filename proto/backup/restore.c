@@ -30,7 +30,7 @@ enum status restore_request_decode(struct slice bytes,
         return STATUS_BAD_MESSAGE;
     out->what = (enum restore_what)what;
     return !what || what > RESTORE_WHAT_LAST || !out->group ||
-                   out->flags & ~(unsigned)RESTORE_LAST
+                   out->flags & ~(unsigned)(RESTORE_LAST | RESTORE_REPLAY)
                ? STATUS_INVALID
                : STATUS_OK;
 }

@@ -40,7 +40,12 @@ enum restore_what {
     RESTORE_WHAT_LAST = RESTORE_TAKE,
 };
 
-enum restore_flag { RESTORE_LAST = 1 /* this is the last page */ };
+enum restore_flag {
+    RESTORE_LAST = 1, /* this is the last page */
+    /* The items may replace, delete or patch records of earlier pages (feature
+     * level 7). */
+    RESTORE_REPLAY = 2,
+};
 
 struct restore_request {
     enum restore_what what;

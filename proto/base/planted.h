@@ -238,6 +238,9 @@
     X(CUT_NOT_INHERITED, "a move's target keeps its own cut number")           \
     X(SINCE_NOT_RAISED, "images do not order the owners of a slot")            \
     X(SEALED_EARLY, "a cut is sealed despite an earlier lock")                 \
+    X(PATCH_NOT_REPLAYED, "a restore ignores an archived deadline")            \
+    X(REPLAY_BLIND, "a restore does not read the records it replaces")         \
+    X(REPLAY_UNCOUNTED, "a restore loses the usage of keyspaces")              \
     X(PATCH_NOT_IMAGED, "a large record's new deadline has no image")          \
     X(IMAGES_PER_STEP, "images depend on how entries are batched")             \
     X(COMMIT_IN_CURRENT_CUT, "a COMMIT ignores its round's cut number")        \

@@ -80,7 +80,8 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
                  const struct restore_request *ask, struct effects *fx)
 {
     const struct copy_head head = {
-        .flags = COPY_FROZEN | (ask->flags & RESTORE_LAST ? COPY_END : 0),
+        .flags = COPY_FROZEN | (ask->flags & RESTORE_LAST ? COPY_END : 0) |
+                 (ask->flags & RESTORE_REPLAY ? COPY_REPLAY : 0),
         .pass = 1,
         .move = RESTORE_MOVE,
         .after = copy_cursor_hash(ask->at),
@@ -116,6 +117,10 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
         answer(s, q, STATUS_WRONG_VERSION,
                "the backup contains a string that is stored in pages: "
                "upgrade all nodes, then run `coatcheck upgrade`", fx);
+    else if (s->map->level < SINCE_7 && ask->flags & RESTORE_REPLAY)
+        answer(s, q, STATUS_WRONG_VERSION,
+               "an archive needs feature level 7: upgrade all nodes, then run "
+               "`coatcheck upgrade`", fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);

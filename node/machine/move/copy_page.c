@@ -75,7 +75,8 @@ struct copy_reader copy_reader_of(struct slice page)
         r.status = STATUS_CORRUPT;
         return r;
     }
-    if (at[0] != FORMAT || at[1] & ~(COPY_END | COPY_FROZEN | COPY_REMEMBERS)) {
+    if (at[0] != FORMAT ||
+        at[1] & ~(COPY_END | COPY_FROZEN | COPY_REMEMBERS | COPY_REPLAY)) {
         r.status = STATUS_WRONG_VERSION;
         return r;
     }
@@ -161,7 +162,19 @@ static enum status check_record(const struct copy_item *i)
                                : layout_fence_parse(i->value, &f);
 }
 
-static enum status check_item(const struct copy_item *i)
+static enum status check_patch(const struct copy_item *i)
+{
+    struct layout_value v;
+    struct slice user_key;
+    uint32_t keyspace;
+
+    if (i->value.size != COPY_VALUE_HEADER_BYTES ||
+        layout_data_key_parse(i->key, &keyspace, &user_key) != STATUS_OK)
+        return STATUS_CORRUPT;
+    return layout_value_parse(i->value, &v);
+}
+
+static enum status check_item(const struct copy_item *i, unsigned flags)
 {
     switch (i->kind) {
     case COPY_RECORD:
@@ -181,7 +194,7 @@ static enum status check_item(const struct copy_item *i)
     case COPY_HERE:
         break;
     case COPY_SAME:
-        return STATUS_CORRUPT;
+        return flags & COPY_REPLAY ? check_patch(i) : STATUS_CORRUPT;
     }
     return i->value.size ? STATUS_CORRUPT : STATUS_OK;
 }
@@ -192,7 +205,7 @@ enum status copy_check(struct slice page, struct copy_head *out)
     struct copy_item item;
 
     while (copy_next(&r, &item)) {
-        r.status = check_item(&item);
+        r.status = check_item(&item, r.head.flags);
         if (r.status != STATUS_OK)
             break;
     }

@@ -54,6 +54,10 @@ enum copy_flag {
     /* With FROZEN: the source reports previous values to watches (OP_REMEMBER),
      * so the target must too. */
     COPY_REMEMBERS = 4,
+    /* Changes from an archive (level 7). As in a later pass, they replace
+     * earlier records. A COPY_SAME sets the deadline of a record that has its
+     * version. */
+    COPY_REPLAY = 8,
 };
 
 struct copy_head {

@@ -3,8 +3,8 @@
  *
  * Until the group takes the slots, imported records are not read, counted or
  * reported to watches. Pass 1 writes each key once into empty slots, so it
- * reads nothing. Later passes read the old records, to update the deadline
- * index and the slots' usage.
+ * reads nothing. Later passes, and changes from an archive, read the old
+ * records, to update the indexes and the slots' usage.
  *
  * Replacing a key's record does not delete its tree, because a later item may
  * show that the key was renamed. The audit (reclaim.h) finds dead trees. */
@@ -36,10 +36,10 @@ enum status machine_import_known(const struct machine *m,
                                                     : STATUS_WRONG_VERSION;
 }
 
-static bool is_data(const struct copy_item *i)
+/* Returns true if the page replaces no record. */
+static bool is_first_copy(const struct copy_head *h)
 {
-    return (i->kind == COPY_RECORD || i->kind == COPY_GONE) &&
-           i->key.data[0] == LAYOUT_DATA;
+    return h->pass == 1 && (!(h->flags & COPY_REPLAY) || PLANTED(REPLAY_BLIND));
 }
 
 /* Requests the old records that a page of a slot move replaces. They depend
@@ -53,10 +53,10 @@ enum status machine_import_need(struct machine *m, struct machine_step *s,
     if (r.head.flags & COPY_REMEMBERS)
         (void)machine_remember_next(m, s, keyspace, &remember);
     while (copy_next(&r, &item)) {
-        if (!is_data(&item))
+        if (!copy_item_is_data(&item))
             continue;
         written_note(&m->written, item.key, s->needs_index);
-        if (r.head.pass > 1)
+        if (!is_first_copy(&r.head))
             view_need(&s->view, item.key, LAYOUT_VALUE_HEADER_BYTES);
     }
     return STATUS_OK;
@@ -121,6 +121,8 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
     struct lines new = lines_of(i->value);
 
     assert(first || row); /* machine_import_need() requested it */
+    if (before && row->now.moved)
+        old.key = row->now.deadline;
     count(d, key.size, row, i->value);
     reindex(d, key, row, i->value);
     machine_due_move(d, key, old.key, new.key);
@@ -138,6 +140,30 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
     row->now.record = (struct piece){
         .where = PIECE_SET, .size = (uint32_t)i->value.size,
         .offset = s->set.records.size - i->value.size};
+}
+
+/* Sets a record's deadline. An archive's base may already have a later version
+ * of the record, or lack it; later items then account for that. */
+static void import_deadline(struct doing *d, const struct copy_item *i)
+{
+    struct view_row *row = view_find(&d->s->view, i->key);
+    struct slice key = slice_of(i->key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                i->key.size - LAYOUT_DATA_PREFIX_BYTES);
+    struct key_state was = machine_row_state(d->s, row), now = was;
+    struct group_keyspace *g = machine_evicting(d);
+
+    /* Compare the headers up to the deadline: type, flags and version. */
+    if (!row || !row->now.present || PLANTED(PATCH_NOT_REPLAYED) ||
+        memcmp(machine_bytes(d->s, row->now.record).data, i->value.data,
+               COPY_VALUE_VERSION_AT + sizeof(uint64_t)) != 0)
+        return;
+    now.deadline = lines_of(i->value).key;
+    if (g)
+        machine_reindex(d, g, key, was, now);
+    machine_due_move(d, key, was.deadline, now.deadline);
+    write_set_patch(&d->s->set, i->key, i->value);
+    row->now.moved = true;
+    row->now.deadline = now.deadline;
 }
 
 /* Imports a key's fencing token. The old one may stay in the deadline index;
@@ -247,7 +273,9 @@ static void import_record(struct doing *d, const struct copy_item *i,
     if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
         !move_cleanup_slot(i->key, &slot) || !machine_is_away(d->m, slot))
         return;
-    if (i->key.data[0] == LAYOUT_DATA)
+    if (i->kind == COPY_SAME)
+        import_deadline(d, i);
+    else if (i->key.data[0] == LAYOUT_DATA)
         import_data(d, i, first);
     else
         import_fence(d, i);
@@ -262,6 +290,7 @@ static void import_item(struct doing *d, const struct copy_item *i, bool first)
     switch (i->kind) {
     case COPY_RECORD:
     case COPY_GONE:
+    case COPY_SAME:
         import_record(d, i, first);
         break;
     case COPY_RESULT:
@@ -277,7 +306,6 @@ static void import_item(struct doing *d, const struct copy_item *i, bool first)
                                    d->s->clock_ms);
         break;
     case COPY_HERE:
-    case COPY_SAME: /* rejected by copy_check() */
         break;
     }
 }
@@ -314,7 +342,7 @@ void machine_import(struct doing *d, const struct operation *o,
         return;
     }
     while (copy_next(&page, &item)) {
-        import_item(d, &item, page.head.pass == 1);
+        import_item(d, &item, is_first_copy(&page.head));
         any = true;
     }
     if (any)
