@@ -174,6 +174,7 @@ PURE_LIBRARIES = ["coat_base", "coat_proto", "coat_rpc_pure", "coat_wal",
                   "coat_raft", "coat_machine", "coat_core"]
 PURE_SYMBOLS = (
     r"mem(cpy|move|set|cmp|chr|rchr|mem)|str(len|nlen|cmp|ncmp|chr|rchr)|"
+    r"isal_(de|in)flate_\w+|"
     r"malloc|calloc|realloc|free|aligned_alloc|posix_memalign|"
     r"abort|__assert_fail|__assert|__stack_chk_fail|_GLOBAL_OFFSET_TABLE_|"
     r"v?snprintf|__v?snprintf_chk|__mem(cpy|move|set)_chk|qsort|bsearch|"
@@ -220,12 +221,18 @@ UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
 UNTESTED["node/front/limits/limiter.c"] = \
     "see tests/system/security/test_user_limits.py"
+UNTESTED |= {f"client/cli/archive/{name}.c":
+             "see tests/system/history/test_archive_agent.py"
+             for name in ("cmd_archive", "agent/agent", "agent/calls",
+                          "agent/maintenance", "agent/shipping",
+                          "agent/trouble")}
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
+    "proto/archive/archive_name.c": "archive_file",
     "proto/auth/command_table.c": "command_rules",
     "node/core/receivers.c": "shard_cluster",
     "node/core/history/archive_requests.c": "cut_driver",

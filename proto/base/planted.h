@@ -236,6 +236,10 @@
     X(TRIM_LOCALLY, "a replica trims its events by its own limit")             \
     X(GAP_HIDDEN, "a group that records again hides the gap")                  \
     X(CUT_NOT_INHERITED, "a move's target keeps its own cut number")           \
+    X(FORK_IGNORED, "the agent accepts the seal of another cut")               \
+    X(MERGE_BY_SLOT, "the agent ignores the order of a slot's owners")         \
+    X(PROGRESS_NOT_DURABLE, "the agent reports files that are not stored")     \
+    X(REPLAY_STARTS_LATE, "a base's replay skips its first log file")          \
     X(SINCE_NOT_RAISED, "images do not order the owners of a slot")            \
     X(SEALED_EARLY, "a cut is sealed despite an earlier lock")                 \
     X(PATCH_NOT_REPLAYED, "a restore ignores an archived deadline")            \

@@ -1,0 +1,72 @@
+/* agent.h - `coatcheck archive run`.
+ *
+ * The agent keeps no state of its own, so it can be killed at any moment. It
+ * waits for the lease, finds the end of the archive, and ships from there
+ * (shipping.c). A child process meanwhile takes bases and prunes
+ * (maintenance.c). If the lease or the timeline ends, it starts over.
+ *
+ * Shipping does not rely on the lease, because any agent writes the same files.
+ * The deletion of unfinished bases does. */
+#ifndef CLIENT_CLI_ARCHIVE_AGENT_AGENT_H
+#define CLIENT_CLI_ARCHIVE_AGENT_AGENT_H
+
+#include <sys/types.h>
+
+#include "client/cli/archive/agent/calls.h"
+#include "client/cli/archive/agent/location.h"
+#include "client/cli/archive/agent/trouble.h"
+
+struct agent_options {
+    const char *location;
+    uint64_t keep_ms, base_every_ms;
+    uint64_t rate; /* of bases, in bytes per second; 0: no limit */
+};
+
+/* Runs until SIGTERM or SIGINT, or until the location turns out to be foreign.
+ * Returns the exit code. */
+int agent_run(struct cli *cli, const struct agent_options *options);
+
+/* ---- for the agent's own files ---- */
+
+/* Memory that the agent shares with its child. */
+struct agent_shared {
+    /* Written by the agent. */
+    _Atomic uint64_t lease_end_ms; /* by agent_now() */
+    _Atomic uint64_t shipped;      /* the log is durable up to here; 0: none */
+    _Atomic bool timeline_exists;
+    /* Written by the child: the first restorable time, or 0. */
+    _Atomic uint64_t oldest_ms;
+};
+
+struct agent {
+    struct cli *cli;
+    struct agent_options options;
+    uint64_t id;
+    int lock_fd; /* see choose_id() */
+    struct agent_calls calls;
+    struct location location;
+    struct agent_shared *shared;
+    struct trouble trouble;
+    uint8_t cluster[ID_BYTES];
+    struct archive_status status; /* the latest */
+    struct archive_name timeline;
+    struct archive_point start; /* shipping begins after this cut */
+    uint64_t dead_end_id;       /* a cut after which shipping broke */
+    char fork_reason[512];
+};
+
+bool agent_is_stopping(void);
+uint64_t agent_random(void);
+bool agent_has_lease(const struct agent *a);
+/* Takes or renews the lease, and reports `durable` unless it is zeroed. */
+enum status agent_report(struct agent *a, struct archive_point durable);
+
+/* Ships until the agent stops, the lease or the timeline ends, or the child
+ * exits. */
+void agent_ship(struct agent *a);
+
+/* Forks the child, which dies with the caller. No transfer may be active.
+ * Returns -1 and sets errno on failure. */
+pid_t agent_start_maintenance(struct agent *a);
+
+#endif

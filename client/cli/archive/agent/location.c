@@ -1,0 +1,321 @@
+/* location.c - see location.h. */
+#include "client/cli/archive/agent/location.h"
+
+static enum storage_result missing(struct location *l, const char *name,
+                                   const char *why)
+{
+    snprintf(l->error.text, sizeof l->error.text, "%s %s", name, why);
+    return STORAGE_MISSING;
+}
+
+static enum storage_result get_header(struct location *l, const char *name,
+                                      struct buf *out)
+{
+    return storage_get_range(l->storage, name, 0, ARCHIVE_HEADER_BYTES, out,
+                             &l->error);
+}
+
+static enum storage_result decoded(struct location *l, const char *name,
+                                   enum status status)
+{
+    if (status == STATUS_WRONG_VERSION) {
+        missing(l, name, "is from a newer release: upgrade coatcheck");
+        return STORAGE_FAILED;
+    }
+    return status == STATUS_OK ? STORAGE_OK : missing(l, name, "is damaged");
+}
+
+enum storage_result location_read_cut(struct location *l, const char *timeline,
+                                      uint64_t sequence,
+                                      struct archive_point *out)
+{
+    struct archive_name name = archive_log_name(timeline, sequence);
+    struct archive_log log = {0};
+    struct buf file = {0};
+    enum storage_result rv = get_header(l, name.text, &file);
+
+    if (!rv)
+        rv = decoded(l, name.text,
+                     archive_log_decode_header(buf_slice(&file), &log));
+    if (!rv && log.sequence != sequence)
+        rv = missing(l, name.text, "belongs to another cut");
+    *out = (struct archive_point){log.sequence, log.id, log.time_ms};
+    buf_release(&file);
+    return rv;
+}
+
+enum storage_result location_read_start(struct location *l,
+                                        const char *timeline,
+                                        struct archive_point *out)
+{
+    struct archive_name name = archive_name_in(timeline, "timeline");
+    struct buf file = {0};
+    enum storage_result rv = get_header(l, name.text, &file);
+
+    if (!rv)
+        rv = decoded(l, name.text, archive_point_decode(buf_slice(&file), out));
+    buf_release(&file);
+    return rv;
+}
+
+/* ---- bases ---- */
+
+enum storage_result location_read_base(struct location *l, const char *record,
+                                       struct archive_base *out,
+                                       struct buf *catalog)
+{
+    struct buf file = {0};
+    enum storage_result rv = storage_get(
+        l->storage, record, ARCHIVE_FILE_BYTES_MAX, &file, &l->error);
+
+    if (!rv)
+        rv = decoded(l, record,
+                     archive_base_decode(buf_slice(&file), out, catalog));
+    buf_release(&file);
+    return rv;
+}
+
+enum storage_result location_newest_base(struct location *l,
+                                         const char *timeline,
+                                         struct archive_name *folder,
+                                         struct archive_base *out,
+                                         struct buf *catalog)
+{
+    struct archive_name record;
+    struct storage_list list;
+    bool found = false;
+    uint64_t first;
+    uint32_t tag;
+
+    if (storage_list(l->storage, timeline, &list, &l->error))
+        return STORAGE_FAILED;
+    for (size_t i = list.count; !found && i--;)
+        found = archive_parse_base_record(list.entries[i].name, &first, &tag);
+    storage_list_release(&list);
+    if (!found)
+        return missing(l, "the timeline", "has no base");
+    *folder = archive_base_name(timeline, first, tag);
+    record = archive_base_record_name(timeline, first, tag);
+    return location_read_base(l, record.text, out, catalog);
+}
+
+/* ---- the owner ---- */
+
+static enum location_claim compare_owner(struct location *l,
+                                         const uint8_t *owner,
+                                         const uint8_t *cluster)
+{
+    if (!memcmp(owner, cluster, ID_BYTES))
+        return LOCATION_OURS;
+    missing(l, "it", "holds the archive of another cluster");
+    return LOCATION_FOREIGN;
+}
+
+/* A timeline without a base cannot be restored, so anyone may have it. */
+static enum location_claim check_timeline(struct location *l,
+                                          const char *timeline,
+                                          const uint8_t *cluster)
+{
+    enum location_claim claim = LOCATION_OURS;
+    struct backup_manifest manifest;
+    struct archive_name folder;
+    struct archive_base base;
+    struct buf catalog = {0};
+    enum storage_result rv =
+        location_newest_base(l, timeline, &folder, &base, &catalog);
+
+    if (!rv && !archive_catalog_decode(buf_slice(&catalog), &manifest)) {
+        claim = compare_owner(l, manifest.cluster, cluster);
+        backup_manifest_release(&manifest);
+    }
+    buf_release(&catalog);
+    return rv == STORAGE_FAILED ? LOCATION_FAILED : claim;
+}
+
+/* Without a label, the location must be empty or have our timelines. */
+static enum location_claim check_contents(struct location *l,
+                                          const uint8_t *cluster)
+{
+    enum location_claim claim = LOCATION_OURS;
+    const char *other = NULL;
+    bool has_timeline = false;
+    struct storage_list list;
+    uint32_t generation;
+
+    if (storage_list(l->storage, "", &list, &l->error))
+        return LOCATION_FAILED;
+    for (size_t i = 0; claim == LOCATION_OURS && i < list.count; i++) {
+        const char *name = list.entries[i].name;
+        if (archive_parse_timeline(name, &generation)) {
+            has_timeline = true;
+            claim = check_timeline(l, name, cluster);
+        } else if (name[0] != '.' && strcmp(name, "lost+found") != 0) {
+            other = name;
+        }
+    }
+    if (other && !has_timeline) {
+        snprintf(l->error.text, sizeof l->error.text,
+                 "it is not an archive, and contains '%.100s'", other);
+        claim = LOCATION_FOREIGN;
+    }
+    storage_list_release(&list);
+    return claim;
+}
+
+static enum storage_result read_label(struct location *l, uint8_t *owner)
+{
+    struct buf file = {0};
+    enum storage_result rv = get_header(l, ARCHIVE_LABEL_NAME, &file);
+
+    if (!rv)
+        rv = decoded(l, "the archive",
+                     archive_label_decode(buf_slice(&file), owner));
+    buf_release(&file);
+    return rv;
+}
+
+enum location_claim location_claim(struct location *l,
+                                   const uint8_t cluster[ID_BYTES])
+{
+    enum location_claim claim;
+    struct storage_error verdict;
+    uint8_t owner[ID_BYTES];
+    struct buf file = {0};
+    enum storage_result rv = read_label(l, owner);
+
+    if (rv != STORAGE_MISSING)
+        return rv ? LOCATION_FAILED : compare_owner(l, owner, cluster);
+    claim = check_contents(l, cluster);
+    verdict = l->error;
+    if (!read_label(l, owner)) /* another agent has just written it */
+        return compare_owner(l, owner, cluster);
+    l->error = verdict;
+    if (claim != LOCATION_OURS)
+        return claim;
+    archive_label_encode(cluster, &file);
+    rv = storage_put(l->storage, ARCHIVE_LABEL_NAME, buf_slice(&file),
+                     &l->error);
+    buf_release(&file);
+    return rv ? LOCATION_FAILED : LOCATION_OURS;
+}
+
+/* ---- the log ---- */
+
+/* Advances `*next` to the first missing log file, or to `last` + 1. */
+static enum storage_result walk_log(struct location *l, const char *timeline,
+                                    uint64_t *next, uint64_t last,
+                                    uint64_t *bytes)
+{
+    while (*next <= last) {
+        struct archive_name folder = archive_folder_name(timeline, *next);
+        uint64_t from = *next, sequence, part;
+        struct storage_list list;
+
+        if (storage_list(l->storage, folder.text, &list, &l->error))
+            return STORAGE_FAILED;
+        for (size_t i = 0; i < list.count; i++) {
+            const char *name = list.entries[i].name;
+            bool is_log = archive_parse_log(name, &sequence);
+            if ((!is_log && !archive_parse_part(name, &sequence, &part)) ||
+                sequence < from || sequence > last)
+                continue;
+            *bytes += list.entries[i].size;
+            *next += is_log && sequence == *next;
+        }
+        storage_list_release(&list);
+        if (*next == from || *next % ARCHIVE_FOLDER_CUTS)
+            break;
+    }
+    return STORAGE_OK;
+}
+
+enum storage_result location_measure_log(struct location *l,
+                                         const char *timeline, uint64_t first,
+                                         uint64_t last, uint64_t *bytes)
+{
+    uint64_t sum = 0;
+
+    if (walk_log(l, timeline, &first, last, &sum))
+        return STORAGE_FAILED;
+    if (first <= last)
+        return missing(l, archive_log_name(timeline, first).text, "is missing");
+    *bytes += sum;
+    return STORAGE_OK;
+}
+
+/* Sets `*last` to the highest log file, or to 0. */
+static enum storage_result find_last(struct location *l, const char *timeline,
+                                     uint64_t *last)
+{
+    struct storage_list folders, files;
+    uint64_t sequence;
+    enum storage_result rv = storage_list(
+        l->storage, archive_name_in(timeline, "log").text, &folders, &l->error);
+
+    *last = 0;
+    for (size_t i = folders.count; !rv && !*last && i--;) {
+        if (!archive_parse_folder(folders.entries[i].name, &sequence))
+            continue;
+        rv = storage_list(l->storage,
+                          archive_folder_name(timeline, sequence).text, &files,
+                          &l->error);
+        for (size_t k = 0; k < files.count; k++)
+            if (archive_parse_log(files.entries[k].name, &sequence))
+                *last = sequence;
+        storage_list_release(&files);
+    }
+    storage_list_release(&folders);
+    return rv;
+}
+
+static enum storage_result find_timeline(struct location *l,
+                                         struct location_tail *out)
+{
+    struct storage_list list;
+    uint32_t generation;
+
+    if (storage_list(l->storage, "", &list, &l->error))
+        return STORAGE_FAILED;
+    for (size_t i = 0; i < list.count; i++) {
+        if (!archive_parse_timeline(list.entries[i].name, &generation))
+            continue;
+        out->generation = generation;
+        snprintf(out->timeline.text, sizeof out->timeline.text, "%s",
+                 list.entries[i].name);
+    }
+    storage_list_release(&list);
+    return out->generation ? STORAGE_OK : missing(l, "the archive", "is empty");
+}
+
+enum storage_result location_find_tail(struct location *l,
+                                       struct location_tail *out)
+{
+    const char *timeline = out->timeline.text;
+    uint64_t last = 0, next, bytes = 0;
+    struct archive_name folder;
+    struct archive_base base;
+    enum storage_result rv;
+
+    *out = (struct location_tail){0};
+    rv = find_timeline(l, out);
+    if (!rv)
+        rv = location_read_start(l, timeline, &out->last);
+    if (!rv)
+        rv = find_last(l, timeline, &last);
+    out->start = out->complete = out->last.sequence;
+    if (rv || last <= out->complete)
+        return rv;
+
+    /* Earlier holes are from damage or pruning, not from an interruption. */
+    next = out->complete + 1;
+    if (last - next >= ARCHIVE_UPLOADS_MAX)
+        next = last - ARCHIVE_UPLOADS_MAX + 1;
+    rv = location_newest_base(l, timeline, &folder, &base, NULL);
+    out->has_base = !rv;
+    if (!rv && base.first > next && base.first <= last)
+        next = base.first;
+    if (rv == STORAGE_FAILED || walk_log(l, timeline, &next, last, &bytes))
+        return STORAGE_FAILED;
+    out->complete = next - 1;
+    return location_read_cut(l, timeline, last, &out->last);
+}

@@ -1,0 +1,65 @@
+/* location.h - what the agent reads of its archive: the owner, the end of the
+ * log and the bases.
+ *
+ * A damaged file counts as STORAGE_MISSING. Any result but STORAGE_OK sets
+ * `error`. Blocking. */
+#ifndef CLIENT_CLI_ARCHIVE_AGENT_LOCATION_H
+#define CLIENT_CLI_ARCHIVE_AGENT_LOCATION_H
+
+#include "client/cli/storage/storage.h"
+#include "proto/archive/archive_file.h"
+
+struct location {
+    struct storage *storage;
+    struct storage_error error;
+};
+
+enum location_claim {
+    LOCATION_OURS,
+    LOCATION_FOREIGN, /* another cluster's archive, or other files */
+    LOCATION_FAILED,
+};
+/* Checks that the location is the archive of `cluster`. Labels it if it is
+ * empty or has lost its label. */
+enum location_claim location_claim(struct location *l,
+                                   const uint8_t cluster[ID_BYTES]);
+
+/* The end of the newest timeline. */
+struct location_tail {
+    uint32_t generation; /* 0: there is no timeline */
+    struct archive_name timeline;
+    struct archive_point last; /* its last log file, or else its start */
+    uint64_t start;
+    uint64_t complete; /* the last cut before any interrupted upload */
+    bool has_base;
+};
+/* With STORAGE_MISSING, no timeline can continue, but `generation` is set. */
+MUST_CHECK enum storage_result location_find_tail(struct location *l,
+                                                  struct location_tail *out);
+
+/* Reads the header of a log file. */
+MUST_CHECK enum storage_result location_read_cut(struct location *l,
+                                                 const char *timeline,
+                                                 uint64_t sequence,
+                                                 struct archive_point *out);
+/* Reads a timeline's file `timeline`. */
+MUST_CHECK enum storage_result location_read_start(struct location *l,
+                                                   const char *timeline,
+                                                   struct archive_point *out);
+/* Reads the record of a base. `catalog` may be NULL. */
+MUST_CHECK enum storage_result location_read_base(struct location *l,
+                                                  const char *record,
+                                                  struct archive_base *out,
+                                                  struct buf *catalog);
+/* Reads the record of the timeline's newest base, and names its folder. */
+MUST_CHECK enum storage_result
+location_newest_base(struct location *l, const char *timeline,
+                     struct archive_name *folder, struct archive_base *out,
+                     struct buf *catalog);
+/* Adds the size of the log from `first` to `last` to `*bytes`, unless one of
+ * its files is missing. */
+MUST_CHECK enum storage_result
+location_measure_log(struct location *l, const char *timeline, uint64_t first,
+                     uint64_t last, uint64_t *bytes);
+
+#endif

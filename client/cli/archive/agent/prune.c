@@ -1,0 +1,172 @@
+/* prune.c - see prune.h. */
+#include "client/cli/archive/agent/prune.h"
+
+#include "proto/base/log.h"
+
+struct timeline {
+    const char *name;
+    struct storage_list list;
+    bool is_oldest;
+    bool anchored;    /* has the verified anchor */
+    size_t keep_from; /* base records before this entry are deleted */
+    uint64_t oldest_ms;
+};
+
+static bool delete_folder(struct location *l, const char *name)
+{
+    if (storage_delete_folder(l->storage, name, &l->error))
+        return false;
+    log_info("pruned", "folder=%s", name);
+    return true;
+}
+
+static bool find_anchor(struct prune *p, struct timeline *t)
+{
+    bool has_earlier = !t->is_oldest;
+    struct archive_name anchor = {""};
+    uint64_t anchor_ms = 0, first;
+    size_t anchor_at = 0;
+    uint32_t tag;
+
+    for (size_t i = 0; i < t->list.count; i++) {
+        const char *entry = t->list.entries[i].name;
+        struct archive_base base;
+        enum storage_result rv;
+
+        if (!archive_parse_base_record(entry, &first, &tag))
+            continue;
+        rv = location_read_base(
+            p->location, archive_name_in(t->name, entry).text, &base, NULL);
+        if (rv == STORAGE_FAILED)
+            return false;
+        if (!rv && !t->oldest_ms)
+            t->oldest_ms = base.exact_ms;
+        if (!rv && base.exact_ms > p->cutoff_ms)
+            break;
+        if (!rv && has_earlier) { /* otherwise there is nothing to delete */
+            anchor = archive_base_name(t->name, first, tag);
+            anchor_ms = base.exact_ms;
+            anchor_at = i;
+        }
+        has_earlier = true;
+    }
+    if (anchor.text[0] && p->verify(p, anchor.text)) {
+        t->anchored = true;
+        t->keep_from = anchor_at;
+        t->oldest_ms = anchor_ms;
+    }
+    return true;
+}
+
+static bool delete_records(struct location *l, const struct timeline *t)
+{
+    uint64_t first;
+    uint32_t tag;
+
+    for (size_t i = 0; i < t->keep_from; i++) {
+        const char *entry = t->list.entries[i].name;
+        if (archive_parse_base_record(entry, &first, &tag) &&
+            storage_delete(l->storage, archive_name_in(t->name, entry).text,
+                           &l->error))
+            return false;
+    }
+    return true;
+}
+
+static bool keeps_record(const struct timeline *t, uint64_t first, uint32_t tag)
+{
+    uint64_t other_first;
+    uint32_t other_tag;
+
+    for (size_t i = t->keep_from; i < t->list.count; i++)
+        if (archive_parse_base_record(t->list.entries[i].name, &other_first,
+                                      &other_tag) &&
+            other_first == first && other_tag == tag)
+            return true;
+    return false;
+}
+
+static bool delete_bases(struct location *l, const struct timeline *t)
+{
+    uint64_t first;
+    uint32_t tag;
+
+    for (size_t i = 0; i < t->list.count; i++)
+        if (archive_parse_base(t->list.entries[i].name, &first, &tag) &&
+            !keeps_record(t, first, tag) &&
+            !delete_folder(l, archive_base_name(t->name, first, tag).text))
+            return false;
+    return true;
+}
+
+static bool delete_log(struct location *l, const struct timeline *t)
+{
+    struct storage_list folders;
+    uint64_t first, sequence;
+    bool found = false, ok;
+    uint32_t tag;
+
+    for (size_t i = t->keep_from; !found && i < t->list.count; i++)
+        found =
+            archive_parse_base_record(t->list.entries[i].name, &first, &tag);
+    if (!found)
+        return true;
+    ok = !storage_list(l->storage, archive_name_in(t->name, "log").text,
+                       &folders, &l->error);
+    for (size_t i = 0; ok && i < folders.count; i++)
+        if (archive_parse_folder(folders.entries[i].name, &sequence) &&
+            sequence + ARCHIVE_FOLDER_CUTS <= first)
+            ok = delete_folder(l, archive_folder_name(t->name, sequence).text);
+    storage_list_release(&folders);
+    return ok;
+}
+
+/* `expired`: a later timeline has the anchor. */
+static bool prune_timeline(struct prune *p, struct timeline *t, bool expired)
+{
+    struct location *l = p->location;
+
+    if (storage_list(l->storage, t->name, &t->list, &l->error))
+        return false;
+    if (!p->has_lease(p))
+        return true;
+    if (expired) {
+        t->keep_from = t->list.count;
+        return delete_records(l, t) && delete_folder(l, t->name);
+    }
+    return find_anchor(p, t) && delete_records(l, t) && delete_bases(l, t) &&
+           delete_log(l, t);
+}
+
+static bool is_timeline(const struct storage_entry *entry)
+{
+    uint32_t generation;
+
+    return entry->is_folder && archive_parse_timeline(entry->name, &generation);
+}
+
+bool prune_run(struct prune *p)
+{
+    struct location *l = p->location;
+    struct storage_list top;
+    bool ok = !storage_list(l->storage, "", &top, &l->error), expired = false;
+    size_t oldest = 0;
+
+    while (oldest < top.count && !is_timeline(&top.entries[oldest]))
+        oldest++;
+    for (size_t i = top.count; ok && i--;) {
+        struct timeline t = {.name = top.entries[i].name,
+                             .is_oldest = i == oldest};
+        int order = strcmp(t.name, p->timeline);
+
+        if (order > 0 || !is_timeline(&top.entries[i]))
+            continue;
+        ok = prune_timeline(p, &t, expired);
+        expired |= t.anchored;
+        if (order == 0 && t.oldest_ms)
+            p->oldest_ms = t.oldest_ms;
+        storage_list_release(&t.list);
+    }
+    storage_list_release(&top);
+    return ok;
+}

@@ -1,0 +1,30 @@
+/* prune.h - deletes what no restore within the retention needs.
+ *
+ * The anchor is the newest base that is restorable at the cutoff. Once it has
+ * been verified, all earlier bases and timelines are deleted. So are unfinished
+ * bases, and log folders that precede their timeline's oldest base.
+ *
+ * A base loses its record before anything that it needs, so an interrupted run
+ * leaves a valid archive, and the next run completes it. Blocking. */
+#ifndef CLIENT_CLI_ARCHIVE_AGENT_PRUNE_H
+#define CLIENT_CLI_ARCHIVE_AGENT_PRUNE_H
+
+#include "client/cli/archive/agent/location.h"
+
+struct prune {
+    struct location *location;
+    const char *timeline; /* the current one; later ones are left alone */
+    uint64_t cutoff_ms;
+    /* Asked after a timeline was listed. Without the lease, an unfinished base
+     * in the list may be one that another agent is writing. */
+    bool (*has_lease)(struct prune *p);
+    /* Returns true if the backup in this folder is intact. */
+    bool (*verify)(struct prune *p, const char *base);
+    /* Result: the current timeline's first restorable time, or 0. */
+    uint64_t oldest_ms;
+};
+
+/* The caller must not be writing a base. Returns false if the storage fails. */
+MUST_CHECK bool prune_run(struct prune *p);
+
+#endif

@@ -1,0 +1,204 @@
+/* cmd_archive.c - the `archive` command: continuous backup. */
+#include "client/cli/archive/agent/agent.h"
+#include "client/cli/parse.h"
+#include "client/cli/report.h"
+
+enum { KEY_EVERY = 300, KEY_KEEP, KEY_BASE_EVERY, KEY_RATE };
+enum { DAY_MS = 86400000, KEEP_MS = 7 * DAY_MS, PERIOD_MIN_MS = 1000 };
+
+#define OPTION_BIT(key) (1U << ((key) - KEY_EVERY))
+
+struct archive_args {
+    const struct verb *verb;
+    const char *location;
+    unsigned given; /* OPTION_BIT() of each option */
+    uint64_t every_ms, keep_ms, base_every_ms, rate;
+};
+
+static void print_setting(struct cli *cli, uint64_t interval_ms)
+{
+    char every[32];
+
+    duration_format(interval_ms, every);
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{s:b, s:I}", "archiving", interval_ms != 0,
+                             "interval_ms", (json_int_t)interval_ms),
+                   cli->out);
+    else if (interval_ms)
+        fprintf(cli->out, "archiving is on, with a restore point every %s\n"
+                "the changes are saved while `coatcheck archive run LOCATION` "
+                "runs\n", every);
+    else
+        fputs("archiving is off; the archive can still be restored\n",
+              cli->out);
+}
+
+static int change_setting(struct cli *cli, const char *what,
+                          struct archive_request request)
+{
+    struct agent_calls calls;
+    int code = agent_calls_open(&calls, cli, cli->timeout);
+    enum status rv;
+
+    if (code)
+        return code;
+    rv = agent_call(&calls, &request);
+    if (rv == STATUS_OK)
+        print_setting(cli, request.kind == ARCHIVE_START ? calls.argument : 0);
+    else
+        code = cli_error(cli, exit_code_of((enum coat_status)rv), "%s: %s",
+                         what, calls.why);
+    agent_calls_close(&calls);
+    return code;
+}
+
+static int start(struct cli *cli, const struct archive_args *a)
+{
+    return change_setting(cli, "archive start",
+                          (struct archive_request){.kind = ARCHIVE_START,
+                                                   .interval_ms = a->every_ms});
+}
+
+static int stop(struct cli *cli, const struct archive_args *a UNUSED)
+{
+    return change_setting(cli, "archive stop",
+                          (struct archive_request){.kind = ARCHIVE_STOP});
+}
+
+static int run(struct cli *cli, const struct archive_args *a)
+{
+    struct agent_options options = {
+        .location = a->location, .keep_ms = a->keep_ms,
+        .base_every_ms = a->base_every_ms, .rate = a->rate};
+
+    if (!options.base_every_ms)
+        options.base_every_ms = MIN_OF(a->keep_ms, (uint64_t)DAY_MS);
+    return agent_run(cli, &options);
+}
+
+static const struct verb {
+    const char *name;
+    int (*run)(struct cli *cli, const struct archive_args *a);
+    bool has_location;
+    unsigned options;
+} verbs[] = {
+    {"start", start, false, OPTION_BIT(KEY_EVERY)},
+    {"stop", stop, false, 0},
+    {"run", run, true,
+     OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE)},
+};
+#define VERB_NAMES "start, stop or run"
+
+static const struct argp_option options[] = {
+    {"every", KEY_EVERY, "TIME", 0,
+     "start: The time between restore points, 50ms to 1h (default: 1s per 100 "
+     "groups)", 0},
+    {"keep", KEY_KEEP, "TIME", 0,
+     "run: Keep every restore point for at least this long (default: 7d)", 0},
+    {"base-every", KEY_BASE_EVERY, "TIME", 0,
+     "run: Take a full backup at least this often (default: 1d, or --keep if "
+     "that is shorter)", 0},
+    {"rate", KEY_RATE, "SIZE", 0,
+     "run: Read full backups at no more than SIZE bytes per second, such as "
+     "20M (default: no limit)", 0},
+    {0},
+};
+
+static void take_operand(struct archive_args *a, const char *arg,
+                         struct argp_state *state)
+{
+    if (a->verb) {
+        if (a->location || !a->verb->has_location)
+            argp_error(state, "unexpected argument '%.50s'", arg);
+        a->location = arg;
+        return;
+    }
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+        if (!strcmp(arg, verbs[i].name))
+            a->verb = &verbs[i];
+    if (!a->verb)
+        argp_error(state, "expected " VERB_NAMES ", not '%.50s'", arg);
+}
+
+static void check(const struct archive_args *a, struct argp_state *state)
+{
+    if (!a->verb) {
+        argp_error(state, "expected " VERB_NAMES);
+        return;
+    }
+    if (a->verb->has_location && (!a->location || !*a->location))
+        argp_error(state, "missing location: a directory or REMOTE:PATH");
+    for (const struct argp_option *o = options; o->name; o++)
+        if (a->given & ~a->verb->options & OPTION_BIT(o->key))
+            argp_error(state, "--%s does not apply to %s", o->name,
+                       a->verb->name);
+}
+
+/* Requires a unit, because a bare number would be milliseconds. */
+static void take_period(const char *option, const char *arg, uint64_t *ms,
+                        struct argp_state *state)
+{
+    if (parse_u64(arg, ms) || !parse_duration(arg, ms) || *ms < PERIOD_MIN_MS)
+        argp_error(state, "%s must be a time of at least 1s, such as 12h or "
+                          "14d, not '%.50s'", option, arg);
+}
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct archive_args *a = state->input;
+
+    switch (key) {
+    case KEY_EVERY:
+        if (!parse_duration(arg, &a->every_ms) ||
+            a->every_ms < ARCHIVE_INTERVAL_MIN_MS ||
+            a->every_ms > ARCHIVE_INTERVAL_MAX_MS)
+            argp_error(state, "--every must be a time from 50ms to 1h, not "
+                              "'%.50s'", arg);
+        break;
+    case KEY_KEEP:
+        take_period("--keep", arg, &a->keep_ms, state);
+        break;
+    case KEY_BASE_EVERY:
+        take_period("--base-every", arg, &a->base_every_ms, state);
+        break;
+    case KEY_RATE:
+        if (!parse_size(arg, &a->rate) || a->rate < 1024)
+            argp_error(state, "--rate must be a size of at least 1K, such as "
+                              "20M, not '%.50s'", arg);
+        break;
+    case ARGP_KEY_ARG:
+        take_operand(a, arg, state);
+        return 0;
+    case ARGP_KEY_END:
+        check(a, state);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+    a->given |= OPTION_BIT(key);
+    return 0;
+}
+
+static const struct argp argp = {
+    options, take, "start|stop\nrun LOCATION",
+    "Back up the cluster continuously, so that `coatcheck restore` can return "
+    "to any second. start makes the cluster record its changes. run is the "
+    "agent that saves them to LOCATION, a directory or an rclone remote; it "
+    "also takes full backups and deletes what has expired. stop ends the "
+    "recording, and discards changes that are not saved yet.\v"
+    "The agent runs until it is stopped, retries during outages, and can be "
+    "killed at any moment. A second agent waits as a spare. LOCATION must be "
+    "empty or this cluster's archive.",
+    cli_common, NULL, NULL};
+
+int cmd_archive(struct cli *cli, int argc, char **argv)
+{
+    struct archive_args a = {.keep_ms = KEEP_MS};
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (cli->keyspace)
+        return cli_error(cli, EXIT_USAGE, "archive: -k does not apply: an "
+                         "archive contains all keyspaces");
+    return a.verb->run(cli, &a);
+}
