@@ -136,7 +136,7 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
     if (w->state == WATCH_ENDED) {
         assert(!w->replica);
         if (!w->in_flight)
-            watch_free(s, w);
+            watch_discard(s, w);
         return;
     }
     if (w->in_flight || w->waits)

@@ -11,7 +11,7 @@ void watch_wake(struct shard *s, struct watch *w);
 void watch_end(struct shard *s, struct watch *w, enum status why,
                struct effects *fx);
 void watch_compacted(struct shard *s, struct watch *w, struct effects *fx);
-void watch_free(struct shard *s, struct watch *w);
+void watch_discard(struct shard *s, struct watch *w);
 
 /* Records that a watch's buffer has changed its capacity. */
 static inline void watch_account(struct watches *x, size_t before, size_t now)

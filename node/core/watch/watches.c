@@ -85,7 +85,7 @@ void watch_clear(struct shard *s, struct buf *b)
     watch_account(s->watches, 0, b->cap);
 }
 
-void watch_free(struct shard *s, struct watch *w)
+void watch_discard(struct shard *s, struct watch *w)
 {
     watch_account(s->watches, w->out.cap + w->sending.cap + w->bounds_size, 0);
     s->watches->count--;
@@ -470,7 +470,7 @@ void watches_release(struct shard *s, struct replica *r)
 void watches_free(struct shard *s)
 {
     while (s->watches->all)
-        watch_free(s, s->watches->all);
+        watch_discard(s, s->watches->all);
     stream_reads_release(&s->watches->reads);
     free(s->watches);
 }
