@@ -26,7 +26,7 @@ coat_unit_tests(
   LIBS coat_sim)
 coat_unit_tests(
   txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
-  txn/short_round
+  txn/short_round txn/round_cut
   LIBS coat_sim coat_caller)
 coat_unit_tests(
   budget effects placement shard_lookup

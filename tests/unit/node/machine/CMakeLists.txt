@@ -42,7 +42,7 @@ coat_unit_tests(
   apply_host overlay page_prefetch removal types/string/string_value
   calls/piece calls/read_call collection/long_member
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
-  flat_record ops/machine_assemble
+  flat_record ops/machine_assemble history/images history/images_record
   ops/machine_call ops/machine_evict ops/machine_round
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
