@@ -35,7 +35,7 @@ TEST_PACKAGES=(
     php-cli php-redis php-illuminate-queue php-illuminate-redis
     php-illuminate-events python3-yaml python3-jsonschema
     prometheus-redis-exporter php-symfony-messenger php-symfony-redis-messenger
-    chromium fonts-inter dpkg-dev zsh fish promtool nginx
+    chromium fonts-inter dpkg-dev zsh fish promtool nginx rclone
 )
 # Test tools whose packages start a service of the same name. Tests need none.
 TEST_SERVICES=(haproxy nginx prometheus prometheus-redis-exporter redis-server)

@@ -15,7 +15,7 @@ add_library(coat_cli STATIC
   auth/cmd_role.c auth/cmd_user.c auth/user_list.c auth/users.c
   backup/backup_chain.c backup/backup_create.c backup/backup_dir.c
   backup/backup_proof.c backup/backup_restore.c backup/backup_session.c
-  backup/backup_series.c backup/backup_users.c
+  backup/backup_chunks.c backup/backup_series.c backup/backup_users.c
   backup/cmd_backup.c backup/cmd_restore.c
   cluster/cmd_cluster.c cluster/cmd_group.c cluster/cmd_group_change.c
   cluster/cmd_group_list.c cluster/cmd_group_replicas.c cluster/cmd_health.c
@@ -37,7 +37,9 @@ add_library(coat_cli STATIC
   kv/bench.c kv/cmd_bench.c kv/cmd_change.c kv/cmd_keys.c kv/cmd_keyspace.c
   kv/cmd_lock.c kv/cmd_lock_keeper.c kv/cmd_many.c kv/cmd_run.c kv/cmd_scan.c
   kv/cmd_txn.c kv/cmd_watch.c kv/histogram.c kv/key_hint.c kv/keys.c
-  kv/range_options.c kv/write_options.c)
+  kv/range_options.c kv/write_options.c
+  storage/directory.c storage/rclone.c storage/rclone_http.c storage/remote.c
+  storage/storage.c)
 target_link_libraries(coat_cli PUBLIC coat_secret coat_view)
 target_link_libraries(coat_cli PUBLIC coat_client PkgConfig::SMARTCOLS
   PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::ZLIB m)

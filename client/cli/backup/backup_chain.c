@@ -34,25 +34,51 @@ static bool is_base(const struct backup_dir *d, const char *path)
     return is;
 }
 
+/* Returns false if `path` is a missing folder, or a remote without a backup. */
+static bool may_exist(const char *path)
+{
+    struct backup_dir d;
+    bool exists = backup_dir_open(&d, path) || !access(path, F_OK) ||
+                  (d.storage && !backup_dir_is_unfinished(&d));
+
+    backup_dir_close(&d);
+    return exists;
+}
+
+/* Returns the offset of the last segment in REMOTE:PATH or an absolute path. */
+static int name_offset(const char *path)
+{
+    int at = *path == '/' || !strchr(path, ':') ? 0
+                                                : (int)strcspn(path, ":") + 1;
+
+    for (int i = at; path[i]; i++)
+        if (path[i] == '/' && path[i + 1] && path[i + 1] != '/')
+            at = i + 1;
+    return at;
+}
+
 /* Looks for the base next to `d` first, because its original path may have been
  * reused. Also tries "PATH/..", since dirname() cannot find the parent of a
  * path such as ".". */
 static void find_base(const struct backup_dir *d, char at[PATH_MAX])
 {
-    char *own = xstrdup(d->path), *base = xstrdup(d->m.base);
-    const char *name = basename(base);
+    const char *name = d->m.base + name_offset(d->m.base);
+    bool remote = storage_is_remote(d->storage);
+    char *own = xstrdup(d->path);
     char above[PATH_MAX];
 
-    snprintf(at, PATH_MAX, "%s/%s", dirname(own), name);
+    if (remote)
+        snprintf(at, PATH_MAX, "%.*s%s", name_offset(own), own, name);
+    else
+        snprintf(at, PATH_MAX, "%s/%s", dirname(own), name);
     snprintf(above, sizeof above, "%s/../%s", d->path, name);
     if (!is_base(d, at)) {
-        if (is_base(d, above))
+        if (!remote && is_base(d, above))
             snprintf(at, PATH_MAX, "%s", above);
-        else if (!access(d->m.base, F_OK))
+        else if (may_exist(d->m.base))
             snprintf(at, PATH_MAX, "%s", d->m.base);
     }
     free(own);
-    free(base);
 }
 
 static bool open_one(struct backup_chain *c, const char *path)
@@ -63,7 +89,8 @@ static bool open_one(struct backup_chain *c, const char *path)
         return fail(c, "%s", d->why);
     /* Keep `backup --keep` from deleting this backup. Reading works without the
      * lock, so a failure is ignored. */
-    (void)flock(d->fd, LOCK_SH | LOCK_NB);
+    if (d->fd >= 0)
+        (void)flock(d->fd, LOCK_SH | LOCK_NB);
     return true;
 }
 
@@ -83,7 +110,7 @@ bool backup_chain_open(struct backup_chain *c, const char *path)
         if (c->n == BACKUP_CHAIN_MAX)
             return fail(c, "%s depends on too many base backups", path);
         find_base(d, at);
-        if (access(at, F_OK))
+        if (!may_exist(at))
             return fail(c, "%s is incremental, and its base backup %s is "
                         "missing: put both in the same parent directory",
                         d->path, d->m.base);
@@ -162,6 +189,9 @@ unsigned backup_chain_check(struct backup_chain *c,
             }
             chunks += r.group->chunks;
             backup_reader_suspend(&r);
+            c->remote_failed = d->remote_failed;
+            if (c->remote_failed)
+                return damaged;
         }
     }
     return damaged;

@@ -521,7 +521,8 @@ static void read_source(struct backup_job *x, struct source *s)
 
 static void read_sources(struct backup_job *x)
 {
-    bool may = instant_reached(engine_now(x->client), x->not_before);
+    bool may = instant_reached(engine_now(x->client), x->not_before) &&
+               backup_chunks_have_room(x->t->dir->chunks);
     unsigned active = 0, written = 0;
 
     for (unsigned i = 0; i < x->n && !x->over && x->all; i++) {
@@ -558,11 +559,6 @@ static void on_tick(struct flow *f)
     if (x->all)
         progress_at(&x->progress, x->t->keys, MIN_OF(x->t->keys, about),
                     about);
-}
-
-static void on_close(struct flow *f)
-{
-    flow_close(f);
 }
 
 /* ---- main loop ---- */
@@ -682,7 +678,7 @@ int backup_create(struct backup_create *t)
     (void)find_sources(&x);
     progress_begin(&x.progress, t->cli->err, t->cli->err_is_terminal, "keys");
     x.flow.on_tick = on_tick;
-    x.flow.on_close = on_close;
+    x.flow.on_close = flow_close;
     if (flow_open(&x.flow, x.client) != STATUS_OK)
         x.over = true;
     while (!x.over) {

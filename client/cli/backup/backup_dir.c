@@ -1,7 +1,6 @@
 /* backup_dir.c - see backup_dir.h. */
 #include "client/cli/backup/backup_dir.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -12,12 +11,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/cli/storage/backend.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
 
 enum {
     SYNC_BYTES = 64 << 20, /* sync interval; bounds the final fsync */
     NAME_BYTES = 32,
+    PREFETCH_CHUNKS = 3,
 };
 
 static const char manifest[] = "manifest", unfinished[] = "manifest.part";
@@ -55,80 +56,79 @@ static bool is_ours(const char *name)
     char own[NAME_BYTES];
 
     group_name(group, own);
-    return !strcmp(name, unfinished) || (group && !strcmp(name, own));
+    if (!group || strncmp(name, own, strlen(own)) != 0)
+        return !strcmp(name, unfinished);
+    return !name[strlen(own)] || backup_chunk_is_suffix(name + strlen(own));
 }
 
-/* Returns NULL at the end, or on an error, which clears `*good`. */
-static const struct dirent *next_entry(struct backup_dir *d, DIR *list,
-                                       bool *good)
+static bool list_files(struct backup_dir *d, struct storage_list *list)
 {
-    const struct dirent *e;
+    struct storage_error error;
 
-    errno = 0;
-    e = readdir(list);
-    if (!e && errno)
-        *good = fail_at(d, "read", NULL);
-    return e;
+    return storage_list(d->storage, "", list, &error) == STORAGE_OK ||
+           fail(d, "%s", error.text);
+}
+
+static bool lacks_manifest(struct backup_dir *d,
+                           const struct storage_list *list)
+{
+    return !storage_list_has(list, manifest) ||
+           fail(d, "%s already contains a backup: choose another directory",
+                d->path);
+}
+
+/* Returns the name of an entry that no backup has written, or NULL. */
+static const char *foreign_entry(const struct storage_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct storage_entry *e = &list->entries[i];
+        if (e->is_folder || !(is_ours(e->name) || !strcmp(e->name, manifest)))
+            return e->name;
+    }
+    return NULL;
 }
 
 /* Deletes the files of an unfinished backup; fails if the folder holds anything
- * else. With `deleting`, also deletes a complete backup, manifest first. */
-static bool make_empty(struct backup_dir *d, bool deleting)
+ * else. */
+static bool make_empty(struct backup_dir *d)
 {
-    int fd = openat(d->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
-    const struct dirent *e;
-    bool good = true;
+    struct storage_error error;
+    struct storage_list list;
+    bool good = list_files(d, &list) && lacks_manifest(d, &list);
 
-    if (!list) {
-        if (fd >= 0)
-            close(fd);
-        return fail_at(d, "read", NULL);
-    }
-    while (good && (e = next_entry(d, list, &good))) {
-        if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, ".."))
-            continue;
-        if (deleting)
-            good = is_ours(e->d_name) || !strcmp(e->d_name, manifest) ||
-                   fail(d, "%s was not deleted, because it contains %s",
-                        d->path, e->d_name);
-        else if (!strcmp(e->d_name, manifest))
-            good = fail(d, "%s already contains a backup: choose another "
-                        "directory",
-                        d->path);
-        else if (!is_ours(e->d_name))
-            good = fail(d, "%s is not empty: choose a new directory", d->path);
-    }
-    if (good && deleting && unlinkat(d->fd, manifest, 0) && errno != ENOENT)
-        good = fail_at(d, "delete", manifest);
-    rewinddir(list);
-    while (good && (e = next_entry(d, list, &good)))
-        if (is_ours(e->d_name) && unlinkat(d->fd, e->d_name, 0))
-            good = fail_at(d, "delete", e->d_name);
-    closedir(list);
+    if (good && foreign_entry(&list))
+        good = fail(d, "%s is not empty: choose a new directory", d->path);
+    for (size_t i = 0; good && i < list.count; i++)
+        if (storage_delete(d->storage, list.entries[i].name, &error))
+            good = fail(d, "%s", error.text);
+    storage_list_release(&list);
     return good;
 }
 
-static bool open_folder(struct backup_dir *d, const char *path)
+static bool open_folder(struct backup_dir *d, const char *path, unsigned flags)
 {
-    *d = (struct backup_dir){.path = xstrdup(path)};
-    d->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return d->fd >= 0 || fail_at(d, "open", NULL);
+    struct storage_error error;
+
+    *d = (struct backup_dir){.path = xstrdup(path), .fd = -1};
+    d->storage = storage_open(path, flags | STORAGE_COLON_PATHS, &error);
+    if (!d->storage)
+        return fail(d, "%s", error.text);
+    d->fd = storage_directory_fd(d->storage);
+    d->chunks = backup_chunks_new(d->storage);
+    return true;
 }
 
 bool backup_dir_make(struct backup_dir *d, const char *path)
 {
-    if (mkdir(path, 0700) && errno != EEXIST) {
-        *d = (struct backup_dir){.path = xstrdup(path), .fd = -1};
-        return fail_at(d, "make", NULL);
-    }
-    if (!open_folder(d, path))
+    if (!open_folder(d, path, STORAGE_CREATE))
         return false;
+    if (storage_is_remote(d->storage))
+        return make_empty(d);
     /* A complete backup may be locked by a reader rather than a writer; leave
      * it to make_empty(), which rejects it with the right message. */
-    if (flock(d->fd, LOCK_EX | LOCK_NB) && backup_dir_is_unfinished(d))
+    if (flock(d->fd, LOCK_EX | LOCK_NB) && faccessat(d->fd, manifest, F_OK, 0))
         return fail(d, "another backup is being written to %s", path);
-    if (!make_empty(d, false))
+    if (!make_empty(d))
         return false;
     return !fchmod(d->fd, 0700) || fail_at(d, "protect", NULL);
 }
@@ -145,35 +145,18 @@ static bool sync_parent(const char *path)
     return good;
 }
 
-static bool write_all(int fd, struct slice bytes)
-{
-    while (bytes.size) {
-        ssize_t n = write(fd, bytes.data, bytes.size);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0)
-            return false;
-        bytes = slice_of(bytes.data + n, bytes.size - (size_t)n);
-    }
-    return true;
-}
-
 static int create(struct backup_dir *d, const char *name)
 {
     return openat(d->fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 }
 
-bool backup_dir_finish(struct backup_dir *d)
+static bool finish_directory(struct backup_dir *d, struct slice bytes)
 {
-    struct buf bytes = {0};
     int fd = create(d, unfinished);
-    bool good;
+    bool good = fd >= 0 && storage_write_all(fd, bytes) && !fsync(fd);
 
-    backup_manifest_encode(&d->m, &bytes);
-    good = fd >= 0 && write_all(fd, buf_slice(&bytes)) && !fsync(fd);
     if (fd >= 0)
         good = !close(fd) && good;
-    buf_release(&bytes);
     /* Make the group files' directory entries durable before the manifest's. */
     good = good && !fsync(d->fd) &&
            !renameat(d->fd, unfinished, d->fd, manifest) && !fsync(d->fd) &&
@@ -181,22 +164,83 @@ bool backup_dir_finish(struct backup_dir *d)
     return good || fail_at(d, "write", manifest);
 }
 
+static bool has_all_chunks(struct backup_dir *d,
+                           const struct storage_list *list)
+{
+    for (unsigned i = 0; i < d->m.n_groups; i++) {
+        const struct backup_group *g = &d->m.groups[i];
+        for (uint32_t k = 0; k < g->chunks; k++) {
+            struct backup_chunk_name name =
+                backup_chunk_name(&d->m, g->group, k);
+            if (!storage_list_has(list, name.text))
+                return fail(d, "%s/%s was deleted, probably by another backup "
+                            "to the same location", d->path, name.text);
+        }
+    }
+    return true;
+}
+
+/* A remote has no lock, so this checks that no other backup has interfered. */
+static bool finish_remote(struct backup_dir *d, struct slice bytes)
+{
+    struct storage_error error;
+    struct storage_list list;
+    bool good;
+
+    if (!backup_chunks_flush(d->chunks, &error))
+        return fail(d, "%s", error.text);
+    good = list_files(d, &list) && lacks_manifest(d, &list) &&
+           has_all_chunks(d, &list);
+    storage_list_release(&list);
+    if (good && storage_put(d->storage, manifest, bytes, &error))
+        return fail(d, "%s", error.text);
+    return good;
+}
+
+bool backup_dir_finish(struct backup_dir *d)
+{
+    struct buf bytes = {0};
+    bool good;
+
+    backup_manifest_encode(&d->m, &bytes);
+    good = storage_is_remote(d->storage)
+               ? finish_remote(d, buf_slice(&bytes))
+               : finish_directory(d, buf_slice(&bytes));
+    buf_release(&bytes);
+    return good;
+}
+
 bool backup_dir_is_unfinished(const struct backup_dir *d)
 {
-    return d->fd >= 0 && faccessat(d->fd, manifest, F_OK, 0) && errno == ENOENT;
+    return d->unfinished;
 }
 
 bool backup_dir_delete(struct backup_dir *d)
 {
-    return make_empty(d, true) &&
-           (!rmdir(d->path) || fail_at(d, "delete", NULL));
+    struct storage_error error;
+    struct storage_list list;
+    bool good = list_files(d, &list);
+    const char *kept = foreign_entry(&list);
+
+    if (d->unfinished && storage_list_has(&list, manifest))
+        kept = manifest; /* it was finished meanwhile */
+    if (kept)
+        good = fail(d, "%s was not deleted, because it contains %s", d->path,
+                    kept);
+    storage_list_release(&list);
+    if (good && (storage_delete(d->storage, manifest, &error) ||
+                 storage_delete_folder(d->storage, "", &error)))
+        return fail(d, "%s", error.text);
+    return good;
 }
 
 void backup_dir_close(struct backup_dir *d)
 {
-    if (d->path && d->fd >= 0)
-        close(d->fd);
+    backup_chunks_free(d->chunks);
+    storage_close(d->storage);
     free(d->path);
+    d->chunks = NULL;
+    d->storage = NULL;
     d->path = NULL;
     d->fd = -1;
     backup_manifest_release(&d->m);
@@ -204,37 +248,11 @@ void backup_dir_close(struct backup_dir *d)
 
 /* ---- reading the manifest ---- */
 
-/* Reads exactly `size` bytes. On failure errno is set, to 0 at end of file. */
-static bool read_at(int fd, uint64_t at, uint8_t *out, size_t size)
-{
-    while (size) {
-        ssize_t n = pread(fd, out, size, (off_t)at);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0) {
-            errno = n ? errno : 0;
-            return false;
-        }
-        out += n;
-        at += (uint64_t)n;
-        size -= (size_t)n;
-    }
-    return true;
-}
-
-static bool read_manifest(struct backup_dir *d, int fd, struct buf *bytes)
+static bool decode_manifest(struct backup_dir *d, struct slice bytes)
 {
     uint32_t format;
-    struct stat st;
 
-    if (fstat(fd, &st))
-        return fail_at(d, "read", manifest);
-    if (st.st_size > BACKUP_MANIFEST_BYTES_MAX)
-        return fail(d, "%s/%s is not a backup manifest", d->path, manifest);
-    if (!read_at(fd, 0, buf_grow(bytes, (size_t)st.st_size),
-                 (size_t)st.st_size))
-        return fail_at(d, "read", manifest);
-    switch (backup_manifest_decode(buf_slice(bytes), &d->m, &format)) {
+    switch (backup_manifest_decode(bytes, &d->m, &format)) {
     case STATUS_OK:
         return true;
     case STATUS_WRONG_VERSION:
@@ -246,23 +264,32 @@ static bool read_manifest(struct backup_dir *d, int fd, struct buf *bytes)
     }
 }
 
+/* Records a failed read in `d`. Returns true for STORAGE_OK. */
+static bool was_read(struct backup_dir *d, enum storage_result result,
+                     const struct storage_error *error)
+{
+    d->remote_failed =
+        result == STORAGE_FAILED && storage_is_remote(d->storage);
+    return result == STORAGE_OK || fail(d, "%s", error->text);
+}
+
 bool backup_dir_open(struct backup_dir *d, const char *path)
 {
+    struct storage_error error;
+    enum storage_result result;
     struct buf bytes = {0};
     bool good;
-    int fd;
 
-    if (!open_folder(d, path))
+    if (!open_folder(d, path, 0))
         return false;
-    fd = openat(d->fd, manifest, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 && errno == ENOENT)
+    result = storage_get(d->storage, manifest, BACKUP_MANIFEST_BYTES_MAX,
+                         &bytes, &error);
+    good = was_read(d, result, &error) && decode_manifest(d, buf_slice(&bytes));
+    buf_release(&bytes);
+    d->unfinished = result == STORAGE_MISSING;
+    if (d->unfinished)
         return fail(d, "%s has no manifest: it is not a backup, or the backup "
                     "did not finish", path);
-    if (fd < 0)
-        return fail_at(d, "open", manifest);
-    good = read_manifest(d, fd, &bytes);
-    close(fd);
-    buf_release(&bytes);
     return good;
 }
 
@@ -286,14 +313,37 @@ bool backup_writer_begin(struct backup_writer *w)
 {
     char name[NAME_BYTES];
 
+    w->row.chunks = 0;
+    w->row.keys = w->row.bytes = w->unsynced = 0;
+    next_chunk(w);
+    if (storage_is_remote(w->dir->storage))
+        return true;
     group_name(w->row.group, name);
     if (w->fd >= 0)
         close(w->fd);
     w->fd = create(w->dir, name);
-    w->row.chunks = 0;
-    w->row.keys = w->row.bytes = w->unsynced = 0;
-    next_chunk(w);
     return w->fd >= 0 || unwritten(w);
+}
+
+static bool append_chunk(struct backup_writer *w)
+{
+    if (!storage_write_all(w->fd, buf_slice(&w->chunk)))
+        return unwritten(w);
+    w->unsynced += w->chunk.size;
+    if (w->unsynced < SYNC_BYTES)
+        return true;
+    w->unsynced = 0;
+    return !fdatasync(w->fd) || unwritten(w);
+}
+
+static bool upload_chunk(struct backup_writer *w)
+{
+    struct backup_chunk_name name =
+        backup_chunk_name(&w->dir->m, w->row.group, w->row.chunks);
+    struct storage_error error;
+
+    return backup_chunks_put(w->dir->chunks, name.text, &w->chunk, &error) ||
+           fail(w->dir, "%s", error.text);
 }
 
 static bool write_chunk(struct backup_writer *w, unsigned flags)
@@ -306,16 +356,13 @@ static bool write_chunk(struct backup_writer *w, unsigned flags)
 
     memcpy(c.id, w->dir->m.id, ID_BYTES);
     backup_chunk_head(&c, items, w->chunk.data);
-    if (!write_all(w->fd, buf_slice(&w->chunk)))
-        return unwritten(w);
-    w->row.chunks++;
     w->row.bytes += w->chunk.size;
-    w->unsynced += w->chunk.size;
+    if (storage_is_remote(w->dir->storage) ? !upload_chunk(w)
+                                           : !append_chunk(w))
+        return false;
+    w->row.chunks++;
     next_chunk(w);
-    if (w->unsynced < SYNC_BYTES)
-        return true;
-    w->unsynced = 0;
-    return !fdatasync(w->fd) || unwritten(w);
+    return true;
 }
 
 bool backup_writer_add(struct backup_writer *w, struct slice items,
@@ -337,11 +384,11 @@ bool backup_writer_end(struct backup_writer *w)
 
     if (!write_chunk(w, BACKUP_CHUNK_LAST))
         return false;
-    if (fsync(fd))
+    if (fd >= 0 && fsync(fd))
         return unwritten(w);
     w->fd = -1;
     buf_release(&w->chunk);
-    return !close(fd) || unwritten(w);
+    return fd < 0 || !close(fd) || unwritten(w);
 }
 
 void backup_writer_release(struct backup_writer *w)
@@ -357,54 +404,104 @@ void backup_writer_release(struct backup_writer *w)
 void backup_reader_init(struct backup_reader *r, struct backup_dir *d,
                         const struct backup_group *g)
 {
-    *r = (struct backup_reader){.dir = d, .group = g, .fd = -1};
+    *r = (struct backup_reader){.dir = d, .group = g};
 }
 
 static enum backup_read damaged(const struct backup_reader *r,
                                 enum backup_read how, const char *what)
 {
-    char name[NAME_BYTES];
+    uint32_t number = r->next - (how == BACKUP_READ_DAMAGED);
+    struct backup_chunk_name name =
+        backup_chunk_name(&r->dir->m, r->group->group, number);
 
-    group_name(r->group->group, name);
-    fail(r->dir, "%s/%s: group %u, chunk %u of %u %s", r->dir->path, name,
-         r->group->group, r->next + (how == BACKUP_READ_LOST),
-         r->group->chunks, what);
+    if (!r->split)
+        group_name(r->group->group, name.text);
+    fail(r->dir, "%s/%s: group %u, chunk %u of %u %s", r->dir->path, name.text,
+         r->group->group, number + 1, r->group->chunks, what);
     return how;
 }
 
-static bool open_file(struct backup_reader *r)
+/* Appends up to `size` further bytes of the group's file to r->chunk. */
+static enum storage_result read_range(struct backup_reader *r, size_t size,
+                                      struct storage_error *error)
 {
     char name[NAME_BYTES];
 
     group_name(r->group->group, name);
-    if (r->fd < 0)
-        r->fd = openat(r->dir->fd, name, O_RDONLY | O_CLOEXEC);
-    return r->fd >= 0 || fail_at(r->dir, "open", name);
+    return storage_get_range(r->dir->storage, name, r->at + r->chunk.size, size,
+                             &r->chunk, error);
+}
+
+static enum storage_result read_chunk_file(struct backup_reader *r,
+                                           struct storage_error *error)
+{
+    struct backup_dir *d = r->dir;
+    const struct backup_group *g = r->group;
+    struct backup_chunk_name name = backup_chunk_name(&d->m, g->group, r->next);
+    enum storage_result result =
+        backup_chunks_get(d->chunks, name.text, &r->chunk, error);
+
+    /* Only one backup of a chain reads ahead, which bounds the memory. */
+    if (result != STORAGE_OK || backup_has_base(&d->m))
+        return result;
+    for (uint32_t i = 1; i <= PREFETCH_CHUNKS && r->next + i < g->chunks; i++) {
+        name = backup_chunk_name(&d->m, g->group, r->next + i);
+        backup_chunks_prefetch(d->chunks, name.text);
+    }
+    return result;
+}
+
+/* Reads the next chunk's header, or all of the chunk if it is a file. */
+static enum storage_result read_start(struct backup_reader *r,
+                                      struct storage_error *error)
+{
+    buf_clear(&r->chunk);
+    return r->split ? read_chunk_file(r, error)
+                    : read_range(r, BACKUP_CHUNK_HEAD_BYTES, error);
+}
+
+/* Like read_start(), for the first chunk. Tries both layouts, because backups
+ * can be copied between directories and remotes. */
+static enum storage_result find_layout(struct backup_reader *r,
+                                       struct storage_error *error)
+{
+    struct storage_error other;
+    enum storage_result result;
+
+    r->split = storage_is_remote(r->dir->storage);
+    result = read_start(r, error);
+    if (result != STORAGE_MISSING)
+        return result;
+    r->split = !r->split;
+    result = read_start(r, &other);
+    if (result == STORAGE_FAILED)
+        *error = other;
+    return result;
 }
 
 enum backup_read backup_reader_next(struct backup_reader *r)
 {
-    uint8_t *head;
+    struct storage_error error;
+    enum storage_result result;
     struct backup_chunk c;
     bool last = r->next + 1 == r->group->chunks;
 
     if (r->next == r->group->chunks)
         return BACKUP_READ_END;
-    if (!open_file(r))
+    result = r->next ? read_start(r, &error) : find_layout(r, &error);
+    if (!was_read(r->dir, result, &error))
         return BACKUP_READ_LOST;
-    buf_clear(&r->chunk);
-    head = buf_grow(&r->chunk, BACKUP_CHUNK_HEAD_BYTES);
-    if (!read_at(r->fd, r->at, head, BACKUP_CHUNK_HEAD_BYTES))
-        return damaged(r, BACKUP_READ_LOST,
-                       errno ? strerror(errno) : "is missing");
-    if (backup_chunk_decode(buf_slice(&r->chunk), &c) != STATUS_OK ||
+    if (r->chunk.size < BACKUP_CHUNK_HEAD_BYTES)
+        return damaged(r, BACKUP_READ_LOST, "is missing");
+    if (backup_chunk_decode(slice_of(r->chunk.data, BACKUP_CHUNK_HEAD_BYTES),
+                            &c) != STATUS_OK ||
         r->at + BACKUP_CHUNK_HEAD_BYTES + c.size > r->group->bytes)
         return damaged(r, BACKUP_READ_LOST, "is damaged, and the chunks after "
                                             "it cannot be read");
-    if (!read_at(r->fd, r->at + BACKUP_CHUNK_HEAD_BYTES,
-                 buf_grow(&r->chunk, c.size), c.size))
-        return damaged(r, BACKUP_READ_LOST,
-                       errno ? strerror(errno) : "is truncated");
+    if (!r->split && !was_read(r->dir, read_range(r, c.size, &error), &error))
+        return BACKUP_READ_LOST;
+    if (r->chunk.size < BACKUP_CHUNK_HEAD_BYTES + c.size)
+        return damaged(r, BACKUP_READ_LOST, "is truncated");
     r->at += r->chunk.size;
     r->next++;
     if (backup_chunk_check(slice_of(r->chunk.data, BACKUP_CHUNK_HEAD_BYTES),
@@ -432,9 +529,6 @@ void backup_reader_back(struct backup_reader *r)
 
 void backup_reader_suspend(struct backup_reader *r)
 {
-    if (r->fd >= 0)
-        close(r->fd);
-    r->fd = -1;
     buf_release(&r->chunk);
 }
 

@@ -1,5 +1,5 @@
 /* backup_dir.h - creates, writes and reads the folder of a backup. For the file
- * format, see proto/backup/backup_file.h.
+ * format, see proto/backup/backup_file.h. A path may name a remote (storage.h).
  *
  * The folder holds user data, so only its owner can read it. The functions
  * block. On failure they store a message, including the path, in `why`. */
@@ -8,12 +8,17 @@
 
 #include <stdbool.h>
 
+#include "client/cli/backup/backup_chunks.h"
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
 
 struct backup_dir {
     char *path;
-    int fd;                   /* the open folder, or -1 */
+    struct storage *storage;  /* NULL if the folder could not be opened */
+    int fd;                   /* the storage's directory, or -1 */
+    struct backup_chunks *chunks;
+    bool unfinished;          /* it had no manifest when it was opened */
+    bool remote_failed;       /* a read failed, perhaps only for now */
     struct backup_manifest m;
     char why[512];
 };
@@ -59,7 +64,7 @@ void backup_writer_release(struct backup_writer *w);
 struct backup_reader {
     struct backup_dir *dir;
     const struct backup_group *group;
-    int fd;           /* -1: not open */
+    bool split;       /* each chunk is a file (backup_chunks.h) */
     uint32_t next;    /* number of the next chunk */
     uint64_t at;      /* file offset of the next chunk */
     struct buf chunk; /* the last chunk read, with its header */
@@ -76,7 +81,7 @@ enum backup_read backup_reader_next(struct backup_reader *r);
 struct slice backup_reader_items(const struct backup_reader *r);
 /* Steps back, so that the last chunk is read again. */
 void backup_reader_back(struct backup_reader *r);
-/* Closes the file and frees the buffer, but keeps the position. */
+/* Frees the buffer, but keeps the position. */
 void backup_reader_suspend(struct backup_reader *r);
 
 /* ---- records and the list of keyspaces ---- */

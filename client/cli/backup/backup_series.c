@@ -1,27 +1,23 @@
 /* backup_series.c - see backup_series.h. */
 #include "client/cli/backup/backup_series.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "client/cli/backup/backup_dir.h"
 
 static const char pattern[] = "00000000T000000.000Z";
 
-static int has_our_name(const struct dirent *e)
+static bool is_member(const struct storage_entry *e)
 {
     for (size_t i = 0; i < sizeof pattern; i++)
-        if (pattern[i] == '0' ? e->d_name[i] < '0' || e->d_name[i] > '9'
-                              : e->d_name[i] != pattern[i])
-            return 0;
-    return 1;
+        if (pattern[i] == '0' ? e->name[i] < '0' || e->name[i] > '9'
+                              : e->name[i] != pattern[i])
+            return false;
+    return e->is_folder;
 }
 
 static int fail(struct cli *cli, const char *path)
@@ -37,34 +33,35 @@ static int fail(struct cli *cli, const char *path)
 static int sweep(struct cli *cli, const struct backup_series *s,
                  const uint8_t *cluster, uint64_t others)
 {
-    struct dirent **names;
-    int n = scandir(s->parent, &names, has_our_name, alphasort), code = 0;
+    struct storage_error error;
+    struct storage_list list;
     uint64_t seen = 0;
+    int code = 0;
 
-    if (n < 0)
-        return fail(cli, s->parent);
-    while (n--) {
-        char path[PATH_MAX];
+    if (storage_list(s->parent, "", &list, &error) != STORAGE_OK)
+        return cli_error(cli, EXIT_REFUSED, "backup: %s", error.text);
+    for (size_t n = list.count; n--;) {
+        char *path = storage_path(s->parent, list.entries[n].name);
         struct backup_dir d;
-        struct stat st;
         bool obsolete;
-        snprintf(path, sizeof path, "%s/%s", s->parent, names[n]->d_name);
-        free(names[n]);
-        if (!strcmp(path, s->next) || lstat(path, &st) || !S_ISDIR(st.st_mode))
+        if (!is_member(&list.entries[n]) || !strcmp(path, s->next)) {
+            free(path);
             continue;
+        }
         if (backup_dir_open(&d, path))
             obsolete = cluster && !memcmp(d.m.cluster, cluster, ID_BYTES) &&
                        ++seen > others;
         else
             obsolete = backup_dir_is_unfinished(&d);
-        if (obsolete && flock(d.fd, LOCK_EX | LOCK_NB))
+        if (obsolete && d.fd >= 0 && flock(d.fd, LOCK_EX | LOCK_NB))
             fprintf(cli->err, "coatcheck: backup: %s is in use, and was not "
                     "deleted\n", path);
         else if (obsolete && !backup_dir_delete(&d))
             code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
         backup_dir_close(&d);
+        free(path);
     }
-    free(names);
+    storage_list_release(&list);
     return code;
 }
 
@@ -72,18 +69,24 @@ int backup_series_open(struct cli *cli, struct backup_series *s,
                        const char *parent, uint64_t now_ms)
 {
     time_t now = (time_t)(now_ms / 1000);
-    char name[sizeof pattern];
+    char name[sizeof pattern], *path;
+    struct storage_error error;
     struct tm utc;
+    int length, fd;
 
-    *s = (struct backup_series){.parent = parent, .fd = -1};
+    s->parent =
+        storage_open(parent, STORAGE_CREATE | STORAGE_COLON_PATHS, &error);
+    if (!s->parent)
+        return cli_error(cli, EXIT_REFUSED, "backup: %s", error.text);
     strftime(name, sizeof name, "%Y%m%dT%H%M%S", gmtime_r(&now, &utc));
-    if (snprintf(s->next, sizeof s->next, "%s/%s.%03uZ", parent, name,
-                 (unsigned)(now_ms % 1000)) >= PATH_MAX)
+    path = storage_path(s->parent, name);
+    length = snprintf(s->next, sizeof s->next, "%s.%03uZ", path,
+                      (unsigned)(now_ms % 1000));
+    free(path);
+    if (length >= PATH_MAX)
         return cli_error(cli, EXIT_USAGE, "backup: the path is too long");
-    if (mkdir(parent, 0700) && errno != EEXIST)
-        return fail(cli, parent);
-    s->fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (s->fd < 0 || flock(s->fd, LOCK_EX | LOCK_NB))
+    fd = storage_directory_fd(s->parent);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB))
         return fail(cli, parent);
     /* A leftover that cannot be deleted must not prevent the new backup. */
     (void)sweep(cli, s, NULL, 0);
@@ -107,7 +110,7 @@ void backup_series_discard(struct cli *cli, const struct backup_series *s)
     struct backup_dir d;
 
     /* Opening fails if the manifest is damaged; delete the folder anyway. */
-    if ((backup_dir_open(&d, s->next) || d.fd >= 0) && backup_dir_delete(&d))
+    if ((backup_dir_open(&d, s->next) || d.storage) && backup_dir_delete(&d))
         fprintf(cli->err, "coatcheck: backup: %s failed verification, and was "
                 "deleted\n", s->next);
     else
@@ -117,6 +120,5 @@ void backup_series_discard(struct cli *cli, const struct backup_series *s)
 
 void backup_series_close(struct backup_series *s)
 {
-    if (s->fd >= 0)
-        close(s->fd);
+    storage_close(s->parent);
 }

@@ -6,11 +6,11 @@
 #include <limits.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/storage/storage.h"
 
 struct backup_series {
-    const char *parent;
-    int fd;              /* holds the lock */
-    char next[PATH_MAX]; /* the path for the new backup */
+    struct storage *parent; /* locked, if it is a directory */
+    char next[PATH_MAX];    /* the path for the new backup */
 };
 
 /* Create and lock `parent`, and delete the unfinished backups in it. Close the

@@ -1,5 +1,7 @@
 /* cmd_backup.c - the `backup` command: saves all keys, settings and sessions to
  * a folder, or verifies such a folder. */
+#include "client/cli/backup/cmd_backup.h"
+
 #include <argp.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -30,6 +32,7 @@ enum { BARRIER_MS_MIN = 20000 };
 struct backup_args {
     const char *path, *base;
     bool verify, consistent, no_consistent;
+    bool for_archive; /* neither printed nor counted as the latest backup */
     uint64_t rate, keep;
 };
 
@@ -100,7 +103,7 @@ static const struct argp argp = {
     options, take, "DIR\nverify DIR",
     "Back up the whole cluster into the new directory DIR. The backup can be "
     "restored into a cluster of any size. `verify` reads a backup and reports "
-    "any damage.\v"
+    "any damage. DIR and OLD can also be on an rclone remote: REMOTE:PATH.\v"
     "All groups are captured at one point in time, which pauses writes for a "
     "few milliseconds. "
     "A backup contains all keyspaces with their settings, all keys with "
@@ -323,7 +326,8 @@ static int open_base(struct cli *cli, const char *path,
                          "%d backups: use an earlier one as --base, or take a "
                          "full backup", BACKUP_CHAIN_MAX);
     memcpy(m->base_id, base->id, ID_BYTES);
-    m->base = realpath(path, NULL);
+    m->base = storage_is_remote(bases->dirs[0].storage) ? xstrdup(path)
+                                                        : realpath(path, NULL);
     if (!m->base)
         return cli_error(cli, EXIT_USAGE, "backup: cannot resolve the full "
                          "path of the base backup, which a restore needs: %s: "
@@ -371,6 +375,8 @@ static int write_to(struct new_backup *k, const struct backup_args *a,
 
     t->dir = &d;
     d.m = *m;
+    if (!code && !a->for_archive)
+        storage_warn(d.storage, "backup", cli->err);
     if (!code)
         code = backup_create(t);
     if (!code)
@@ -387,7 +393,7 @@ static int write_to(struct new_backup *k, const struct backup_args *a,
               "the base is from an earlier release or was unused for 100 "
               "days): their values were copied in full\n",
               cli->err);
-    if (!code)
+    if (!code && !a->for_archive)
         print_created(cli, t);
     backup_dir_close(&d);
     t->dir = NULL;
@@ -440,7 +446,7 @@ static int make(struct cli *cli, const struct backup_args *a,
         if (code)
             backup_series_discard(cli, series);
     }
-    if (!code)
+    if (!code && !a->for_archive)
         record_time(&k, m.created_ms);
     backup_chain_close(&bases);
     buf_release(&k.nodes);
@@ -530,6 +536,19 @@ static int verify(struct cli *cli, const char *path, bool quiet)
         print_verified(cli, &c);
     backup_chain_close(&c);
     return code;
+}
+
+int backup_write_base(struct cli *cli, const char *location, uint64_t rate)
+{
+    const struct backup_args a = {.path = location, .no_consistent = true,
+                                  .for_archive = true, .rate = rate};
+
+    return make(cli, &a, NULL);
+}
+
+int backup_verify(struct cli *cli, const char *location)
+{
+    return verify(cli, location, true);
 }
 
 static int make_and_prune(struct cli *cli, struct backup_args a)

@@ -26,7 +26,8 @@ struct storage_error {
 };
 
 enum storage_flag {
-    /* Create a missing directory, for its owner only. Its parent must exist. */
+    /* For writers. Create a missing directory, for its owner only; its parent
+     * must exist. Listings delete what killed writers left over a day ago. */
     STORAGE_CREATE = 1,
     /* Treat NAME:PATH as a directory if rclone has no remote NAME, instead of
      * failing. An existing directory is always accepted. */
@@ -43,6 +44,8 @@ struct storage *storage_open(const char *location, unsigned flags,
 void storage_close(struct storage *s);
 
 bool storage_is_remote(const struct storage *s);
+/* Returns the open directory, for locks and appends, or -1 for a remote. */
+int storage_directory_fd(const struct storage *s);
 /* Returns the location of `name`. The caller frees it. */
 char *storage_path(const struct storage *s, const char *name);
 /* For commands that write: prints a warning if `s` is an unencrypted remote, or
@@ -84,6 +87,7 @@ MUST_CHECK enum storage_result storage_list(struct storage *s,
                                             const char *folder,
                                             struct storage_list *out,
                                             struct storage_error *error);
+bool storage_list_has(const struct storage_list *list, const char *name);
 void storage_list_release(struct storage_list *list);
 
 /* Deletes a file. Succeeds if it is missing. */
@@ -102,12 +106,12 @@ storage_delete_folder(struct storage *s, const char *folder,
 /* A put or get on a thread of its own. It must not move while it is active. */
 struct storage_transfer {
     bool active; /* started, and not yet waited for */
+    char *name;  /* valid while active */
     /* Valid after storage_wait(). The caller releases the `bytes` of a get. */
     struct buf bytes;
     struct storage_error error;
     /* Private. */
     struct storage *storage;
-    char *name;
     size_t size_max;
     bool is_put, has_thread;
     _Atomic bool done;

@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
-#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -165,8 +164,7 @@ static void a_newer_format_is_told(void **state)
     backup_dir_close(&d);
 }
 
-/* Number of directory listings that complete before readdir() fails. */
-static unsigned ends_left = UINT_MAX;
+static bool readdir_fails;
 
 /* Overrides the C library's readdir(), which is named readdir64() with large
  * file support. */
@@ -176,25 +174,22 @@ struct dirent *readdir(DIR *list)
                            ? "readdir64"
                            : "readdir";
     struct dirent *(*real)(DIR *) = dlsym(RTLD_NEXT, name);
-    struct dirent *e;
 
-    if (!ends_left) {
+    if (readdir_fails) {
         errno = EIO;
         return NULL;
     }
-    e = real(list);
-    ends_left -= !e;
-    return e;
+    return real(list);
 }
 
-static void must_not_make(const char *path, unsigned ends)
+static void must_not_make(const char *path)
 {
     struct backup_dir d;
     bool made;
 
-    ends_left = ends;
+    readdir_fails = true;
     made = backup_dir_make(&d, path);
-    ends_left = UINT_MAX;
+    readdir_fails = false;
     assert_false(made);
     must_say(d.why, "cannot read");
     must_say(d.why, strerror(EIO));
@@ -208,9 +203,9 @@ static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
     const char *path = path_of(*state, "b");
 
     make(path);
-    must_not_make(path, 0);
+    must_not_make(path);
     assert_int_equal(unlink(path_of(path, "manifest")), 0);
-    must_not_make(path, 1);
+    must_not_make(path);
 }
 
 int main(void)
