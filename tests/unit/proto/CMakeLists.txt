@@ -5,6 +5,7 @@ coat_unit_tests(
   auth/access auth/login auth/rights auth/rights_required
   auth/command_rules auth/denials
   backup/backup backup/backup_file backup/copy_item backup/restore
+  backup/restore_split
   base/crc base/decimal base/glob
   text/base64 text/json_scan text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec

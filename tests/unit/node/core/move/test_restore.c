@@ -199,6 +199,25 @@ static void types_wait_for_their_level(void **state)
     is_refused_at(5, LAYOUT_TYPE_HASH, LAYOUT_FIELD_DEADLINES);
 }
 
+/* Would break: replicas of an earlier release stop on a page of changes. */
+static void an_archive_waits_for_level_7(void **state)
+{
+    const struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
+                                      .flags = RESTORE_REPLAY};
+    struct cluster_options o = trial_three();
+
+    (void)state;
+    o.restoring = true;
+    for (o.level = 6; o.level <= 7; o.level++) {
+        trial_start(&t, &o);
+        asking_begin(&t);
+        assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+        assert_int_equal(ask(&a)->status,
+                         o.level < 7 ? STATUS_WRONG_VERSION : STATUS_OK);
+        end();
+    }
+}
+
 static enum status keyspace(struct sim_node *n, enum keyspace_action action)
 {
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("foo")};
@@ -319,6 +338,7 @@ int main(void)
         cmocka_unit_test(a_page_that_fills_its_request_is_refused),
         cmocka_unit_test(a_group_gets_each_page_once),
         cmocka_unit_test(a_cluster_in_use_takes_nothing),
+        cmocka_unit_test(an_archive_waits_for_level_7),
         cmocka_unit_test(types_wait_for_their_level),
         cmocka_unit_test(keyspaces_wait_for_the_backup),
         cmocka_unit_test(a_purged_keyspace_id_blocks_a_restore),
