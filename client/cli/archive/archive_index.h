@@ -58,6 +58,12 @@ MUST_CHECK enum archive_read
 archive_index_header(struct archive_index *x, const struct indexed_timeline *t,
                      uint64_t sequence, struct archive_log *out);
 
+/* Reads the record of a base. `catalog` may be NULL. */
+MUST_CHECK enum archive_read archive_index_base(struct archive_index *x,
+                                                const char *name,
+                                                struct archive_base *out,
+                                                struct buf *catalog);
+
 /* Finds the last cut at or before `ms`, which must not precede the window. If
  * an unreadable file leaves that open, finds that file's cut. Fails only if the
  * storage does. */
@@ -66,7 +72,7 @@ MUST_CHECK bool archive_index_find(struct archive_index *x,
                                    uint64_t ms, uint64_t *sequence);
 
 /* Combines the results of fetching and decoding the file `name`. Sets x->error,
- * except after STORAGE_FAILED. */
+ * except after STORAGE_FAILED. NOT_MET means that it is the wrong file. */
 enum archive_read archive_index_result(struct archive_index *x,
                                        const char *name,
                                        enum storage_result fetched,

@@ -1,21 +1,21 @@
 /* backup_restore.c - see backup_restore.h.
  *
- * Each page ends with an item that holds the next position in the backup. The
- * group records that position in its log, and accepts only the page that starts
- * there. Pages may therefore be repeated, also by the library, and an unclear
- * outcome is resolved by querying the group's position. */
+ * A group accepts only the page that starts at its position (restore_split.h).
+ * Pages may therefore be repeated, also by the library, and an unclear outcome
+ * is resolved by querying the group's position. */
 #include "client/cli/backup/backup_restore.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <time.h>
 
+#include "client/cli/archive/archive_plan.h"
+#include "client/cli/archive/archive_reader.h"
 #include "client/cli/backup/backup_session.h"
 #include "client/cli/progress.h"
 #include "client/session.h"
 #include "client/stream/flow.h"
-#include "proto/backup/restore.h"
-#include "proto/base/sorted.h"
-#include "proto/call/eval.h"
+#include "proto/backup/restore_split.h"
 #include "proto/codec/codec.h"
 
 enum {
@@ -23,19 +23,14 @@ enum {
     PAGE_BYTES = 240 << 10,     /* fits one log entry (limits.h) */
     PAGE_BYTES_MIN = 16 << 10,
     ALL_BYTES = 96 << 20,       /* approximate limit for all groups' pages */
-    PLACE_BYTES = ID_BYTES + 12,
     ASK_MS = 60000,
     TRIES_MAX = 100,
-    /* Cached replies and client records, which deduplicate retried writes, are
-     * restored unless they expired more than this long ago. */
-    LATE_MS = 60000,
+    PROGRESS_ITEMS = 1024,
 };
 
 struct page {
-    struct buf items;
-    /* The group's restore position before and after this page. */
-    struct buf before, after;
-    bool last, sent, done;
+    struct restore_page content;
+    bool sent, done;
 };
 
 struct target {
@@ -43,8 +38,7 @@ struct target {
     uint32_t group;
     uint16_t slot;              /* a slot of the group, for routing */
     enum restore_phase phase;
-    bool has_state;                 /* `phase` and `from` are valid */
-    struct backup_position from;   /* earlier items are already restored */
+    bool has_state;             /* `phase` is valid */
     /* ID of the outstanding control request, or 0 */
     uint64_t asked;
     enum restore_what what;
@@ -55,8 +49,6 @@ struct target {
     bool doubt;
     struct page pages[PAGES];   /* ring buffer */
     unsigned first, n;
-    struct buf items;           /* the page being built */
-    struct buf at;              /* start position of that page */
 };
 
 struct restore_job {
@@ -65,11 +57,10 @@ struct restore_job {
     struct coat_client *client;
     struct target *targets;
     unsigned n;
-    uint16_t owner[SLOT_COUNT]; /* index into `targets` */
-    size_t page_bytes;
+    struct restore_split split; /* its targets are in the same order */
     size_t bytes;               /* total size of the pages in the rings */
     uint64_t version, clock;    /* initial values for all groups */
-    uint64_t keys;              /* total keys in the backup */
+    time_t turned;              /* when the session last ran */
     struct progress progress;
     int code;
     bool failed;
@@ -122,43 +113,6 @@ static void ask(struct target *t, enum restore_what what)
     t->asked = submit(t, &a, on_state, t);
 }
 
-/* ---- positions ---- */
-
-/* Encodes `p` as the key of the item that ends a page. */
-static void position_write(const struct restore_job *x,
-                           struct backup_position p, uint8_t at[PLACE_BYTES])
-{
-    memcpy(at, x->g->chain->dirs[0].m.id, ID_BYTES);
-    put_be32(at + ID_BYTES, p.chunk);
-    put_be32(at + ID_BYTES + 4, p.group);
-    put_be32(at + ID_BYTES + 8, p.item);
-}
-
-/* Decodes a group's position. Returns false if it refers to another backup. */
-static bool position_read(const struct restore_job *x, struct slice at,
-                          struct backup_position *out)
-{
-    const uint8_t *key = at.data + 4; /* skip the u32 copy_item.mark */
-
-    *out = (struct backup_position){0};
-    if (!at.size)
-        return true;
-    if (at.size != 4 + PLACE_BYTES ||
-        memcmp(key, x->g->chain->dirs[0].m.id, ID_BYTES) != 0)
-        return false;
-    out->chunk = get_be32(key + ID_BYTES);
-    out->group = get_be32(key + ID_BYTES + 4);
-    out->item = get_be32(key + ID_BYTES + 8);
-    return true;
-}
-
-static bool is_before(struct backup_position a, struct backup_position b)
-{
-    if (a.chunk != b.chunk)
-        return a.chunk < b.chunk;
-    return a.group != b.group ? a.group < b.group : a.item < b.item;
-}
-
 /* ---- pages ---- */
 
 static struct page *page_at(struct target *t, unsigned i)
@@ -173,9 +127,9 @@ static void send_out(struct target *t, struct page *p)
     const struct restore_job *x = t->of;
     const struct restore_request a = {.what = RESTORE_PAGE, .group = t->group,
                                       .version = x->version, .clock = x->clock,
-                                      .flags = p->last ? RESTORE_LAST : 0,
-                                      .at = buf_slice(&p->before),
-                                      .items = buf_slice(&p->items)};
+                                      .flags = p->content.flags,
+                                      .at = buf_slice(&p->content.before),
+                                      .items = buf_slice(&p->content.items)};
 
     p->sent = true;
     p->done = false;
@@ -185,8 +139,8 @@ static void send_out(struct target *t, struct page *p)
 
 static void drop_first(struct target *t)
 {
-    t->of->bytes -= page_at(t, 0)->items.size;
-    buf_release(&page_at(t, 0)->items);
+    t->of->bytes -= page_at(t, 0)->content.items.size;
+    restore_page_release(&page_at(t, 0)->content);
     t->first = (t->first + 1) % PAGES;
     t->n--;
 }
@@ -224,10 +178,10 @@ static void settle(struct target *t, const struct restore_state *s)
 
     t->doubt = false;
     for (unsigned i = 0; i < t->n; i++)
-        if (all || slice_equal(buf_slice(&page_at(t, i)->after), s->at))
+        if (all || slice_equal(buf_slice(&page_at(t, i)->content.after), s->at))
             accepted = i + 1;
     if (!accepted && t->n &&
-        !slice_equal(buf_slice(&page_at(t, 0)->before), s->at)) {
+        !slice_equal(buf_slice(&page_at(t, 0)->content.before), s->at)) {
         fail(t->of, t, COAT_DENIED, "another restore is writing to this group");
         return;
     }
@@ -269,9 +223,7 @@ static void on_state(const struct coat_reply *reply, void *user)
     }
     if (s.phase == RESTORE_COPYING) {
         x->g->resumed |= s.at.size > 0;
-        buf_clear(&t->at);
-        buf_append(&t->at, s.at.data, s.at.size);
-        if (!position_read(x, s.at, &t->from))
+        if (!restore_split_resume(&x->split, (unsigned)(t - x->targets), s.at))
             fail(x, t, COAT_DENIED, "a restore of another backup was started "
                                     "here: create a new cluster");
     }
@@ -282,7 +234,24 @@ static void on_state(const struct coat_reply *reply, void *user)
 static void turn(struct restore_job *x)
 {
     session_turn(x->session);
-    progress_at(&x->progress, x->g->keys, x->g->keys, x->keys);
+    x->turned = time(NULL);
+}
+
+static void wait_for_pages(struct restore_job *x)
+{
+    for (unsigned i = 0; i < x->n; i++)
+        while (x->targets[i].n && !x->failed)
+            turn(x);
+}
+
+/* Requests advance only while the session runs. If the input is slow or fills
+ * no pages, finishes the outstanding ones before they time out. */
+static void keep_alive(struct restore_job *x)
+{
+    if (time(NULL) - x->turned <= 1)
+        return;
+    turn(x);
+    wait_for_pages(x);
 }
 
 /* Sends `what` to each group until all groups are past `phase`. */
@@ -314,102 +283,127 @@ static bool advance_all(struct restore_job *x, enum restore_phase phase,
 
 /* ---- the records ---- */
 
-/* Sends the items collected for this group. `next` is the position of the
- * following record. */
-static void send_page(struct target *t, struct backup_position next, bool last)
+static void send_page(void *user, unsigned target, struct restore_page content)
 {
-    struct restore_job *x = t->of;
-    uint8_t key[PLACE_BYTES] = {0};
-    const struct copy_item here = {.kind = COPY_HERE,
-                                   .key = slice_of(key, sizeof key)};
+    struct restore_job *x = user;
+    struct target *t = &x->targets[target];
     struct page *p;
 
+    keep_alive(x);
     while ((t->n == PAGES || x->bytes > ALL_BYTES) && !x->failed)
         turn(x);
-    if (x->failed)
+    if (x->failed) {
+        restore_page_release(&content);
         return;
+    }
     p = page_at(t, t->n++);
-    position_write(x, next, key);
-    copy_item_append(&here, &t->items);
-    buf_clear(&p->before);
-    buf_append(&p->before, t->at.data, t->at.size);
-    copy_position_after(&here, &t->at);
-    buf_clear(&p->after);
-    buf_append(&p->after, t->at.data, t->at.size);
-    p->items = t->items;
-    t->items = (struct buf){0};
-    x->bytes += p->items.size;
-    p->last = last;
-    p->sent = false;
+    *p = (struct page){.content = content};
+    x->bytes += content.items.size;
     if (!t->doubt) /* otherwise settle() sends the page */
         send_out(t, p);
 }
 
-static void add_item(struct target *t, const struct copy_item *i,
-                     struct backup_position place)
+static void fail_input(struct restore_job *x, const char *why)
 {
-    size_t size = COPY_ITEM_BYTES + i->key.size + i->value.size;
-
-    if (t->phase != RESTORE_COPYING || is_before(place, t->from))
-        return;
-    if (t->items.size && t->items.size + size > t->of->page_bytes)
-        send_page(t, place, false);
-    copy_item_append(i, &t->items);
-    place.item++;
-    if (size > t->of->page_bytes) /* do not keep a large item buffered */
-        send_page(t, place, false);
+    if (!x->failed)
+        x->code = cli_error(x->g->cli, EXIT_REFUSED, "restore: %s", why);
+    x->failed = true;
 }
 
-/* Returns true for a cached reply or client record that is so old that groups
- * would refuse a retry. Both kinds store their time at the same offset. */
-static bool is_late(const struct restore_job *x, const struct copy_item *i)
+static void send_backup(struct restore_job *x)
 {
-    return (i->kind == COPY_RESULT || i->kind == COPY_CLIENT) &&
-           i->value.size >= 16 &&
-           get_u64(i->value.data + 8) + LATE_MS < x->g->clock_ms;
+    const struct backup_manifest *m = &x->g->chain->dirs[0].m;
+    struct backup_walk *w = backup_walk_new(x->g->chain);
+    const struct cli *cli = x->g->cli;
+    struct backup_position at;
+    struct copy_item item;
+    uint64_t keys = 0, total = 0;
+
+    for (unsigned i = 0; i < m->n_groups; i++)
+        total += m->groups[i].keys;
+    progress_begin(&x->progress, cli->err, cli->err_is_terminal, "keys");
+    while (!x->failed && backup_walk_next(w, &item, &at)) {
+        restore_split_backup(
+            &x->split, &item,
+            (struct restore_position){0, at.chunk, at.group, at.item});
+        keys += copy_item_is_data(&item);
+        if (at.item % PROGRESS_ITEMS == 0) {
+            progress_at(&x->progress, keys, keys, total);
+            keep_alive(x);
+        }
+    }
+    progress_clear(&x->progress);
+    backup_walk_free(w);
+    if (x->g->chain->why[0])
+        fail_input(x, x->g->chain->why);
 }
 
-static bool is_dropped(const struct backup_manifest *m, uint32_t keyspace)
+static void send_log(struct restore_job *x, uint64_t first)
 {
-    return !SORTED_FIND(m->keyspaces, m->n_keyspaces, id, keyspace);
+    const struct archive_plan *p = x->g->plan;
+    const uint64_t before = p->base->record.first - 1;
+    struct archive_reader *r =
+        archive_reader_new(p->index, p->timeline, first, p->sequence, 0);
+    uint64_t changes = 0;
+
+    progress_begin(&x->progress, p->cli->err, p->cli->err_is_terminal,
+                   "changes replayed");
+    while (!x->failed && archive_reader_next(r)) {
+        if (restore_split_log(&x->split, r->log.sequence, (uint32_t)r->part,
+                              r->items) != STATUS_OK)
+            fail_input(x, "the archive contains an invalid item");
+        if (r->part == r->log.parts)
+            changes += r->log.puts + r->log.deletes;
+        progress_at(&x->progress, changes, r->complete - before,
+                    p->sequence - before);
+        keep_alive(x);
+    }
+    progress_clear(&x->progress);
+    if (r->result != ARCHIVE_READ_OK)
+        fail_input(x, p->index->error.text);
+    archive_reader_free(r);
 }
 
 static void send_all(struct restore_job *x)
 {
-    const struct backup_manifest *m = &x->g->chain->dirs[0].m;
-    struct backup_walk *w = backup_walk_new(x->g->chain);
-    struct backup_position place = {0};
-    struct copy_item item;
-    enum copy_owner owner;
-    uint32_t keyspace;
-    uint16_t slot;
+    const struct archive_plan *p = x->g->plan;
+    uint64_t first = restore_split_first_cut(&x->split);
 
-    while (!x->failed && backup_walk_next(w, &item, &place)) {
-        if (copy_item_owner(&item, &owner, &slot, &keyspace) != STATUS_OK)
-            continue; /* not expected: the backup was verified */
-        if (owner == COPY_OF_SLOT) {
-            if (keyspace != EVAL_STORE_KEYSPACE && is_dropped(m, keyspace))
-                continue;
-            x->g->keys += copy_item_is_data(&item);
-            add_item(&x->targets[x->owner[slot]], &item, place);
-            continue;
-        }
-        for (unsigned i = 0; i < x->n && !is_late(x, &item); i++)
-            add_item(&x->targets[i], &item, place);
-    }
-    backup_walk_free(w);
-    if (x->g->chain->why[0] && !x->failed) {
-        x->code = cli_error(x->g->cli, EXIT_REFUSED, "restore: %s",
-                            x->g->chain->why);
-        x->failed = true;
-    }
-    place.item = UINT32_MAX; /* past the end of every earlier page */
-    for (unsigned i = 0; i < x->n && !x->failed; i++)
-        if (x->targets[i].phase == RESTORE_COPYING)
-            send_page(&x->targets[i], place, true);
-    for (unsigned i = 0; i < x->n; i++)
-        while (x->targets[i].n && !x->failed)
-            turn(x);
+    if (!p || !first)
+        send_backup(x);
+    if (p)
+        send_log(x, MAX_OF(first, p->base->record.first));
+    restore_split_end(&x->split);
+    wait_for_pages(x);
+    x->g->keys = x->split.keys;
+}
+
+/* ---- verification ---- */
+
+struct checking {
+    struct cli *cli;
+    struct progress progress;
+    uint64_t whole;
+};
+
+static void on_progress(uint64_t chunks, const char *damage, void *user)
+{
+    struct checking *c = user;
+
+    if (damage)
+        (void)cli_error(c->cli, EXIT_REFUSED, "restore: %s", damage);
+    progress_at(&c->progress, chunks, chunks, c->whole);
+}
+
+unsigned backup_restore_check(struct cli *cli, struct backup_chain *chain)
+{
+    struct checking c = {.cli = cli, .whole = backup_chain_chunks(chain)};
+    unsigned damaged;
+
+    progress_begin(&c.progress, cli->err, cli->err_is_terminal, "chunks read");
+    damaged = backup_chain_check(chain, on_progress, &c);
+    progress_clear(&c.progress);
+    return damaged;
 }
 
 /* ---- setup and entry points ---- */
@@ -422,40 +416,41 @@ static bool open_session(struct restore_job *x)
     return x->session;
 }
 
-static void find_targets(struct restore_job *x)
+static void prepare(struct restore_job *x)
 {
-    const struct cluster_map *map = x->client->routes.map;
+    const struct backup_manifest *m = &x->g->chain->dirs[0].m;
+    const struct archive_plan *p = x->g->plan;
+    struct restore_split *s = &x->split;
 
-    x->targets = xcalloc(map->n_groups, sizeof *x->targets);
-    for (unsigned s = 0; s < SLOT_COUNT; s++) {
-        unsigned i = 0;
-        while (i < x->n && x->targets[i].group != map->owner[s])
-            i++;
-        x->owner[s] = (uint16_t)i;
-        if (i < x->n)
-            continue;
-        x->targets[x->n++] = (struct target){.of = x, .group = map->owner[s],
-                                             .slot = (uint16_t)s};
-    }
-    x->page_bytes = MIN_OF(MAX_OF((size_t)ALL_BYTES / PAGES / x->n,
+    x->clock = MAX_OF(m->clock, p ? p->cut.clock : 0);
+    x->version = restore_version(MAX_OF(m->version, p ? p->cut.version : 0),
+                                 x->clock, x->g->clock_ms);
+    memcpy(s->id, m->id, ID_BYTES);
+    if (p)
+        put_u64(s->id, p->cut.id);
+    s->catalog = p ? &p->catalog : m;
+    s->replays = p;
+    s->now_ms = x->g->clock_ms;
+    s->on_page = send_page;
+    s->user = x;
+    restore_split_init(s, x->client->routes.map);
+    x->g->groups = x->n = s->n_targets;
+    s->page_bytes = MIN_OF(MAX_OF((size_t)ALL_BYTES / PAGES / x->n,
                                   (size_t)PAGE_BYTES_MIN),
                            (size_t)PAGE_BYTES);
-    x->g->groups = x->n;
+    x->targets = xcalloc(x->n, sizeof *x->targets);
+    for (unsigned i = 0; i < x->n; i++)
+        x->targets[i] = (struct target){.of = x, .group = s->targets[i].group,
+                                        .slot = s->targets[i].slot};
 }
 
 static void release(struct restore_job *x)
 {
-    for (unsigned i = 0; i < x->n; i++) {
-        struct target *t = &x->targets[i];
-        for (unsigned k = 0; k < PAGES; k++) {
-            buf_release(&t->pages[k].items);
-            buf_release(&t->pages[k].before);
-            buf_release(&t->pages[k].after);
-        }
-        buf_release(&t->items);
-        buf_release(&t->at);
-    }
+    for (unsigned i = 0; i < x->n; i++)
+        while (x->targets[i].n)
+            drop_first(&x->targets[i]);
     free(x->targets);
+    restore_split_release(&x->split);
 }
 
 int backup_restore_unlisted(struct cli *cli, const char *what,
@@ -476,17 +471,11 @@ int backup_restore_unlisted(struct cli *cli, const char *what,
 
 int backup_restore_run(struct backup_restore *g)
 {
-    const struct backup_manifest *m = &g->chain->dirs[0].m;
-    struct restore_job x = {
-        .g = g, .clock = m->clock,
-        .version = restore_version(m->version, m->clock, g->clock_ms)};
+    struct restore_job x = {.g = g};
 
     if (!open_session(&x))
         return x.code;
-    for (unsigned i = 0; i < m->n_groups; i++)
-        x.keys += m->groups[i].keys;
-    find_targets(&x);
-    progress_begin(&x.progress, g->cli->err, g->cli->err_is_terminal, "keys");
+    prepare(&x);
     if (advance_all(&x, RESTORE_NOTHING, RESTORE_BEGIN)) {
         send_all(&x);
         for (unsigned i = 0; i < x.n; i++) {
@@ -495,7 +484,6 @@ int backup_restore_run(struct backup_restore *g)
         }
         (void)advance_all(&x, RESTORE_WHOLE, RESTORE_TAKE);
     }
-    progress_clear(&x.progress);
     coat_disconnect(x.session);
     release(&x);
     return x.code;

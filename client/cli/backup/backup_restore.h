@@ -10,15 +10,22 @@
 #include "client/cli/backup/backup_chain.h"
 #include "client/cli/cli.h"
 
+struct archive_plan;
+
 struct backup_restore {
     struct cli *cli;
     struct backup_chain *chain; /* already verified */
+    /* If `chain` is the base of an archive, the log to replay after it. */
+    const struct archive_plan *plan;
     uint64_t clock_ms;          /* the new cluster's approximate time, or 0 */
     /* Results. */
     uint64_t keys;    /* user keys sent or already present */
     unsigned groups;
     bool resumed;     /* an earlier run had restored some records */
 };
+
+/* Runs backup_chain_check(), and prints its progress and any damage. */
+unsigned backup_restore_check(struct cli *cli, struct backup_chain *chain);
 
 /* Reports keys that a restore would skip because the backup does not list their
  * keyspace. Call after backup_chain_check(). Returns a failure exit code if

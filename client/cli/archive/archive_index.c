@@ -1,0 +1,268 @@
+/* archive_index.c - see archive_index.h. */
+#include "client/cli/archive/archive_index.h"
+
+#include <stdlib.h>
+
+#include "client/cli/parse.h"
+
+/* ---- single files ---- */
+
+enum archive_read archive_index_result(struct archive_index *x,
+                                       const char *name,
+                                       enum storage_result fetched,
+                                       enum status decoded)
+{
+    const char *problem = "is damaged";
+    char *path;
+
+    if (fetched == STORAGE_FAILED)
+        return ARCHIVE_READ_FAILED;
+    if (fetched == STORAGE_MISSING)
+        problem = "is missing";
+    else if (decoded == STATUS_OK)
+        return ARCHIVE_READ_OK;
+    else if (decoded == STATUS_WRONG_VERSION)
+        problem = "was written by a newer release";
+    else if (decoded == STATUS_NOT_MET)
+        problem = "does not belong at this place in the archive";
+    path = storage_path(x->storage, name);
+    snprintf(x->error.text, sizeof x->error.text, "%s %s", path, problem);
+    free(path);
+    return fetched == STORAGE_MISSING ? ARCHIVE_READ_MISSING
+                                      : ARCHIVE_READ_DAMAGED;
+}
+
+enum archive_read archive_index_header(struct archive_index *x,
+                                       const struct indexed_timeline *t,
+                                       uint64_t sequence,
+                                       struct archive_log *out)
+{
+    const struct archive_name name = archive_log_name(t->name.text, sequence);
+    struct buf file = {0};
+    enum storage_result fetched = storage_get_range(
+        x->storage, name.text, 0, ARCHIVE_HEADER_BYTES, &file, &x->error);
+    enum status decoded = archive_log_decode_header(buf_slice(&file), out);
+
+    buf_release(&file);
+    if (decoded == STATUS_OK && out->sequence != sequence)
+        decoded = STATUS_NOT_MET;
+    return archive_index_result(x, name.text, fetched, decoded);
+}
+
+enum archive_read archive_index_base(struct archive_index *x, const char *name,
+                                     struct archive_base *out,
+                                     struct buf *catalog)
+{
+    struct buf file = {0};
+    enum storage_result fetched =
+        storage_get(x->storage, name, ARCHIVE_FILE_BYTES_MAX, &file, &x->error);
+    enum status decoded = archive_base_decode(buf_slice(&file), out, catalog);
+
+    buf_release(&file);
+    if (decoded == STATUS_OK && !out->first)
+        decoded = STATUS_CORRUPT;
+    return archive_index_result(x, name, fetched, decoded);
+}
+
+/* ---- loading; these functions fail only if the storage does ---- */
+
+static void note_damage(struct archive_index *x)
+{
+    x->damage = xrealloc(x->damage, (x->n_damage + 1) * sizeof *x->damage);
+    x->damage[x->n_damage++] = x->error;
+}
+
+static bool list(struct archive_index *x, const char *folder,
+                 struct storage_list *out)
+{
+    return storage_list(x->storage, folder, out, &x->error) == STORAGE_OK;
+}
+
+static bool load_bases(struct archive_index *x, struct indexed_timeline *t)
+{
+    struct storage_list files;
+    bool ok = list(x, t->name.text, &files);
+
+    t->bases = xcalloc(files.count + 1, sizeof *t->bases);
+    for (size_t i = 0; ok && i < files.count; i++) {
+        struct indexed_base *b = &t->bases[t->n_bases];
+        enum archive_read got;
+        uint64_t first;
+        uint32_t tag;
+        if (!archive_parse_base_record(files.entries[i].name, &first, &tag))
+            continue;
+        b->name = archive_base_name(t->name.text, first, tag);
+        b->record_name = archive_base_record_name(t->name.text, first, tag);
+        /* A record that is missing now has just been pruned. */
+        got = archive_index_base(x, b->record_name.text, &b->record, NULL);
+        if (got == ARCHIVE_READ_DAMAGED)
+            note_damage(x);
+        t->n_bases += got == ARCHIVE_READ_OK;
+        ok = got != ARCHIVE_READ_FAILED;
+    }
+    storage_list_release(&files);
+    return ok;
+}
+
+/* Records that the log has reached this cut. */
+static void extend(struct indexed_timeline *t, uint64_t sequence, uint64_t ms)
+{
+    t->last = MAX_OF(t->last, sequence);
+    t->newest_ms = MAX_OF(t->newest_ms, ms);
+}
+
+static bool load_head(struct archive_index *x, struct indexed_timeline *t)
+{
+    const struct archive_name name = archive_name_in(t->name.text, "head");
+    struct archive_point head;
+    struct buf file = {0};
+    enum storage_result fetched = storage_get(
+        x->storage, name.text, ARCHIVE_FILE_BYTES_MAX, &file, &x->error);
+    enum archive_read got = archive_index_result(
+        x, name.text, fetched, archive_point_decode(buf_slice(&file), &head));
+
+    buf_release(&file);
+    if (got == ARCHIVE_READ_OK)
+        extend(t, head.sequence, head.time_ms);
+    else if (got == ARCHIVE_READ_DAMAGED)
+        note_damage(x);
+    return got != ARCHIVE_READ_FAILED;
+}
+
+static bool find_highest(struct archive_index *x, struct indexed_timeline *t)
+{
+    struct storage_list folders, files;
+    bool ok = list(x, archive_name_in(t->name.text, "log").text, &folders);
+    uint64_t sequence;
+
+    for (size_t i = folders.count; ok && !t->highest && i--;) {
+        if (!archive_parse_folder(folders.entries[i].name, &sequence))
+            continue;
+        ok = list(x, archive_folder_name(t->name.text, sequence).text, &files);
+        for (size_t k = 0; k < files.count; k++)
+            if (archive_parse_log(files.entries[k].name, &sequence))
+                t->highest = MAX_OF(t->highest, sequence);
+        storage_list_release(&files);
+    }
+    storage_list_release(&folders);
+    return ok;
+}
+
+/* Follows the log to the first file that may not have been uploaded yet. */
+static bool find_end(struct archive_index *x, struct indexed_timeline *t)
+{
+    if (t->highest > ARCHIVE_UPLOADS_MAX)
+        extend(t, t->highest - ARCHIVE_UPLOADS_MAX, 0);
+    for (uint64_t at = t->last; at <= MAX_OF(t->highest, t->last); at++) {
+        struct archive_log log;
+        enum archive_read got = archive_index_header(x, t, at, &log);
+        if (got == ARCHIVE_READ_FAILED)
+            return false;
+        if (got == ARCHIVE_READ_MISSING && at > t->last)
+            break;
+        if (got != ARCHIVE_READ_OK)
+            note_damage(x);
+        extend(t, at, got == ARCHIVE_READ_OK ? log.time_ms : 0);
+    }
+    return true;
+}
+
+static bool load_timeline(struct archive_index *x, struct indexed_timeline *t)
+{
+    if (!load_bases(x, t))
+        return false;
+    if (!t->n_bases)
+        return true;
+    t->oldest_ms = UINT64_MAX;
+    for (unsigned i = 0; i < t->n_bases; i++) {
+        const struct archive_base *b = &t->bases[i].record;
+        t->oldest_ms = MIN_OF(t->oldest_ms, b->exact_ms);
+        extend(t, b->exact, b->exact_ms);
+    }
+    return load_head(x, t) && find_highest(x, t) && find_end(x, t);
+}
+
+bool archive_index_load(struct archive_index *x, struct storage *storage)
+{
+    struct storage_list top;
+    bool ok;
+
+    *x = (struct archive_index){.storage = storage};
+    ok = list(x, "", &top);
+    x->timelines = xcalloc(top.count + 1, sizeof *x->timelines);
+    for (size_t i = 0; ok && i < top.count; i++) {
+        const struct storage_entry *e = &top.entries[i];
+        struct indexed_timeline *t = &x->timelines[x->n_timelines];
+        uint32_t generation;
+        x->is_archive |= !e->is_folder && !strcmp(e->name, ARCHIVE_LABEL_NAME);
+        if (!e->is_folder || !archive_parse_timeline(e->name, &generation))
+            continue;
+        x->is_archive = true;
+        x->n_timelines++;
+        snprintf(t->name.text, sizeof t->name.text, "%s", e->name);
+        ok = load_timeline(x, t);
+    }
+    storage_list_release(&top);
+    return ok;
+}
+
+void archive_index_release(struct archive_index *x)
+{
+    for (unsigned i = 0; i < x->n_timelines; i++)
+        free(x->timelines[i].bases);
+    free(x->timelines);
+    free(x->damage);
+}
+
+/* ---- searching ---- */
+
+bool archive_timeline_matches(const struct indexed_timeline *t,
+                              const char *text)
+{
+    uint32_t generation;
+    uint64_t number;
+
+    return !strcmp(t->name.text, text) ||
+           (parse_u64(text, &number) &&
+            archive_parse_timeline(t->name.text, &generation) &&
+            number == generation);
+}
+
+bool archive_index_find(struct archive_index *x,
+                        const struct indexed_timeline *t, uint64_t ms,
+                        uint64_t *sequence)
+{
+    /* Cut `low` is at or before `ms`. Cut `high` is after it, or unreadable,
+     * which rules out all later cuts up to the next base. */
+    uint64_t low = 0, low_ms = 0, high = t->last + 1;
+    bool unreadable = false;
+
+    *sequence = t->last;
+    if (ms > t->newest_ms)
+        return true;
+    for (unsigned i = 0; i < t->n_bases; i++) {
+        const struct archive_base *b = &t->bases[i].record;
+        if (b->exact_ms > ms) {
+            high = MIN_OF(high, b->exact);
+        } else if (b->exact > low) {
+            low = b->exact;
+            low_ms = b->exact_ms;
+        }
+    }
+    while (low + 1 < high) {
+        uint64_t middle = low + (high - low) / 2;
+        struct archive_log log;
+        enum archive_read got = archive_index_header(x, t, middle, &log);
+        if (got == ARCHIVE_READ_FAILED)
+            return false;
+        if (got == ARCHIVE_READ_OK && log.time_ms <= ms) {
+            low = middle;
+            low_ms = log.time_ms;
+        } else {
+            high = middle;
+            unreadable = got != ARCHIVE_READ_OK;
+        }
+    }
+    *sequence = unreadable && low_ms < ms ? high : low;
+    return true;
+}

@@ -1,0 +1,331 @@
+/* archive_plan.c - see archive_plan.h.
+ *
+ * A ticket has, from its highest bit down: the cut's sequence number, a hash of
+ * what is restored, a hash of the time as it was typed, and a zero. */
+#include "client/cli/archive/archive_plan.h"
+
+#include <stdlib.h>
+
+#include "client/cli/archive/archive_reader.h"
+#include "client/cli/backup/backup_restore.h"
+#include "client/cli/progress.h"
+#include "proto/base/crc.h"
+
+enum {
+    TICKET_SEQUENCE_SHIFT = 30,
+    TICKET_SOURCE_MASK = 0x3ffff000,
+    TICKET_TEXT_MASK = 0xffe,
+};
+
+void archive_plan_release(struct archive_plan *p)
+{
+    backup_chain_close(&p->chain);
+    backup_manifest_release(&p->catalog);
+}
+
+/* Prints the index's last error. */
+static int report(const struct archive_plan *p)
+{
+    return cli_error(p->cli, EXIT_REFUSED, "restore: %s", p->index->error.text);
+}
+
+/* ---- choosing ---- */
+
+static bool is_allowed(const struct archive_plan *p,
+                       const struct indexed_timeline *t)
+{
+    return !p->options->timeline ||
+           archive_timeline_matches(t, p->options->timeline);
+}
+
+static bool has_moment(const struct indexed_timeline *t, uint64_t ms)
+{
+    return t->n_bases && (ms == MOMENT_LATEST ||
+                          (t->oldest_ms <= ms && ms <= t->newest_ms));
+}
+
+static void print_windows(const struct archive_plan *p)
+{
+    for (unsigned i = 0; i < p->index->n_timelines; i++) {
+        const struct indexed_timeline *t = &p->index->timelines[i];
+        if (t->n_bases)
+            fprintf(p->cli->err, "  timeline %s: from %s to %s\n", t->name.text,
+                    moment_format(t->oldest_ms).text,
+                    moment_format(t->newest_ms).text);
+    }
+}
+
+/* Explains why `found` timelines, instead of one, have the moment. */
+static int refuse_moment(const struct archive_plan *p, unsigned found)
+{
+    const char *name = p->options->timeline;
+    const struct moment_text when = moment_format(p->moment.ms);
+    uint64_t newest_ms = 0;
+    bool exists = !name;
+    int code;
+
+    for (unsigned i = 0; i < p->index->n_timelines; i++)
+        if (is_allowed(p, &p->index->timelines[i])) {
+            exists = true;
+            newest_ms = MAX_OF(newest_ms, p->index->timelines[i].newest_ms);
+        }
+    if (!exists)
+        code = cli_error(p->cli, EXIT_REFUSED, "restore: the archive has no "
+                         "timeline '%s'", name);
+    else if (found)
+        code = cli_error(p->cli, EXIT_REFUSED, "restore: %u timelines contain "
+                         "%s: choose one with --timeline", found, when.text);
+    else if (!newest_ms)
+        code = cli_error(p->cli, EXIT_REFUSED, "restore: the %s has no "
+                         "complete base backup, so it has no restore point",
+                         name ? "timeline" : "archive");
+    else if (p->moment.ms > newest_ms)
+        code = cli_error(p->cli, EXIT_REFUSED, "restore: %s is after the last "
+                         "restore point: use an earlier time or `--at latest`",
+                         when.text);
+    else
+        code = cli_error(p->cli, EXIT_REFUSED, "restore: the %s does not cover "
+                         "%s", name ? "timeline" : "archive", when.text);
+    print_windows(p);
+    return code;
+}
+
+/* Warns of archived changes that even the latest restore point lacks. */
+static void warn_of_later_changes(const struct archive_plan *p)
+{
+    const struct indexed_timeline *t = p->timeline;
+    const struct indexed_timeline *newest =
+        &p->index->timelines[p->index->n_timelines - 1];
+
+    if (t->highest > t->last)
+        fprintf(p->cli->err, "coatcheck: restore: warning: %s is missing or "
+                "not uploaded yet, so the files after it are not used\n",
+                archive_log_name(t->name.text, t->last + 1).text);
+    if (!p->options->timeline && !newest->n_bases)
+        fprintf(p->cli->err, "coatcheck: restore: warning: the newer timeline "
+                "%s has no complete base backup, so it is not used\n",
+                newest->name.text);
+}
+
+int archive_plan_choose(struct archive_plan *p)
+{
+    struct archive_index *x = p->index;
+    bool latest = p->moment.ms == MOMENT_LATEST;
+    unsigned found = 0;
+
+    for (unsigned i = 0; i < x->n_damage; i++)
+        fprintf(p->cli->err, "coatcheck: restore: warning: %s\n",
+                x->damage[i].text);
+    for (unsigned i = 0; i < x->n_timelines; i++) {
+        const struct indexed_timeline *t = &x->timelines[i];
+        if (is_allowed(p, t) && has_moment(t, p->moment.ms) &&
+            (!found++ || t->newest_ms >= p->timeline->newest_ms))
+            p->timeline = t;
+    }
+    if (!found || (found > 1 && !latest))
+        return refuse_moment(p, found);
+    if (latest)
+        warn_of_later_changes(p);
+    return archive_index_find(x, p->timeline, p->moment.ms, &p->sequence)
+               ? 0
+               : report(p);
+}
+
+/* ---- tickets ---- */
+
+static uint64_t ticket_of(const struct archive_plan *p,
+                          const struct indexed_base *b)
+{
+    const char *only = p->options->only, *at = p->options->at;
+    uint32_t source =
+        crc32c((uint32_t)p->cut.id, b->record.backup_id, ID_BYTES);
+
+    if (only)
+        source = crc32c(source, only, strlen(only));
+    return p->sequence << TICKET_SEQUENCE_SHIFT |
+           (source & TICKET_SOURCE_MASK) |
+           (crc32c(0, at, strlen(at)) & TICKET_TEXT_MASK);
+}
+
+/* Sets p->base if the ticket belongs to p->timeline. */
+static int find_ticket(struct archive_plan *p)
+{
+    const struct indexed_timeline *t = p->timeline;
+    enum archive_read got;
+
+    if (p->sequence > t->last)
+        return 0;
+    got = archive_index_header(p->index, t, p->sequence, &p->cut);
+    for (unsigned i = 0; got == ARCHIVE_READ_OK && i < t->n_bases; i++)
+        if ((ticket_of(p, &t->bases[i]) | TICKET_TEXT_MASK) ==
+            (p->ticket | TICKET_TEXT_MASK))
+            p->base = &t->bases[i];
+    return got == ARCHIVE_READ_FAILED ? report(p) : 0;
+}
+
+int archive_plan_recall(struct archive_plan *p, uint64_t ticket)
+{
+    uint64_t wanted = 0;
+    int code = 0;
+
+    p->ticket = ticket;
+    p->sequence = ticket >> TICKET_SEQUENCE_SHIFT;
+    for (unsigned i = 0; i < p->index->n_timelines && !p->base && !code; i++) {
+        p->timeline = &p->index->timelines[i];
+        code = find_ticket(p);
+    }
+    if (code)
+        return code;
+    if (!p->base)
+        return cli_error(p->cli, EXIT_REFUSED, "restore: refused: this cluster "
+                         "has data from another backup or archive, or from "
+                         "files that are no longer in this one: create a new "
+                         "cluster");
+    if (p->moment.relative && ticket_of(p, p->base) == ticket)
+        wanted = p->sequence;
+    else if (has_moment(p->timeline, p->moment.ms) &&
+             !archive_index_find(p->index, p->timeline, p->moment.ms, &wanted))
+        return report(p);
+    if (wanted == p->sequence && is_allowed(p, p->timeline))
+        return 0;
+    return cli_error(p->cli, EXIT_REFUSED, "restore: refused: this cluster has "
+                     "data from a restore with --at '%s' --timeline %s: create "
+                     "a new cluster for another moment",
+                     moment_format(p->cut.time_ms).text,
+                     p->timeline->name.text);
+}
+
+/* ---- verifying ---- */
+
+/* Reads the log from the base to cut `*reach`, and lowers that to before the
+ * first bad file. Updates `catalog`. */
+static int verify_log(struct archive_plan *p, const struct archive_base *b,
+                      uint64_t *reach, struct buf *catalog)
+{
+    struct archive_reader *r = archive_reader_new(
+        p->index, p->timeline, b->first, *reach, b->previous_id);
+    struct progress progress;
+    enum archive_read result;
+    uint64_t files = 0;
+
+    p->changes = 0;
+    progress_begin(&progress, p->cli->err, p->cli->err_is_terminal,
+                   "log files verified");
+    while (archive_reader_next(r)) {
+        if (r->part < r->log.parts)
+            continue;
+        p->cut = r->log;
+        p->changes += r->log.puts + r->log.deletes;
+        if (r->catalog.size) {
+            buf_clear(catalog);
+            buf_append(catalog, r->catalog.data, r->catalog.size);
+        }
+        files++;
+        progress_at(&progress, files, files, *reach - b->first + 1);
+    }
+    progress_clear(&progress);
+    *reach = r->complete;
+    result = r->result;
+    archive_reader_free(r);
+    if (result != ARCHIVE_READ_OK)
+        (void)report(p);
+    return result == ARCHIVE_READ_FAILED ? EXIT_REFUSED : 0;
+}
+
+/* Opens the base as p->chain. Prints what is wrong with it, if anything. */
+static bool verify_base(struct archive_plan *p, const struct indexed_base *b)
+{
+    char *path = storage_path(p->index->storage, b->name.text);
+    bool ok = false;
+
+    backup_chain_close(&p->chain);
+    if (!backup_chain_open(&p->chain, path))
+        (void)cli_error(p->cli, EXIT_REFUSED, "restore: %s", p->chain.why);
+    else if (memcmp(p->chain.dirs[0].m.id, b->record.backup_id, ID_BYTES) != 0)
+        (void)cli_error(p->cli, EXIT_REFUSED, "restore: %s was replaced by "
+                        "another backup", path);
+    else
+        ok = !backup_restore_check(p->cli, &p->chain);
+    free(path);
+    return ok;
+}
+
+/* Sets p->base if cut `*reach` can be restored from `b`. A bad log file lowers
+ * `*reach` for the older bases too, because they also need it. */
+static int try_base(struct archive_plan *p, const struct indexed_base *b,
+                    uint64_t *reach)
+{
+    struct archive_base record;
+    struct buf catalog = {0};
+    int code = archive_index_base(p->index, b->record_name.text, &record,
+                                  &catalog) == ARCHIVE_READ_OK
+                   ? verify_log(p, &record, reach, &catalog)
+                   : report(p);
+
+    if (!code && record.exact <= *reach && verify_base(p, b)) {
+        p->base = b;
+        if (archive_catalog_decode(buf_slice(&catalog), &p->catalog) !=
+            STATUS_OK)
+            code = cli_error(p->cli, EXIT_REFUSED, "restore: the archive's "
+                             "list of keyspaces and users cannot be read");
+    }
+    buf_release(&catalog);
+    return p->chain.remote_failed ? EXIT_REFUSED : code;
+}
+
+/* Names the moments around the damage that remain. */
+static int refuse_damage(const struct archive_plan *p, uint64_t reach)
+{
+    const struct indexed_timeline *t = p->timeline;
+    int code =
+        p->base ? cli_error(p->cli, EXIT_REFUSED, "restore: nothing was "
+                            "restored; the latest moment that can be reached "
+                            "before the damage is --at '%s'",
+                            moment_format(p->cut.time_ms).text)
+                : cli_error(p->cli, EXIT_REFUSED, "restore: nothing was "
+                            "restored; no earlier moment of timeline %s can be "
+                            "reached either", t->name.text);
+
+    for (unsigned i = 0; i < t->n_bases; i++) {
+        const struct archive_base *b = &t->bases[i].record;
+        if (b->exact > p->sequence &&
+            (reach == p->sequence || b->first > reach + 1)) {
+            fprintf(p->cli->err, "  moments from %s on do not need these "
+                    "files\n", moment_format(b->exact_ms).text);
+            break;
+        }
+    }
+    if (!p->base && p->index->n_timelines > 1)
+        print_windows(p);
+    return code;
+}
+
+int archive_plan_verify(struct archive_plan *p)
+{
+    const struct indexed_base *recalled = p->base;
+    uint64_t reach = p->sequence;
+    unsigned tried = 0;
+    int code = 0;
+
+    p->base = NULL;
+    for (unsigned i = p->timeline->n_bases; !p->base && !code && i--;) {
+        const struct indexed_base *b = &p->timeline->bases[i];
+        if (b->record.exact > reach || (recalled && b != recalled))
+            continue;
+        code = try_base(p, b, &reach);
+        tried++;
+    }
+    if (code)
+        return code;
+    if (!p->base || reach < p->sequence)
+        return recalled ? cli_error(p->cli, EXIT_REFUSED, "restore: cannot "
+                                    "resume: put these files back, or create a "
+                                    "new cluster")
+                        : refuse_damage(p, reach);
+    if (tried > 1)
+        fprintf(p->cli->err, "coatcheck: restore: warning: using the older "
+                "base %s, which gives the same result\n", p->base->name.text);
+    if (!recalled)
+        p->ticket = ticket_of(p, p->base);
+    return 0;
+}
