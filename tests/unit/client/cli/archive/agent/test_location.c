@@ -1,0 +1,86 @@
+/* test_location.c - how the agent finds its place in an archive. */
+#include "tests/unit/client/cli/archive/agent/sample.h"
+
+static const uint8_t ours[ID_BYTES] = {1}, theirs[ID_BYTES] = {2};
+
+static void put_timeline(const char *timeline, uint64_t start)
+{
+    struct buf file = {0};
+
+    archive_point_encode(&(struct archive_point){start, 100 * start, start},
+                         &file);
+    put(archive_name_in(timeline, "timeline"), file);
+}
+
+static void must_end(uint64_t complete, uint64_t last)
+{
+    struct location_tail tail;
+
+    assert_int_equal(location_find_tail(&location, &tail), STORAGE_OK);
+    assert_string_equal(tail.timeline.text, NEW);
+    assert_int_equal(tail.complete, complete);
+    assert_int_equal(tail.last.id, 100 * last);
+}
+
+static void an_archive_belongs_to_one_cluster(void **state UNUSED)
+{
+    put(archive_name_in("lost+found", "x"), (struct buf){0});
+    assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
+    file_put(path_of(root, "README"), slice_str("a note"));
+    assert_int_equal(location_claim(&location, theirs), LOCATION_FOREIGN);
+    assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
+}
+
+static void a_foreign_file_is_not_replaced_by_a_label(void **state UNUSED)
+{
+    file_put(path_of(root, "archive"), slice_str("mail"));
+    assert_int_equal(location_claim(&location, ours), LOCATION_FOREIGN);
+    must_say(location.error.text, "contains 'archive'");
+    assert_int_equal(file_size(path_of(root, "archive")), 4);
+}
+
+/* A kill leaves holes among concurrent uploads, also across folders. */
+static void the_log_ends_at_an_interrupted_upload(void **state UNUSED)
+{
+    put_timeline(OLD, 5000);
+    put_timeline(NEW, 996);
+    must_end(996, 996);
+    put_log(NEW, 997, 998);
+    put(archive_part_name(NEW, 1000, 0), (struct buf){0});
+    must_end(998, 998);
+    put_log(NEW, 1001, 1002);
+    must_end(998, 1002);
+    put_log(NEW, 999, 999);
+    must_end(999, 1002);
+    put_log(NEW, 1000, 1000);
+    must_end(1002, 1002);
+}
+
+static void a_pruned_folder_is_not_a_hole(void **state UNUSED)
+{
+    uint64_t bytes = 0;
+
+    put_timeline(NEW, 1);
+    put_base(NEW, 1001);
+    put_log(NEW, 1000, 1003);
+    must_end(1003, 1003);
+    assert_false(location_measure_log(&location, NEW, 1001, 1002, &bytes));
+    assert_int_equal(bytes, 2 * ARCHIVE_HEADER_BYTES);
+    assert_int_equal(location_measure_log(&location, NEW, 1001, 1004, &bytes),
+                     STORAGE_MISSING);
+    must_say(location.error.text, "000000001004 is missing");
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(an_archive_belongs_to_one_cluster),
+        TEST(a_foreign_file_is_not_replaced_by_a_label),
+        TEST(the_log_ends_at_an_interrupted_upload),
+        TEST(a_pruned_folder_is_not_a_hole),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
