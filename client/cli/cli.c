@@ -41,6 +41,7 @@ static const struct command commands[] = {
      .heading = "Import, export and backup"},
     {"dump", "export keys as JSON lines", cmd_dump},
     {"backup", "back up the cluster into a directory", cmd_backup},
+    {"archive", "back up the cluster continuously", cmd_archive},
     {"restore", "restore a backup into a new cluster", cmd_restore},
     {"user", "add, change, remove and list users", cmd_user,
      .heading = "Users and security"},

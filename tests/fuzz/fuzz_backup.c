@@ -4,7 +4,7 @@
  * so that the body is parsed. Accepted input must round-trip. */
 #include <stdlib.h>
 
-#include "proto/archive/archive.h"
+#include "proto/archive/archive_file.h"
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
@@ -84,12 +84,38 @@ static void archive_messages(struct slice in)
     buf_release(&b);
 }
 
+/* Inflates the input as a log file's body, and parses it as its items. */
+static void archive_files(struct slice in)
+{
+    struct buf file = {0}, catalog = {0}, items = {0};
+    struct archive_log log = {0};
+
+    archive_log_encode(&log, in, in, &file);
+    if (!archive_log_decode(buf_slice(&file), &log, &catalog, &items) &&
+        !slice_equal(buf_slice(&items), in))
+        abort();
+    file.size = ARCHIVE_HEADER_BYTES;
+    buf_append(&file, in.data, in.size);
+    put_u32(file.data + 20, (uint32_t)in.size);
+    put_u32(file.data + 24, crc32c(0, in.data, in.size));
+    put_u32(file.data + 28, in.data[in.size - 1]);
+    put_u32(file.data + 8,
+            crc32c(0, file.data + 12, ARCHIVE_HEADER_BYTES - 12));
+    if (!archive_log_decode(buf_slice(&file), &log, &catalog, &items) &&
+        catalog.size != in.size)
+        abort();
+    buf_release(&file);
+    buf_release(&catalog);
+    buf_release(&items);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct backup_chunk c;
 
     if (!size)
         return 0;
+    archive_files(slice_of(data, size));
     archive_messages(slice_of(data, size));
     if (data[0] % 3 == 0)
         manifest(slice_of(data + 1, size - 1));

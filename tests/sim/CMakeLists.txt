@@ -27,7 +27,7 @@ add_library(coat_sim STATIC
   ${root}/client/engine/order.c ${root}/client/engine/retry.c
   ${root}/client/engine/routes.c ${root}/client/stream/merge.c
   ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
-  ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
+  ${root}/proto/archive/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_core coat_checker)
 
 add_executable(sim_run main.c attempt.c shrink.c)
@@ -88,6 +88,7 @@ planted_tests(
   node/machine/history/replay
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view proto/given_up)
+planted_tests(proto/archive/shipper)
 planted_tests(
   node/shell/turns
   WITH node/shell/turns.c)

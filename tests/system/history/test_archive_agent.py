@@ -128,7 +128,8 @@ def the_agent_outlasts_its_cluster_on_the_admin_socket():
             c.start()
             agent.wait_said("archiving_off")
             ask(c, "archive", "start", "--every", "200ms")
-            ask(c, "user", "add", "ops", "--role", "admin", "--password-stdin",
+            ask(c, "user", "add", "ops", "--role", "admin",
+                "--new-password-file", "-",
                 stdin=b"password1234", endpoint="unix:" + socket)
             agent.wait_restorable()
             for node in c.nodes.values():
