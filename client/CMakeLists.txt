@@ -24,7 +24,7 @@ add_library(coat_client STATIC
   stream/cursor.c stream/flow.c stream/listing.c stream/merge.c
   stream/scan.c stream/scan_tools.c
   stream/watch.c stream/watch_moves.c stream/watch_positions.c
-  stream/watch_tools.c)
+  stream/watch_anchors.c stream/watch_tools.c)
 add_dependencies(coat_client coat_status_header)
 set_target_properties(coat_client PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_client PUBLIC coat_rpc)

@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "client/stream/cursor.h"
 #include "client/stream/scan.h"
 #include "client/stream/watch.h"
 
@@ -68,11 +67,5 @@ size_t embedded_watch_bytes(const struct coat_watch *watch)
 
 char *embedded_watch_cursor(const struct coat_watch *watch)
 {
-    struct buf rows = {0};
-    char *text;
-
-    watch_cursor_rows(watch, &rows);
-    text = cursor_pack(watch->identity, buf_slice(&rows));
-    buf_release(&rows);
-    return text;
+    return watch_cursor(watch, true);
 }

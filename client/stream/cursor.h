@@ -13,12 +13,14 @@
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
+#include "proto/op/watch.h"
 
 enum cursor_kind {
     CURSOR_SCAN = 'S',
     CURSOR_SCAN_BOUND = 'B', /* between keys, where a budget ran out */
     CURSOR_WATCH = 'W',
     CURSOR_WATCH_PACKED = 'P',
+    CURSOR_WATCH_ANCHORED = 'A', /* since feature level 7 */
 };
 
 /* A NUL-terminated text; the caller frees it. */
@@ -33,9 +35,28 @@ MUST_CHECK enum status cursor_parse(const char *text, enum cursor_kind kind,
 /* An identity is the crc over its parts, each with its size before it. */
 uint32_t cursor_identity(uint32_t so_far, struct slice part);
 
-/* The rows of a watch's cursor (watch_tools.c) as a short text, and back. */
-char *cursor_pack(uint32_t identity, struct slice rows);
-MUST_CHECK enum status cursor_unpack(const char *text, uint32_t identity,
-                                     struct buf *rows);
+/* ---- cursors of watches ---- */
+
+/* A watch's position in one group. watch_tools.c has two more kinds of row. */
+struct cursor_row {
+    uint32_t group;
+    uint32_t count;       /* events of `in_progress` that were delivered */
+    uint64_t version;     /* all changes up to here were delivered */
+    uint64_t in_progress; /* a partly delivered version, or 0 */
+    struct watch_anchor anchor;
+    uint64_t arrival;     /* see watch_anchors.h */
+};
+
+/* A list of rows is kept in a buffer. */
+void cursor_add(struct buf *rows, struct cursor_row row);
+size_t cursor_count(const struct buf *rows);
+struct cursor_row cursor_row_at(const struct buf *rows, size_t index);
+
+/* Gives the rows as text. Without anchors, it has a format that release 3
+ * reads: the short one if `packed` is set. */
+char *cursor_write(uint32_t identity, const struct buf *rows, bool packed);
+/* Appends the rows of a cursor in any format. BAD_CURSOR as cursor_parse(). */
+MUST_CHECK enum status cursor_read(const char *text, uint32_t identity,
+                                   struct buf *rows);
 
 #endif

@@ -13,7 +13,6 @@
 enum {
     QUEUE_BYTES_MAX = 16 << 20, /* then strands wait until it is empty */
     PAUSED_BYTES_MAX = 256 << 10,
-    CURSOR_ROWS_MAX = 4 * GROUP_COUNT_MAX,
     TICK_MS = 10,
     QUIET_TICKS = 1000 / TICK_MS, /* besides three progress marks */
     BEATS = 3,          /* signs of life per progress interval */
@@ -80,7 +79,6 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
                                const struct coat_watch_options *o)
 {
     struct slice begin = slice_from(o->prefix);
-    enum status rv;
 
     c->why = check(o);
     if (c->why)
@@ -108,13 +106,7 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
     set_identity(w);
     if (!o->cursor)
         return STATUS_OK;
-    rv = cursor_parse(o->cursor, CURSOR_WATCH, w->identity, &w->cursor);
-    if (rv != STATUS_OK)
-        rv = cursor_unpack(o->cursor, w->identity, &w->cursor);
-    if (w->cursor.size % WATCH_CURSOR_ROW ||
-        w->cursor.size / WATCH_CURSOR_ROW > CURSOR_ROWS_MAX)
-        rv = STATUS_BAD_CURSOR;
-    return rv;
+    return cursor_read(o->cursor, w->identity, &w->cursor);
 }
 
 /* ---- asking ---- */
@@ -309,6 +301,7 @@ static void ask(struct strand *x)
     x->beats = wants_heartbeats(w) ? BEATS : 1;
     x->beats_left = 0;
     m.progress_ms = w->progress / x->beats;
+    watch_anchors_ask(x, &m);
     watch_encode(&m, &body);
     r.body = buf_slice(&body);
     stream_request_encode(&r, &payload);
@@ -352,9 +345,10 @@ void watch_on_part(void *strand, struct slice payload)
     q = xmalloc(sizeof *q + payload.size);
     *q = (struct queued){.strand = x, .size = payload.size};
     memcpy(q->bytes, payload.data, payload.size);
-    if (watch_part_decode(slice_of(q->bytes, q->size), &q->part)) {
-        free(q);
+    if (watch_part_decode(slice_of(q->bytes, q->size), &q->part))
         watch_fail(w, STATUS_BAD_MESSAGE, "unreadable part of a watch reply");
+    if (w->failed || !watch_anchors_on_part(x, &q->part)) {
+        free(q);
         watch_pump(w);
         return;
     }
@@ -559,7 +553,9 @@ static void strand_tick(struct strand *x)
     struct coat_watch *w = x->watch;
     struct coat_client *c = w->flow.client;
 
-    if (x->asked && x->heard && !x->follows && watch_follows(w)) {
+    if (x->asked && x->heard &&
+        ((!x->follows && watch_follows(w)) ||
+         (!x->anchor.requested && watch_anchors_wanted(x)))) {
         flow_end(c, x->asked); /* the cluster was upgraded */
         x->asked = 0;
     }

@@ -20,11 +20,13 @@
 #define CLIENT_STREAM_WATCH_H
 
 #include "client/stream/flow.h"
+#include "client/stream/watch_anchors.h"
 #include "client/stream/watch_moves.h"
 
 struct strand {
     struct coat_watch *watch;
     struct place place;
+    struct strand_anchor anchor;
     uint16_t slot;        /* all its keys', if it is the only strand */
     bool placed;          /* its group was not chosen by the map alone */
     uint64_t asked;       /* request under way; 0: none */
@@ -76,7 +78,7 @@ struct coat_watch {
     struct buf begin, end, tag;
     uint32_t identity;
     uint64_t after;         /* the version it begins behind; 0: none */
-    struct buf cursor;      /* the body it began from; empty: none */
+    struct buf cursor;      /* the rows it began from; empty: none */
     instant deadline;       /* for the map to come */
     uint64_t fetches;       /* maps there were when another one was asked for,
                                + 1: ours does not do; 0: it does */
@@ -113,14 +115,13 @@ void watch_pump(struct coat_watch *w);
 /* The version of which only a part was handed out, 0: none, and how many. */
 uint64_t strand_rest(const struct strand *x, uint32_t *count);
 
-/* Append the rows of its cursor. */
-void watch_cursor_rows(const struct coat_watch *w, struct buf *body);
+/* Gives its cursor: see cursor_write(). */
+char *watch_cursor(const struct coat_watch *w, bool packed);
 
 /* ---- between the files ---- */
 
 enum {
-    WATCH_CURSOR_ROW = 24,          /* watch_tools.c */
-    WATCH_ROW_EMPTY = 1u << 31,     /* in its count: place.empty */
+    WATCH_ROW_EMPTY = 1u << 31,     /* in a cursor row's count: place.empty */
     WATCH_ROW_MADE = 1u << 30,      /* as its count: place.made and .last */
     WATCH_LEVEL = 3,                /* since which nodes tell of slots */
 };

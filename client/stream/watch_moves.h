@@ -17,6 +17,10 @@
  *   moves back to that point or, if it has already reported a change, the watch
  *   ends (COMPACTED).
  *
+ * A watch of a change stream can be hours behind, so that would be common. It
+ * starts with a position in every group, and reads any later group from version
+ * 0 as soon as a mark names it.
+ *
  * There is no deadlock: a position waits only for an earlier moment of another
  * group, never for a later one.
  *

@@ -2,6 +2,7 @@
  * watch.h) start, and how they move. */
 #include <stdlib.h>
 
+#include "client/stream/cursor.h"
 #include "client/stream/watch.h"
 #include "proto/slot.h"
 
@@ -32,6 +33,14 @@ bool watch_follows(const struct coat_watch *w)
 }
 
 /* ---- the map ---- */
+
+static bool has_stream(const struct coat_watch *w)
+{
+    const struct map_keyspace *k =
+        map_keyspace_named(w->flow.client->routes.map, slice_str(w->keyspace));
+
+    return k && k->stream_ms;
+}
 
 /* Returns true if a single-slot watch must wait for one map fetch, because our
  * map may be outdated. That is so if the map lacks the keyspace, which may be
@@ -182,9 +191,9 @@ static bool open_from_cursor(struct coat_watch *w)
 {
     bool whole = false;
 
-    for (size_t i = 0; i < w->cursor.size; i += WATCH_CURSOR_ROW) {
-        const uint8_t *row = w->cursor.data + i;
-        uint32_t group = get_u32(row), count = get_u32(row + 4);
+    for (size_t i = 0; i < cursor_count(&w->cursor); i++) {
+        const struct cursor_row row = cursor_row_at(&w->cursor, i);
+        uint32_t group = row.group, count = row.count;
         struct strand *x;
         if (!group) {
             whole = true;
@@ -194,15 +203,17 @@ static bool open_from_cursor(struct coat_watch *w)
             x = strand_in(w, group);
             if (!x)
                 continue;
-            x->place.made = get_u64(row + 8);
-            x->place.last = get_u64(row + 16);
+            x->place.made = row.version;
+            x->place.last = row.in_progress;
             continue;
         }
-        x = strand_add(w, place_at(group, get_u64(row + 8)));
-        x->in_progress = get_u64(row + 16);
+        x = strand_add(w, place_at(group, row.version));
+        x->in_progress = row.in_progress;
         x->place.empty = count & WATCH_ROW_EMPTY;
         x->count = count & ~(uint32_t)WATCH_ROW_EMPTY;
         x->placed = true;
+        x->anchor.latest = row.anchor;
+        x->anchor.arrival = row.arrival;
     }
     return whole;
 }
@@ -228,7 +239,8 @@ void watch_open_strands(struct coat_watch *w)
     for (unsigned i = 0; i < map->n_groups && !all; i++) {
         uint32_t group = map->groups[i].id;
         /* On a retry, include groups without slots: our map may be stale. */
-        bool asked = flow_slot_of(c, group) >= 0 || (group && w->whole_by.ms);
+        bool asked = flow_slot_of(c, group) >= 0 ||
+                     (group && (w->whole_by.ms || has_stream(w)));
         if (asked && !strand_in(w, group))
             strand_add(w, (struct place){.group = group});
     }
@@ -252,6 +264,17 @@ void watch_look_whole(struct coat_watch *w)
 
 /* ---- slot moves ---- */
 
+/* Reads the change stream of a group that is newer than the watch from its
+ * beginning. Otherwise the order in which the marks arrive would matter. */
+static void open_new_group(struct coat_watch *w, uint32_t group)
+{
+    const struct cluster_map *map = w->flow.client->routes.map;
+
+    if (!w->one && has_stream(w) && !strand_in(w, group) &&
+        (group >= map->next_group || map_group_find(map, group)))
+        strand_add(w, place_at(group, 0))->place.anew = true;
+}
+
 void strand_on_mark(struct strand *x, const struct watch_event *e)
 {
     struct coat_watch *w = x->watch;
@@ -261,16 +284,19 @@ void strand_on_mark(struct strand *x, const struct watch_event *e)
 
     /* No version is partly received: all changes before the move are done. */
     x->in_progress = x->count = 0;
-    if (st == STATUS_OK)
+    if (st == STATUS_OK) {
+        open_new_group(w, m.other);
         st = watch_moves_mark(w->places, w->n_strands, w->one, &x->place, &m,
                               &opened);
+    }
     if (st != STATUS_OK) {
         watch_fail(w, st, "slots moved, and some of their changes were missed");
         strand_stop(x);
         return;
     }
     if (opened.group)
-        strand_add(w, opened)->placed = true;
+        strand_add(w, opened)->place.anew = true;
+    watch_anchors_on_mark(x, strand_in(w, m.other), &m);
     for (unsigned i = 0; i < w->n_strands; i++) {
         struct strand *other = w->strands[i];
         if (!other->place.anew)

@@ -57,54 +57,50 @@ void coat_watch_stop(struct coat_watch *watch)
         watch_free(watch);
 }
 
-static void put_row(struct buf *body, uint32_t group, uint32_t count,
-                    uint64_t version, uint64_t in_progress)
+static void add_rows(const struct strand *x, struct buf *rows)
 {
-    buf_u32(body, group);
-    buf_u32(body, count);
-    buf_u64(body, version);
-    buf_u64(body, in_progress);
+    struct cursor_row row = {.group = x->place.group,
+                             .version = x->place.version,
+                             .anchor = x->anchor.latest,
+                             .arrival = x->anchor.arrival};
+
+    row.in_progress = strand_rest(x, &row.count);
+    if (x->place.empty && !row.in_progress)
+        row.count = WATCH_ROW_EMPTY;
+    cursor_add(rows, row);
+    if (x->place.made)
+        cursor_add(rows, (struct cursor_row){.group = row.group,
+                                             .count = WATCH_ROW_MADE,
+                                             .version = x->place.made,
+                                             .in_progress = x->place.last});
 }
 
-/* The rows of a cursor: u32 group | u32 count | u64 version | u64 in progress.
- * Groups that are not heard of yet are left out: from now on. If there are none
- * a row of group 0 says so. A place that a mark has made has a second row: u32
- * group | u32 ROW_MADE | u64 made | u64 last. */
-void watch_cursor_rows(const struct coat_watch *w, struct buf *body)
+/* Groups that have not answered yet get no row, and will start at the present.
+ * If there are none, a row of group 0 says so. */
+char *watch_cursor(const struct coat_watch *w, bool packed)
 {
+    struct buf rows = {0};
     bool all = w->whole;
+    char *text;
 
-    if (!w->strands) { /* no map yet: where it began */
-        buf_append(body, w->cursor.data, w->cursor.size);
-        return;
-    }
+    if (!w->strands) /* no map yet: where it began */
+        return cursor_write(w->identity, &w->cursor, packed);
     for (unsigned i = 0; i < w->n_strands; i++) {
         const struct strand *x = w->strands[i];
-        uint32_t count;
-        uint64_t rest = strand_rest(x, &count);
         all &= x->place.known;
-        if (!x->place.known || x->place.over)
-            continue;
-        put_row(body, x->place.group,
-                x->place.empty && !rest ? WATCH_ROW_EMPTY : count,
-                x->place.version, rest);
-        if (x->place.made)
-            put_row(body, x->place.group, WATCH_ROW_MADE, x->place.made,
-                    x->place.last);
+        if (x->place.known && !x->place.over)
+            add_rows(x, &rows);
     }
     if (all && !w->one)
-        put_row(body, 0, 0, 0, 0);
+        cursor_add(&rows, (struct cursor_row){0});
+    text = cursor_write(w->identity, &rows, packed);
+    buf_release(&rows);
+    return text;
 }
 
 char *coat_watch_cursor(const struct coat_watch *w)
 {
-    struct buf body = {0};
-    char *text;
-
-    watch_cursor_rows(w, &body);
-    text = cursor_text(CURSOR_WATCH, w->identity, buf_slice(&body));
-    buf_release(&body);
-    return text;
+    return watch_cursor(w, false);
 }
 
 uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)

@@ -53,6 +53,11 @@ static void cursor_changed(struct slice in)
         if (cursor_parse(text, CURSOR_WATCH, 9, &body) == STATUS_OK)
             abort();
     }
+    free(text);
+    text = cursor_text(CURSOR_WATCH_ANCHORED, 9, in);
+    buf_clear(&body);
+    if (cursor_read(text, 9, &body) == STATUS_OK)
+        free(cursor_write(9, &body, true));
     buf_release(&body);
     free(text);
 }

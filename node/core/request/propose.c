@@ -12,6 +12,7 @@
 #include "node/core/request/requests.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/machine/history/leader_ids.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_check.h"
 #include "proto/call/eval.h"
@@ -42,7 +43,23 @@ static bool may_submit(struct shard *s, struct replica *r, unsigned limit,
      * back, and those of earlier leaders are unknown until then. */
     if (!group_read_index(r->raft, &unused) || r->applied < r->lead_floor)
         return false;
-    return group_can_submit(r->raft, bytes) == STATUS_OK;
+    return group_can_submit(r->raft, bytes + ENTRY_LEADER_BYTES) == STATUS_OK;
+}
+
+/* Takes `entry`, and gives it back with the feature level and, until one such
+ * entry is applied, this leader's id. The seed is random for each start. */
+static struct blob *mark_entry(const struct shard *s, const struct replica *r,
+                               struct blob *entry)
+{
+    const uint32_t latest = leader_ids_latest(r->machine.leader_ids);
+    const uint32_t id =
+        leader_ids_mix(s->o.seed + r->term, r->lead_floor << 20 ^ r->group);
+
+    entry_mark_level(entry->data, s->map->level);
+    /* An earlier id proves level 7, even if this node's map is behind. */
+    if (!r->group || latest == id || (!latest && s->map->level < SINCE_7))
+        return entry;
+    return entry_with_leader(entry, id);
 }
 
 /* Submits the open batch, unless `limit` entries are in flight. */
@@ -62,7 +79,7 @@ static void submit(struct shard *s, struct replica *r, unsigned limit,
         (!urgent && log_pacing_holds(s, r)))
         return;
     payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
-    entry_mark_level(payload->data, s->map->level);
+    payload = mark_entry(s, r, payload);
     if (p->has_checks)
         removals_check(s, r, payload);
     s->pending_bytes -= proposals_open_bytes(p);
@@ -103,7 +120,7 @@ bool propose_ahead(struct shard *s, struct replica *r,
     *stamp = clock_stamp(&r->clock, s->now, offset);
     payload = blob_new(entry_writer_size(entry));
     entry_writer_write(entry, *stamp, payload->data);
-    entry_mark_level(payload->data, s->map->level);
+    payload = mark_entry(s, r, payload);
     st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
                       &s->raft_fx);
     blob_unref(payload);

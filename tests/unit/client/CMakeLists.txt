@@ -62,7 +62,7 @@ coat_unit_tests(
   stream/cursor stream/flow stream/listing stream/merge
   stream/scan stream/scan_tools
   stream/watch stream/watch_moves stream/watch_positions stream/watch_tools
-  stream/watch_pause
+  stream/watch_anchors stream/watch_pause
   LIBS client_fake)
 coat_unit_tests(
   cli/backup/backup_create cli/backup/backup_restore cli/backup/cmd_backup

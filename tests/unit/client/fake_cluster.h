@@ -131,7 +131,7 @@ struct fake_watch {
     unsigned group, at; /* index; the next change to look at */
     bool whole;         /* `begin` is a key, not a prefix */
     bool previous;      /* is told what was before; "LARGE" was too large */
-    bool follows;
+    bool follows, anchored;
     uint32_t slot, progress_ms;
     char begin[64];
 };
@@ -158,6 +158,7 @@ struct fake_cluster {
     unsigned n_changes;
     unsigned changes_per_version; /* 0: 1 */
     struct fake_change given;     /* by fake_give() */
+    uint32_t rollbacks;           /* each invalidates the anchors of watches */
     bool marks; /* watches hear of progress when others have changes */
     struct fake_watch watches[FAKE_WATCHES_MAX];
     struct fake_result {

@@ -74,6 +74,12 @@ static uint32_t owned_by(const struct fake_cluster *f, unsigned group)
     return watch_owned(slots);
 }
 
+static uint32_t history_id(const struct fake_cluster *f,
+                           const struct fake_watch *w)
+{
+    return f->rollbacks * 100 + w->group;
+}
+
 static void send_part(struct fake_cluster *f, struct fake_watch *w,
                       struct buf *b, unsigned at, uint32_t events)
 {
@@ -84,6 +90,10 @@ static void send_part(struct fake_cluster *f, struct fake_watch *w,
     watch_part_end(b, 0, through_of(f, w->group, at), 1, events);
     if (w->follows)
         watch_part_owned(b, 0, owned_by(f, w->group));
+    if (w->anchored) {
+        uint64_t head = through_of(f, w->group, f->n_changes);
+        watch_part_anchor(b, (struct watch_anchor){head, history_id(f, w)});
+    }
     s = buf_slice(b);
     if (!conn_closing(w->conn))
         assert_int_equal(conn_send(w->conn, &h, &s, 1, CONN_NORMAL),
@@ -260,6 +270,7 @@ void fake_watch(struct fake_node *n, struct conn *c,
                              .progress_ms = r.progress_ms,
                              .previous = r.flags & WATCH_PREVIOUS,
                              .follows = r.flags & WATCH_FOLLOWS,
+                             .anchored = r.flags & WATCH_ANCHORED,
                              .slot = r.slot};
     if (!map_group_find(f->map, r.group)) {
         end_watch(f, w, STATUS_INVALID);
@@ -285,6 +296,10 @@ void fake_watch(struct fake_node *n, struct conn *c,
     if (r.flags & WATCH_OWNER &&
         f->map->owner[r.slot] != f->map->groups[w->group].id) {
         end_watch(f, w, STATUS_MOVED);
+        return;
+    }
+    if (r.anchor.id && r.anchor.id != history_id(f, w)) {
+        end_watch(f, w, STATUS_COMPACTED);
         return;
     }
     if (r.flags & WATCH_FROM_NOW) {

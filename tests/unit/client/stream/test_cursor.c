@@ -74,29 +74,72 @@ static void parts_of_an_identity_do_not_run_together(void **state)
     assert_int_not_equal(a, b);
 }
 
-static void packed_rows_are_short_and_come_back(void **state)
+/* Returns the length of the text. */
+static size_t round_trip(const struct buf *rows, bool packed,
+                         enum cursor_kind kind)
 {
-    struct buf rows = {0}, out = {0};
+    char *text = cursor_write(77, rows, packed);
+    size_t length = strlen(text);
+    struct buf out = {0};
+
+    assert_int_equal(cursor_parse(text, kind, 77, &out), STATUS_OK);
+    buf_clear(&out);
+    assert_int_equal(cursor_read(text, 78, &out), STATUS_BAD_CURSOR);
+    assert_int_equal(cursor_read(text, 77, &out), STATUS_OK);
+    assert_int_equal(out.size, rows->size);
+    for (size_t i = 0; i < cursor_count(rows); i++) {
+        struct cursor_row a = cursor_row_at(rows, i);
+        struct cursor_row b = cursor_row_at(&out, i);
+        assert_true(a.group == b.group && a.count == b.count);
+        assert_true(a.version == b.version && a.in_progress == b.in_progress);
+        assert_true(a.anchor.version == b.anchor.version);
+        assert_true(a.anchor.id == b.anchor.id && a.arrival == b.arrival);
+    }
+    buf_release(&out);
+    free(text);
+    return length;
+}
+
+static void packed_rows_are_short_and_come_back(void **state UNUSED)
+{
+    struct buf rows = {0};
     char *text;
 
-    (void)state;
-    for (uint32_t group = 1; group <= 1024; group++) {
-        buf_u32(&rows, group % 1024);
-        buf_u32(&rows, group == 5 ? UINT32_MAX : 0);
-        buf_u64(&rows, UINT64_C(1) << 40);
-        buf_u64(&rows, group == 9 ? UINT64_MAX : 0);
-    }
-    text = cursor_pack(77, buf_slice(&rows));
-    assert_true(strlen(text) < 10000);
-    assert_int_equal(cursor_unpack(text, 78, &out), STATUS_BAD_CURSOR);
-    assert_int_equal(cursor_unpack(text, 77, &out), STATUS_OK);
-    assert_true(slice_equal(buf_slice(&rows), buf_slice(&out)));
-    free(text);
+    for (uint32_t group = 1; group <= 1024; group++)
+        cursor_add(&rows, (struct cursor_row){
+                              .group = group % 1024,
+                              .count = group == 5 ? UINT32_MAX : 0,
+                              .version = UINT64_C(1) << 40,
+                              .in_progress = group == 9 ? UINT64_MAX : 0});
+    assert_true(round_trip(&rows, true, CURSOR_WATCH_PACKED) < 10000);
+    assert_int_equal(round_trip(&rows, false, CURSOR_WATCH), 12 + 32 * 1024);
     text = cursor_text(CURSOR_WATCH_PACKED, 77, slice_str("\x02\x80"));
-    assert_int_equal(cursor_unpack(text, 77, &out), STATUS_BAD_CURSOR);
+    assert_int_equal(cursor_read(text, 77, &rows), STATUS_BAD_CURSOR);
     free(text);
     buf_release(&rows);
-    buf_release(&out);
+}
+
+/* Breaks if an anchor makes a cursor longer than the released plain format, for
+ * which programs may have sized their buffers. */
+static void anchored_rows_are_short_and_come_back(void **state UNUSED)
+{
+    const uint64_t high = UINT64_C(1) << 54, end = UINT64_C(1) << 37 | 1023;
+    struct cursor_row row = {.group = 1000, .count = 5000, .version = high,
+                             .in_progress = high + 9000,
+                             .anchor = {high + (1u << 30), UINT32_MAX}};
+    struct buf rows = {0};
+
+    cursor_add(&rows, row);
+    assert_true(round_trip(&rows, false, CURSOR_WATCH_ANCHORED) <= 12 + 32);
+    buf_clear(&rows);
+    cursor_add(&rows, (struct cursor_row){.version = 5, .arrival = 5});
+    round_trip(&rows, false, CURSOR_WATCH_ANCHORED);
+    buf_clear(&rows);
+    for (uint32_t group = 1; group <= 1024; group++)
+        cursor_add(&rows, (struct cursor_row){.group = group, .version = end,
+                                              .anchor = {end, group}});
+    assert_int_equal(round_trip(&rows, true, CURSOR_WATCH_ANCHORED), 12 * 1025);
+    buf_release(&rows);
 }
 
 int main(void)
@@ -106,6 +149,7 @@ int main(void)
         cmocka_unit_test(what_is_foreign_or_damaged_is_refused),
         cmocka_unit_test(parts_of_an_identity_do_not_run_together),
         cmocka_unit_test(packed_rows_are_short_and_come_back),
+        cmocka_unit_test(anchored_rows_are_short_and_come_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,7 +53,7 @@ static enum status watch(unsigned flags, struct watch_anchor anchor)
     loop_request(&t.c, loop_of(leader, 1), &q);
     buf_release(&body);
     trial_wait(&t, 3000, is_answered, NULL, "the watch");
-    return outcome;
+    return outcome == STATUS_NOT_LEADER ? watch(flags, anchor) : outcome;
 }
 
 static struct watch_anchor anchor_now(void)

@@ -1,0 +1,109 @@
+"""test_cursors.py - a cursor resumes only in the history that issued it."""
+import base64
+import os
+import shutil
+
+from cluster import Cluster, expect, wait_until
+from harness import test
+from http_api.event_stream import EventStream
+from http_api.test_http_keys import same
+from http_client import API, Http
+from native_api.test_watch import Watch
+from security.test_users import done
+from upgrades.test_mixed_releases import THIRD, build_release, change
+
+COMPACTED = 4  # the command line's exit code
+
+
+def running_watch(c, name, *options):
+    watch = Watch(c, *options, "*", name=name)
+    wait_until(lambda: done(c, *options, "set", "k", "v") and watch.take(),
+               60, "the watch begins")
+    return watch
+
+
+def event_id(c):
+    with EventStream(c.nodes[1]) as stream:
+        stream.next(skip=())
+        return stream.last_id
+
+
+def expect_compacted(watch):
+    same(watch.process.wait(60), COMPACTED)
+    expect("rolled back" in watch.said(), watch.said())
+    same(watch.events.read(), b"")
+    watch.events.close()
+
+
+def format_of(cursor):
+    return base64.urlsafe_b64decode(cursor[:4])[:1]
+
+
+@test
+def a_rollback_ends_watches_and_cursors():
+    """Breaks if reused versions pass for the undone ones. A single node also
+    reuses its term."""
+    with Cluster(1, 1, options=API) as c:
+        node, snapshot = c.nodes[1], os.path.join(c.folder, "snapshot")
+        node.stop()
+        shutil.copytree(node.data, snapshot)
+        node.start().wait_ready()
+        cursor = running_watch(c, "absent").interrupt()
+        last_id = event_id(c)
+        running = running_watch(c, "running")
+        c.set("last", b"")
+        wait_until(lambda: running.take() and "last" in running.state, 60,
+                   "the last change")
+        node.stop()
+        shutil.rmtree(node.data)
+        os.rename(snapshot, node.data)
+        node.start().wait_ready()
+        with Http(node) as web:
+            for _ in range(running.versions[1] // 1024):
+                web.request("PUT", "/v1/kv/new", b"v")
+            same(web.request("GET", "/v1/watch?timeout_ms=60000",
+                             headers={"Last-Event-ID": last_id}).status, 410)
+        same(c.get("new"), b"v")
+        expect_compacted(Watch(c, "*", "--cursor", cursor))
+        expect_compacted(running)
+
+
+@test
+def a_cursor_ends_with_its_keyspace():
+    """Breaks if a consumer misses that all its keys were dropped."""
+    with Cluster(1, 1) as c:
+        done(c, "keyspace", "create", "carts")
+        cursor = running_watch(c, "first", "-k", "carts").interrupt()
+        done(c, "keyspace", "drop", "carts")
+        wait_until(lambda: not c.cli("keyspace", "create", "carts").code, 60,
+                   "the name is free")
+        expect_compacted(Watch(c, "-k", "carts", "*", "--cursor", cursor))
+
+
+@test(full=True)
+def cursors_gain_anchors_at_level_7():
+    """Breaks if a cursor below level 7 is useless to release 3, if its cursors
+    are refused, or if a running watch does not notice the upgrade."""
+    build_release(3)
+    with Cluster(groups=1, options=API, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = THIRD
+        c.start()
+        for number in 3, 2:
+            change(c, number, "coatcheckd")
+        same(format_of(running_watch(c, "mixed").interrupt()), b"W")
+        change(c, 1, "coatcheckd")
+        c.wait_homes()
+        running = running_watch(c, "running")
+        old = running_watch(c, "old").interrupt()
+        with EventStream(c.nodes[1]) as stream:
+            stream.next(skip=())
+            same((format_of(old), format_of(stream.last_id)), (b"W", b"P"))
+            done(c, "upgrade")
+            wait_until(lambda: stream.next(skip=()) and
+                       format_of(stream.last_id) == b"A", 60, "an anchor")
+        resumed = Watch(c, "*", "--cursor", old)
+        for watch in resumed, running:
+            wait_until(lambda: done(c, "set", "k", "v") and watch.take() > 30,
+                       60, "changes arrive")
+            same(format_of(watch.interrupt()), b"A")
