@@ -65,9 +65,12 @@ coat_unit_tests(
   stream/watch_anchors stream/watch_pause
   LIBS client_fake)
 coat_unit_tests(
+  cli/backup/restore_run
   cli/backup/backup_create cli/backup/backup_restore cli/backup/cmd_backup
   LIBS coat_daemon_test coat_cli)
 coat_unit_tests(
+  cli/archive/archive_index cli/archive/archive_plan cli/archive/archive_reader
+  cli/archive/moment
   cli/backup/backup_chain cli/backup/backup_dir cli/backup/backup_series
   WITH ${root}/tests/unit/node/shell/scratch.c
   LIBS coat_cli)
@@ -105,3 +108,5 @@ add_test(NAME unit_client_examples COMMAND
 set_tests_properties(unit_client_examples PROPERTIES TIMEOUT 600 LABELS unit)
 target_link_options(unit_client_cli_backup_backup_create PRIVATE
   -Wl,--wrap=backup_request_encode)
+target_link_options(unit_client_cli_backup_restore_run PRIVATE
+  -Wl,--wrap=restore_split_log)

@@ -1,0 +1,69 @@
+/* test_archive_index.c - an archive's window, and the cut for a time. */
+#include "tests/unit/client/cli/archive/sample_archive.h"
+
+static uint64_t find(uint64_t ms)
+{
+    uint64_t cut;
+
+    assert_true(
+        archive_index_find(&sample.index, sample.index.timelines, ms, &cut));
+    return cut;
+}
+
+static void a_time_selects_the_last_cut_up_to_it(void **state UNUSED)
+{
+    sample_cuts(990, 1020);
+    assert_int_equal(sample_load()->newest_ms, 0);
+    sample_base(990);
+    sample_base(1005);
+    assert_int_equal(sample_load()->oldest_ms, SAMPLE_TIME(992));
+    assert_int_equal(sample_load()->newest_ms, SAMPLE_TIME(1020));
+    for (unsigned cut = 992; cut <= 1020; cut++) {
+        assert_int_equal(find(SAMPLE_TIME(cut)), cut);
+        assert_int_equal(find(SAMPLE_TIME(cut) + 999), cut);
+    }
+}
+
+/* Breaks if a lost file hides earlier cuts, or is passed over in silence. */
+static void a_missing_file_matters_only_if_needed(void **state UNUSED)
+{
+    sample_cuts(1, 20);
+    sample_base(1);
+    sample_head(20);
+    sample_load();
+    for (unsigned lost = 4; lost <= 20; lost++) {
+        unlink(sample_log_path(lost));
+        for (unsigned cut = 3; cut < lost; cut++)
+            assert_int_equal(find(SAMPLE_TIME(cut)), cut);
+        assert_int_equal(find(SAMPLE_TIME(lost - 1) + 1), lost);
+        assert_true(find(SAMPLE_TIME(20)) >= lost);
+        sample_cut(lost);
+    }
+}
+
+static void a_pending_upload_differs_from_a_loss(void **state UNUSED)
+{
+    sample_base(1);
+    sample_cuts(1, 9);
+    sample_cuts(11, 9 + ARCHIVE_UPLOADS_MAX);
+    assert_int_equal(sample_load()->last, 9);
+    assert_int_equal(sample.index.n_damage, 0);
+    sample_cut(10 + ARCHIVE_UPLOADS_MAX);
+    assert_int_equal(sample_load()->last, 10 + ARCHIVE_UPLOADS_MAX);
+    sample_head(99);
+    assert_int_equal(sample_load()->last, 99);
+    must_say(sample.index.damage[0].text, "099 is missing");
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_time_selects_the_last_cut_up_to_it),
+        TEST(a_missing_file_matters_only_if_needed),
+        TEST(a_pending_upload_differs_from_a_loss),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,137 @@
+/* test_archive_plan.c - choosing and verifying what a restore needs. */
+#include "client/cli/archive/archive_plan.h"
+#include "tests/unit/client/cli/archive/sample_archive.h"
+
+static struct archive_plan plan;
+static char printed[4096];
+
+/* Returns the chosen cut, or 0 if the restore is refused. */
+static uint64_t make_plan(const char *at, const char *timeline, uint64_t ticket)
+{
+    static struct restore_options options;
+    static struct cli cli;
+    int code;
+
+    options = (struct restore_options){.at = at, .timeline = timeline};
+    memset(printed, 0, sizeof printed);
+    cli.err = fmemopen(printed, sizeof printed - 1, "w");
+    plan = (struct archive_plan){&cli, &sample.index, &options};
+    assert_true(moment_parse(at, sample_load()->newest_ms, &plan.moment));
+    code = ticket ? archive_plan_recall(&plan, ticket)
+                  : archive_plan_choose(&plan);
+    if (!code)
+        code = archive_plan_verify(&plan);
+    archive_plan_release(&plan);
+    fclose(cli.err);
+    return code ? 0 : plan.sequence;
+}
+
+static void must_refuse(const char *at, uint64_t ticket, const char *why)
+{
+    assert_int_equal(make_plan(at, NULL, ticket), 0);
+    must_say(printed, why);
+}
+
+static void two_bases(void)
+{
+    sample_cuts(1, 20);
+    sample_base(1);
+    sample_base(10);
+    sample_head(20);
+}
+
+static void a_time_must_be_in_one_window(void **state UNUSED)
+{
+    must_refuse("latest", 0, "no complete base");
+    two_bases();
+    must_refuse("1700000002", 0, "from 2023-11-14 22:13:23.000 UTC to");
+    must_refuse("1700000021", 0, "--at latest");
+    sample_timeline(2);
+    sample_cuts(15, 25);
+    assert_int_equal(make_plan("latest", NULL, 0), 20);
+    must_say(printed, "newer timeline");
+    sample_base(15);
+    assert_int_equal(make_plan("latest", NULL, 0), 25);
+    assert_int_equal(make_plan("latest", "0001-00000000", 0), 20);
+    assert_int_equal(make_plan("1700000016", NULL, 0), 16);
+    must_refuse("1700000018", 0, "--timeline");
+    assert_int_equal(make_plan("1700000018", "2", 0), 18);
+    assert_int_equal(make_plan("1700000018", "1", plan.ticket), 0);
+    assert_int_equal(make_plan("latest", "3", 0), 0);
+    must_say(printed, "no timeline '3'");
+}
+
+/* Breaks if a base is used for a cut that precedes some of its records. */
+static void a_base_counts_from_its_exact_cut(void **state UNUSED)
+{
+    two_bases();
+    assert_int_equal(make_plan("1700000011", NULL, 0), 11);
+    assert_int_equal(plan.base->record.first, 1);
+    assert_int_equal(make_plan("1700000012", NULL, 0), 12);
+    assert_int_equal(plan.base->record.first, 10);
+    assert_int_equal(plan.changes, 9);
+}
+
+static void an_older_base_replaces_a_damaged_one(void **state UNUSED)
+{
+    two_bases();
+    file_flip(path_of(sample_base_path(10), "group-1"), 60);
+    assert_int_equal(make_plan("latest", NULL, 0), 20);
+    assert_int_equal(plan.base->record.first, 1);
+    must_say(printed, "group-1");
+    unlink(sample_log_path(6));
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:25.000 UTC'");
+    unlink(path_of(sample_base_path(1), "manifest"));
+    must_refuse("latest", 0, "no earlier moment");
+}
+
+static void damage_names_the_latest_reachable_time(void **state UNUSED)
+{
+    two_bases();
+    unlink(sample_log_path(5));
+    assert_int_equal(make_plan("latest", NULL, 0), 20);
+    must_refuse("1700000008", 0, "005 is missing");
+    must_say(printed, "from 2023-11-14 22:13:32.000 UTC on");
+    sample_cut(5);
+    unlink(sample_log_path(20));
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:39.000 UTC'");
+    unlink(sample_log_path(11)); /* the newer base never becomes exact */
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:30.000 UTC'");
+    assert_int_equal(make_plan("2023-11-14 22:13:30.000 UTC", NULL, 0), 10);
+}
+
+static void a_ticket_keeps_the_cut_and_the_base(void **state UNUSED)
+{
+    uint64_t ticket;
+
+    two_bases();
+    assert_int_equal(make_plan("2s ago", NULL, 0), 18);
+    ticket = plan.ticket;
+    sample_cuts(21, 30);
+    sample_base(15);
+    assert_int_equal(make_plan("2s ago", NULL, ticket), 18);
+    assert_int_equal(plan.base->record.first, 10);
+    assert_int_equal(make_plan("1700000018.5", NULL, ticket), 18);
+    assert_int_equal(plan.ticket, ticket);
+    must_refuse("3s ago", ticket, "--at '2023-11-14 22:13:38.000 UTC'");
+    must_refuse("latest", ticket, "another moment");
+    must_refuse("1700000019", ticket, "another moment");
+    must_refuse("2s ago", ticket | 1, "another backup");
+    unlink(path_of(sample_base_path(10), "group-1"));
+    must_refuse("2s ago", ticket, "cannot resume");
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_time_must_be_in_one_window),
+        TEST(a_base_counts_from_its_exact_cut),
+        TEST(an_older_base_replaces_a_damaged_one),
+        TEST(damage_names_the_latest_reachable_time),
+        TEST(a_ticket_keeps_the_cut_and_the_base),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
