@@ -39,7 +39,7 @@ add_library(coat_shell STATIC
   shell/snapshot/installs.c shell/snapshot/partial_snapshot.c
   shell/snapshot/rate_limit.c
   shell/store/backups.c shell/store/expiry_scan.c shell/store/fetched.c
-  shell/history/image_reader.c
+  shell/history/image_reader.c shell/history/footprint_meter.c
   shell/store/inline_reads.c shell/store/move_reader.c
   shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
   shell/store/reopen.c shell/store/scans.c shell/store/stores.c
@@ -65,6 +65,7 @@ add_library(coat_front STATIC
   front/http/access.c front/http/exposition.c front/http/http.c
   front/http/authenticate.c front/http/exchange.c front/http/intake.c
   front/http/json_text.c front/http/probes.c front/http/sessions.c
+  front/http/metrics/history.c
   front/http/metrics.c front/http/process.c front/http/routes.c
   front/http/idempotency.c front/http/server.c front/http/submission.c
   front/http/redis/commands.c front/http/redis/handler.c

@@ -304,6 +304,7 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
 {
     enum { ANY = 1000000 };
     uint32_t segment, fill, memory, cache, reserve, snapshot, quota, compaction;
+    uint32_t history;
 
     /* The largest entry has to fit a segment several times. */
     if (!take_number("segment-mib", f->segment_mib, 32 / FAILPOINT_SCALE,
@@ -320,6 +321,7 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
                      &reserve) ||
         !take_number("disk-quota-mib", f->disk_quota_mib, 1, ANY * 100,
                      &quota) ||
+        !take_number("history-mib", f->history_mib, 1, ANY * 100, &history) ||
         !take_number("snapshot-mib", f->snapshot_mib, 1, ANY, &snapshot) ||
         !take_number("compaction-mib", f->compaction_mib, 1, ANY,
                      &compaction) ||
@@ -333,6 +335,7 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
     o->cache_bytes = (uint64_t)cache << 20;
     o->disk_reserve_bytes = (uint64_t)(reserve ? reserve : 256) << 20;
     o->disk_quota_bytes = (uint64_t)quota << 20;
+    o->history_bytes = (uint64_t)history << 20;
     o->snapshot_rate = (uint64_t)(snapshot ? snapshot : 128) << 20;
     o->compaction_rate = (uint64_t)compaction << 20;
     return quota_holds(o);

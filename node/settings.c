@@ -139,6 +139,9 @@ static const struct argp_option options[] = {
      "MiB (default: 256)", 0},
     {"disk-quota-mib", OPT_DISK_QUOTA_MIB, "N", 0,
      "maximum size of the data directory, in MiB (default: the whole disk)", 0},
+    {"history-mib", OPT_HISTORY_MIB, "N", 0,
+     "disk space for change streams and unarchived changes, in MiB (default: a "
+     "tenth of the disk or of disk-quota-mib)", 0},
     {"snapshot-mib", OPT_SNAPSHOT_MIB, "N", 0,
      "maximum rate for sending and receiving snapshots, in MiB/s (default: "
      "128)", 0},

@@ -64,6 +64,7 @@
     X(ELECTION_MS, election_ms, "election-ms", false)                          \
     X(DISK_RESERVE_MIB, disk_reserve_mib, "disk-reserve-mib", false)           \
     X(DISK_QUOTA_MIB, disk_quota_mib, "disk-quota-mib", false)                 \
+    X(HISTORY_MIB, history_mib, "history-mib", false)                          \
     X(SNAPSHOT_MIB, snapshot_mib, "snapshot-mib", false)                       \
     X(THREADS, threads, "threads", false)                                      \
     X(FOUNDERS, founders, "founders", true)                                    \

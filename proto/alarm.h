@@ -94,6 +94,15 @@
     X(DATA_DISPUTED, data_disputed, critical,                                  \
       "a rejected peer says that this node is outdated or was removed",        \
       "delete no data directory yet: see docs/how-to/troubleshoot.md")         \
+    X(ARCHIVE_BEHIND, archive_behind, warning,                                 \
+      "the newest restore point is more than 30 s overdue",                    \
+      "check `coatcheck archive run` and its storage, or the named group")     \
+    X(ARCHIVE_GAP, archive_gap, critical,                                      \
+      "changes were discarded before they were archived",                      \
+      "run the agent, which takes a new base; check history-mib and disks")    \
+    X(STREAM_SHORTENED, stream_shortened, warning,                             \
+      "a change stream has lost changes within its retention",                 \
+      "raise history-mib on all nodes, free disk space, or shorten --stream")  \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \
       "see `coatcheck plan`; if nothing is planned, add nodes in other zones")

@@ -3,7 +3,9 @@
 
 #include <stdarg.h>
 
+#include "client/view/history.h"
 #include "client/view/locks.h"
+#include "proto/map/map_group.h"
 #include "proto/map/map_recover.h"
 
 uint64_t status_other_bytes(const struct node_status *s)
@@ -88,6 +90,11 @@ json_t *status_notes(const struct survey *s)
                     "until `coatcheck resume`");
     for (unsigned i = 0; i < s->n_nodes; i++)
         note_node(notes, &s->nodes[i]);
+    for (unsigned i = 1; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        if (map_group_is_emptied(g))
+            history_linger_notes(s->map, g->id, g->linger_ms, notes);
+    }
     return notes;
 }
 
@@ -282,6 +289,7 @@ json_t *status_json(const struct survey *s, bool replicas)
     json_object_set_new(j, "notes", status_notes(s));
     json_object_set_new(j, "nodes", nodes);
     json_object_set_new(j, "groups", groups_json(s));
+    json_object_set_new(j, "archive", history_archive_json(s));
     json_object_set_new(j, "locks", slot_locks_json(s, LOCK_SHOWN_MS));
     return j;
 }

@@ -494,6 +494,7 @@ static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
     if (short_of_space || e->disk.no_replicas)
         s->free_bytes = 0;
     fitness_on_disk(s, e);
+    trimmer_on_disk(s, e, fx);
     detector_on_disk(s, e->disk.write_age);
     large_write_on_disk(s, e->disk.sync_us);
     leader_transfer_on_disk(s, e->disk.write_age, fx);

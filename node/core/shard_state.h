@@ -85,6 +85,7 @@ struct shard {
     instant next_resolve;      /* txn/participant.h */
     instant earliest;          /* the earliest deadline of any request */
     bool gossip_now;
+    uint64_t history_limit;    /* bytes (history/trimmer.h); 0: none */
     bool disk_hangs, nearly_full, log_full;
     bool short_of_space;       /* no data is copied here in the background */
     unsigned store_pressure;   /* of this node: jobs/fitness/slowdown.h */

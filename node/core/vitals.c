@@ -300,6 +300,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     if (!s->o.shard)
         sum->leading = why_not_leading(s);
     sum->store_pressure = s->store_pressure;
+    history_vitals_add(s, &sum->history);
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/core/history/history_vitals.h"
 #include "proto/base/latency_buckets.h"
 #include "proto/limits.h"
 
@@ -121,6 +122,7 @@ struct shard_vitals {
     struct troubled unready;
     const char *unready_why; /* static reason for unready.group */
     struct leading_vitals leading;
+    struct history_vitals history;
 };
 
 enum { VITALS_CLOCK_MS = 5000 }; /* tolerated clock difference */

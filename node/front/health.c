@@ -154,6 +154,25 @@ static void check_locks(const struct shard_vitals *s, struct health *h)
              k->keyspace, k->age_ms / 1000, k->coordinator, more);
 }
 
+static void check_history(const struct history_vitals *v, struct health *h)
+{
+    const struct shortened_stream *s = &v->shortened;
+
+    if (v->archive.blocker[0])
+        set_text(h->alarms[ALARM_ARCHIVE_BEHIND],
+                 "the last %" PRIu64 " s cannot be restored: %s",
+                 v->archive.lag_ms / 1000, v->archive.blocker);
+    report_groups(h->alarms[ALARM_ARCHIVE_GAP],
+                  (struct troubled){v->gaps, v->gap_group},
+                  "has discarded changes that were not archived");
+    if (s->group)
+        set_text(h->alarms[ALARM_STREAM_SHORTENED],
+                 "for lack of space, the stream of keyspace %s covers %" PRIu64
+                 " s instead of %" PRIu64 " s in group %" PRIu32,
+                 s->keyspace, s->kept_ms / 1000, s->retention_ms / 1000,
+                 s->group);
+}
+
 static void check_clocks(const struct vitals *v, struct health *h)
 {
     int64_t skew_ms = v->clock_skew_ms < 0 ? -v->clock_skew_ms
@@ -302,6 +321,7 @@ void health_evaluate(const struct vitals *v, struct health *out)
     check_zones(&v->shards, out);
     check_replicas(&v->shards, out);
     check_locks(&v->shards, out);
+    check_history(&v->shards.history, out);
     check_peers(v, out);
     check_links(v, out);
     check_clocks(v, out);

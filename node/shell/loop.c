@@ -14,6 +14,7 @@
 #include "node/shell/cold/fetch_job.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/frontends.h"
+#include "node/shell/history/footprint_meter.h"
 #include "node/shell/history/image_reader.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/node.h"
@@ -576,6 +577,7 @@ static void on_tick(uv_timer_t *t)
     checkpoints_tick(l);
     installs_tick(l);
     backups_tick(l);
+    footprint_meter_tick(l);
 }
 
 /* ---- life ---- */

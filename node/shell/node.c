@@ -131,6 +131,15 @@ void node_tell_limits(const struct node *n)
 
 /* ---- ticks of the main loop ---- */
 
+static uint64_t history_bytes(const struct node_options *o, uint64_t disk_bytes)
+{
+    enum { DISK_SHARE = 10 };
+
+    if (o->disk_quota_bytes)
+        disk_bytes = MIN_OF(disk_bytes, o->disk_quota_bytes);
+    return o->history_bytes ? o->history_bytes : disk_bytes / DISK_SHARE;
+}
+
 /* Is there too little free space where the data is? Who cannot be asked leaves
  * it at what was known; and a little more has to be there for it to be over, as
  * leaderships move with it. */
@@ -143,6 +152,7 @@ static bool disk_low(struct node *n)
     if (statvfs(n->dir.path, &v))
         return n->disk_low;
     free = (uint64_t)v.f_bavail * v.f_frsize;
+    n->history_bytes = history_bytes(&n->o, (uint64_t)v.f_blocks * v.f_frsize);
     /* At least one byte: 0 is unknown. */
     n->disk_free = MAX_OF(usage_room(&n->usage, free), UINT64_C(1));
     n->disk_by_quota = n->disk_free < free;
@@ -202,6 +212,7 @@ static void on_tick(uv_timer_t *t)
     e.disk.nearly_full = n->disk_low || !wal_accepts_entries(n->journal.wal);
     e.disk.short_of_space = n->disk_short;
     e.disk.free_bytes = n->disk_free + damaged_data_bytes(n);
+    e.disk.history_bytes = n->history_bytes;
     e.disk.pressure = (uint16_t)store_env_tick(n->env);
     e.disk.no_replicas = replicas_full(n);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);

@@ -96,6 +96,7 @@ struct node_options {
     unsigned election_ms;         /* 0: 500 */
     uint64_t disk_reserve_bytes;  /* free space below which sets are refused */
     uint64_t disk_quota_bytes;    /* of the data directory; 0: the disk's */
+    uint64_t history_bytes;       /* 0: a tenth of the disk or quota */
     char join[4000];              /* members to ask while it is blank; "": it
                                      waits for cluster init or an invitation */
     char founders[4000];          /* they form the cluster; "": cluster init */
@@ -150,6 +151,7 @@ struct node {
     bool map_unsaved;        /* the map in memory is younger than the file */
     bool users_unsaved;      /* so are the users */
     uint64_t disk_free;      /* bytes; 0: nobody has looked yet */
+    uint64_t history_bytes;  /* the limit in force; set with `disk_free` */
     uint64_t disk_needs;     /* of them for flushes and compactions; 0: there is
                               * enough */
     struct usage usage;

@@ -272,6 +272,17 @@ MUST_CHECK enum status store_flush_wait(struct store *s);
  * a second. Owner only. */
 bool store_reclaim_look(struct store *s);
 
+/* History is trimmed too often to compact after each delete. This requests it
+ * for a trimmed range of `bytes` > 0. It is ignored while an earlier compaction
+ * is under way. Owner only. */
+void store_reclaim_trimmed(struct store *s, struct slice begin,
+                           struct slice end, uint64_t bytes);
+
+/* Returns the approximate size of [begin, end) in the files, including deleted
+ * records; 0 on an error. WAITS for the disk. Any thread. */
+uint64_t store_file_bytes(struct store *s, struct slice begin,
+                          struct slice end);
+
 /* Give back some memory of pages that are deleted or beyond the budget, as each
  * apply does. Cheap: call it from a timer. Owner only. */
 void store_tidy(struct store *s);

@@ -105,6 +105,8 @@ struct store_reclaim {
     struct deleted_keys deleted[STORE_RECLAIM_KINDS];
     unsigned unsampled[STORE_RECLAIM_KINDS];
     struct key_ranges scanned; /* weight: tombstones; under the store's lock */
+    struct key_ranges trimmed; /* history to compact; weight: bytes */
+    uint64_t trim_flush;       /* the flush that includes the last trim */
     struct {
         struct deleted_keys deleted[STORE_RECLAIM_KINDS];
         struct key_ranges scanned;
@@ -360,6 +362,12 @@ static inline bool store_pin_tells(const rocksdb_pinnableslice_t *pin,
 
     (void)rocksdb_pinnableslice_value(pin, &size);
     return size || tier != STORE_CACHE_ONLY;
+}
+
+/* Returns true if the row cache may hold `key`. */
+static inline bool store_caches_row(struct slice key)
+{
+    return key.data[0] != LAYOUT_PAGE && key.data[0] != LAYOUT_HISTORY;
 }
 
 static inline enum flush_state store_flush_state(const struct store *s)

@@ -124,7 +124,7 @@ static struct blob *keep(struct store *s, struct slice key, struct slice value)
 {
     struct blob *page = NULL;
 
-    if (key.data[0] != LAYOUT_PAGE) {
+    if (store_caches_row(key)) {
         row_cache_put(s->rows, key, value);
     } else if (layout_is_page_key(key)) {
         pthread_mutex_lock(&s->lock);
@@ -272,7 +272,7 @@ static enum status not_found(struct store *s, const struct store_view *view,
 {
     if (b->size)
         return damaged(s, "a patched value is missing");
-    if (!view && key.data[0] != LAYOUT_PAGE)
+    if (!view && store_caches_row(key))
         row_cache_put_absent(s->rows, key);
     return STATUS_NOT_FOUND;
 }

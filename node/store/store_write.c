@@ -131,12 +131,12 @@ struct table *store_table_whole(struct store *s)
 }
 
 /* Removes a deleted range from the caches. The row cache is unordered, so it
- * must be cleared entirely. Skip that for ranges of tree pages, or deleting a
- * collection would slow down all other keys. */
+ * must be cleared entirely. Skip that for the kinds that it never holds, or
+ * deleting a collection or trimming history would slow down all other keys. */
 static void forget_range(struct store *s, struct slice begin, struct slice end)
 {
     page_cache_remove_range(s->pages, begin, end);
-    if (begin.data[0] != LAYOUT_PAGE || end.data[0] != LAYOUT_PAGE)
+    if (store_caches_row(begin) || begin.data[0] != end.data[0])
         row_cache_clear(s->rows);
 }
 

@@ -207,6 +207,11 @@ static Coat__Wire__NodeHealth *health_fill(struct arena *a,
         to->not_leading = text(a, from->not_leading);
         to->not_leading_detail = text(a, from->not_leading_detail);
     }
+    to->has_archive_lag = to->has_archive_oldest = to->has_archive_newest =
+        from->archive.known;
+    to->archive_lag = from->archive.lag_ms;
+    to->archive_oldest = from->archive.oldest_ms;
+    to->archive_newest = from->archive.newest_ms;
     to->n_alarms = from->n_alarms;
     to->alarms = take(a, from->n_alarms, sizeof(void *));
     for (unsigned i = 0; i < from->n_alarms; i++) {
@@ -376,7 +381,9 @@ static bool health_read(const Coat__Wire__NodeHealth *from, struct arena *arena,
                                from->not_serving != NULL,
                                of_text(from->not_serving),
                                of_text(from->not_leading),
-                               of_text(from->not_leading_detail)};
+                               of_text(from->not_leading_detail),
+                               {from->has_archive_lag, from->archive_lag,
+                                from->archive_oldest, from->archive_newest}};
     return true;
 }
 

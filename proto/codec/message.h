@@ -187,6 +187,10 @@ struct node_health {
     struct slice not_serving; /* why it cannot serve clients; empty: it can */
     /* Why it is not meant to lead, as a name and in words; empty: it is. */
     struct slice not_leading, not_leading_detail;
+    struct archive_health {
+        bool known;
+        uint64_t lag_ms, oldest_ms, newest_ms;
+    } archive;
 };
 
 enum { STATUS_LOCKS_MAX = 256 };

@@ -277,3 +277,18 @@ enum status map_group_change(struct cluster_map *map,
         return STATUS_OK;
     }
 }
+
+const struct map_keyspace *map_stream_outlasting(const struct cluster_map *map,
+                                                 uint64_t linger_ms)
+{
+    const struct map_keyspace *longest = NULL;
+
+    for (unsigned i = 0; linger_ms && i < map->n_keyspaces; i++) {
+        const struct map_keyspace *k = &map->keyspaces[i];
+
+        if (k->state == KEYSPACE_ACTIVE &&
+            k->stream_ms > (longest ? longest->stream_ms : linger_ms))
+            longest = k;
+    }
+    return longest;
+}

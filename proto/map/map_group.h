@@ -44,6 +44,17 @@ MUST_CHECK enum status map_group_change(struct cluster_map *map,
 /* Returns true once the group's first replica exists and can take requests. */
 bool map_group_is_created(const struct map_group *g);
 
+/* Returns true if `g` is being removed and has given away all its slots. */
+static inline bool map_group_is_emptied(const struct map_group *g)
+{
+    return g->state == GROUP_LEAVING && !g->placing;
+}
+
+/* Returns the keyspace whose stream keeps an emptied group longest, or NULL if
+ * none outlasts `linger_ms`. With a `linger_ms` of 0, streams are ignored. */
+const struct map_keyspace *map_stream_outlasting(const struct cluster_map *map,
+                                                 uint64_t linger_ms);
+
 /* Writes the serving data groups to `out`, which has room for n_groups, and
  * returns their number. */
 struct ring_member;

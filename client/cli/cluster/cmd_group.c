@@ -14,8 +14,8 @@ static const struct argp_option options[] = {
      "100)", 0},
     {"linger", KEY_LINGER, "TIME", 0,
      "With remove: how long to keep the group's replicas after its slots have "
-     "moved, so that they can redirect clients with an old map (default: 5m)",
-     0},
+     "moved, so that they can redirect clients with an old map (default: 5m). "
+     "Unless this is 0, they also stay until their change streams expire", 0},
     {0},
 };
 

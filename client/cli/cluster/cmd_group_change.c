@@ -9,6 +9,7 @@
 #include "client/cli/cluster/cmd_group.h"
 #include "client/cli/report.h"
 #include "client/view/group_slots.h"
+#include "client/view/history.h"
 #include "proto/map/map_group.h"
 
 struct group_job {
@@ -23,6 +24,7 @@ struct group_job {
     /* Lowest group ID not assigned in any map seen. */
     uint32_t unseen;
     struct change_map *asking;
+    json_t *notes;              /* why a removal may take longer */
 };
 
 /* ---- planning the change ---- */
@@ -119,6 +121,9 @@ static int plan(const struct cluster_map *map, struct map_change *c,
 
     c->group = a->group;
     c->value = w->kind == MAP_GROUP_LEAVE ? a->linger_ms : a->value;
+    json_array_clear(w->notes);
+    if (w->kind == MAP_GROUP_LEAVE && map_group_find(map, a->group))
+        history_linger_notes(map, a->group, a->linger_ms, w->notes);
     if (map_group_find(map, a->group))
         return 0;
     if (w->kind == MAP_GROUP_LEAVE && a->group < map->next_group)
@@ -270,6 +275,9 @@ static void print_result(struct cli *cli, const struct group_job *w,
         json_print(j, cli->out);
     } else {
         fprintf(cli->out, text, group);
+        for (size_t i = 0; i < json_array_size(w->notes); i++)
+            fprintf(cli->out, "%s\n",
+                    json_string_value(json_array_get(w->notes, i)));
     }
     fflush(cli->out);
 }
@@ -299,8 +307,12 @@ int group_change(struct cli *cli, const struct group_args *a)
     } else {
         snprintf(w.what, sizeof w.what, "group %s %u", a->verb, a->group);
     }
-    if (a->how.dry_run)
-        return show(cli, &w, &m);
+    w.notes = json_array();
+    if (a->how.dry_run) {
+        code = show(cli, &w, &m);
+        json_decref(w.notes);
+        return code;
+    }
     w.ids = xcalloc(a->value + 1, sizeof *w.ids);
     do {
         code = change_map(cli, &m);
@@ -317,6 +329,7 @@ int group_change(struct cli *cli, const struct group_args *a)
     for (uint64_t i = 0; !code && i < MAX_OF(w.n, UINT64_C(1)); i++)
         print_result(cli, &w, w.groups.more ? w.ids[i] : w.groups.first,
                      a->how.wait);
+    json_decref(w.notes);
     free(w.ids);
     return code;
 }

@@ -3,12 +3,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "client/cli/admin/alarms.h"
 #include "client/cli/admin/slot_locks.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/cli.h"
 #include "client/cli/report.h"
+#include "client/view/history.h"
 #include "client/view/status.h"
 #include "proto/alarm.h"
 
@@ -214,6 +216,38 @@ static void print_groups(struct cli *cli, const struct survey *s)
     report_release(&r);
 }
 
+static const char *local_time(uint64_t ms, char *text, size_t size)
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm tm;
+
+    return localtime_r(&seconds, &tm) && strftime(text, size, "%F %T %Z", &tm)
+               ? text
+               : "?";
+}
+
+static void print_archive(struct cli *cli, const struct survey *s)
+{
+    const struct archive_health *a = history_archive(s);
+    char lag[32], from[48], to[48];
+
+    if (!a) {
+        fputs("\narchive: unknown until the meta group's leader answers\n",
+              cli->out);
+        return;
+    }
+    time_format(a->lag_ms, lag);
+    if (a->newest_ms) /* round the start up, to a restorable second */
+        fprintf(cli->out, "\narchive: %s behind, restorable from %s to %s\n",
+                lag,
+                local_time(MIN_OF(a->oldest_ms + 999, a->newest_ms), from,
+                           sizeof from),
+                local_time(a->newest_ms, to, sizeof to));
+    else
+        fprintf(cli->out, "\narchive: started %s ago, nothing is restorable "
+                          "yet\n", lag);
+}
+
 /* ---- what is not normal ---- */
 
 /* A line per note of the cluster, per node that does not answer, and per note
@@ -293,6 +327,8 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
         fputc('\n', cli->out);
         print_groups(cli, s);
     }
+    if (s->map && s->map->archive_interval_ms && !memory)
+        print_archive(cli, s);
     slot_locks_print(s, LOCK_SHOWN_MS,
                      "\nslots that transactions have locked:\n", cli->out);
     print_troubles(cli, s);

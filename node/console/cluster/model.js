@@ -26,9 +26,12 @@ import { capital } from "../format.js";
  * @typedef {{move: number, from: number, to: number, slots: number,
  *   state: string, bytes_estimate: string, pass?: number,
  *   bytes_copied?: string}} Move
+ * @typedef {{interval_ms: string, lag_ms?: string, oldest_ms?: string,
+ *   newest_ms?: string}} Archive
  * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
  *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],
  *   groups: Group[], moves: Move[], needs_upgrade?: true,
+ *   archive: Archive | null,
  *   plan: {lines: {when: string, text: string}[]} | null}} Cluster
  */
 

@@ -9,6 +9,7 @@ import {
   bytes, capital, clock, compact, count, date, named, plural,
 } from "../format.js";
 import { badge, card, dot, inline, muted, prose } from "../widgets.js";
+import { archiveCard } from "./archive.js";
 import { mountCharts } from "./charts.js";
 import { banner, live, moveProgress } from "./parts.js";
 
@@ -125,7 +126,8 @@ export function mount(root, context) {
     const { cluster, error, changes } = feed;
     body.hidden = !cluster || !isComplete(cluster);
     if (cluster && !body.hidden)
-      patch(side, nodeList(cluster, Boolean(error)), changeList(changes),
-        planCard(cluster));
+      patch(side, nodeList(cluster, Boolean(error)),
+        !error && cluster.archive && archiveCard(cluster.archive),
+        changeList(changes), planCard(cluster));
   });
 }

@@ -327,6 +327,8 @@ static unsigned loops_of(const struct shard *s, uint32_t node)
 struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
 {
     const struct controller *c = s->jobs->controller;
+    const struct replica *meta = shard_find(s, 0);
+    const bool archives = meta && s->map->archive_interval_ms;
     struct node_facts *nodes = xcalloc(c->n_nodes + 1, sizeof *nodes);
     struct group_facts *groups =
         xcalloc(c->n_groups + c->n_broken + 1, sizeof *groups);
@@ -348,6 +350,7 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
     }
     return (struct facts){.nodes = nodes, .groups = groups,
                           .n_nodes = c->n_nodes,
+                          .cuts = archives ? &meta->machine.cuts : NULL,
                           .n_groups = add_failed_new_groups(s, clock_ms, groups,
                                                             c->n_groups),
                           .since_ms = to_group_clock(s, clock_ms, c->since)};

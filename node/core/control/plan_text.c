@@ -215,10 +215,10 @@ static void silence(const struct cluster_map *map, const struct map_node *n,
 static void reason(const struct plan *p, uint64_t clock_ms,
                    struct plan_reply *out)
 {
+    const bool timed = p->why == PLAN_LINGERS || p->why == PLAN_STREAM;
     const struct plan_line at = {.kind = PLAN_LINE_WAITING, .node = p->node,
                                  .group = p->group, .replica = p->replica,
-                                 .in_ms = p->why == PLAN_LINGERS
-                                              ? p->at_ms - clock_ms : 0};
+                                 .in_ms = timed ? p->at_ms - clock_ms : 0};
     char name[SPAN_MAX], in[SPAN_MAX];
 
     if (p->verdict != PLAN_WAIT)
@@ -238,6 +238,15 @@ static void reason(const struct plan *p, uint64_t clock_ms,
         plan_reply_add(out, &at,
                        "%s has no slots left, and will be removed in %s",
                        name, span(in, at.in_ms));
+    if (p->why == PLAN_STREAM)
+        plan_reply_add(out, &at, "%s has no slots left, but serves change "
+                       "streams for another %s: `coatcheck group remove %u "
+                       "--linger 0` ends that", name, span(in, at.in_ms),
+                       p->group);
+    if (p->why == PLAN_ARCHIVE)
+        plan_reply_add(out, &at, "%s has no slots left, but its last changes "
+                       "are not archived: it waits for `coatcheck archive "
+                       "run` or `coatcheck archive stop`", name);
     if (p->why == PLAN_NO_ROOM)
         plan_reply_add(out, &at, "%s: no node can take over its replica on "
                        "node %u: add a node or disk space", name, p->node);

@@ -101,6 +101,7 @@ struct facts {
     /* When this leader began to collect reports. A node that it has never heard
      * counts as silent from this time at the earliest. */
     uint64_t since_ms;
+    const struct cut_log *cuts; /* borrowed; NULL if the archive is off */
 };
 
 enum plan_verdict {
@@ -122,6 +123,8 @@ enum plan_reason {
     PLAN_THIRD_NODE,
     PLAN_PAUSED,
     PLAN_LINGERS,      /* `group` has no slots; it is removed at `at_ms` */
+    PLAN_STREAM,       /* the same, but a stream has set `at_ms` */
+    PLAN_ARCHIVE,      /* `group` has no slots, but unarchived changes */
     /* Reasons for PLAN_CHANGE. */
     PLAN_BROKEN,       /* `node`'s replica of `group` is damaged or lost */
     PLAN_DEAD,         /* `node` is silent */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/machine/history/cut_log.h"
 #include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 #include "proto/map/map_group.h"
@@ -160,12 +161,29 @@ static struct plan place(const struct balance *p, const struct map_group *g)
     return next;
 }
 
+/* ---- removal ---- */
+
+/* A failed group skips its lingering, but not the wait for its history: its
+ * nodes may come back. */
+static struct plan plan_removal(const struct balance *p,
+                                const struct map_group *g)
+{
+    const struct map_keyspace *k = map_stream_outlasting(p->map, g->linger_ms);
+    struct plan w = wait_for(g, k ? PLAN_STREAM : PLAN_LINGERS);
+
+    if (p->facts->cuts && cut_log_needs(p->facts->cuts, g))
+        return wait_for(g, PLAN_ARCHIVE);
+    w.at_ms = g->empty_since + (k ? k->stream_ms : g->linger_ms);
+    if (p->clock_ms >= w.at_ms ||
+        (!k && is_leaderless(p, g, FACTS_OLD_MS) && failed_node(p, g)))
+        return change(p, g, MAP_GROUP_REMOVE, PLAN_LEAVING);
+    return w;
+}
+
 /* ---- choosing the step ---- */
 
 static struct plan next_of(const struct balance *p, const struct map_group *g)
 {
-    struct plan w;
-
     if (g->sealed) /* a recovery is in charge of this group */
         return (struct plan){0};
     if (g->state == GROUP_BORN &&
@@ -178,12 +196,7 @@ static struct plan next_of(const struct balance *p, const struct map_group *g)
         return place(p, g);
     if (g->state != GROUP_LEAVING)
         return (struct plan){0};
-    if (p->clock_ms >= g->empty_since + g->linger_ms ||
-        (is_leaderless(p, g, FACTS_OLD_MS) && failed_node(p, g)))
-        return change(p, g, MAP_GROUP_REMOVE, PLAN_LEAVING);
-    w = wait_for(g, PLAN_LINGERS);
-    w.at_ms = g->empty_since + g->linger_ms;
-    return w;
+    return plan_removal(p, g);
 }
 
 static bool has_new_group(const struct cluster_map *map)

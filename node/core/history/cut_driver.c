@@ -380,17 +380,15 @@ void cut_driver_turn(struct shard *s, struct effects *fx)
     }
 }
 
-bool cut_driver_status(struct shard *s, struct archive_status *out)
+bool cut_driver_status(const struct shard *s, struct archive_status *out)
 {
     const struct cut_driver *d = &s->jobs->cuts;
     const struct replica *r = meta_leader(s);
-    uint64_t now_ms;
 
     if (!r)
         return false;
-    if (!timekeeper_stamp(s, r, &now_ms))
-        now_ms = timekeeper_reached(s, r);
-    cut_log_status(&r->machine, now_ms, out);
+    cut_log_status(&r->machine, MAX_OF(shard_clock(s), r->applied_clock_ms),
+                   out);
     out->valid_cuts = d->valid_cuts;
     out->void_cuts = d->void_cuts;
     out->hold_ms = d->hold_ms;

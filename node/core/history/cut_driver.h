@@ -63,6 +63,6 @@ bool cut_driver_on_item(struct shard *s, const struct peer *p,
 void cut_driver_on_commit(struct shard *s, uint64_t id, enum status status);
 
 /* Returns false unless this shard leads the meta group. */
-bool cut_driver_status(struct shard *s, struct archive_status *out);
+bool cut_driver_status(const struct shard *s, struct archive_status *out);
 
 #endif

@@ -10,6 +10,8 @@
 #include "node/core/history/archive_requests.h"
 #include "node/core/history/cut_driver.h"
 #include "node/core/history/cut_hold.h"
+#include "node/core/history/footprint.h"
+#include "node/core/history/trimmer.h"
 #include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/fitness/log_pacing.h"
 #include "node/core/jobs/fitness/slowdown.h"
@@ -27,6 +29,7 @@
 struct jobs {
     struct reaper reaper;
     struct reclaimer reclaimer;
+    struct trimmer trimmer;
     struct tenancy tenancy;
     struct evictor evictor;
     struct spread spread;
@@ -49,6 +52,8 @@ struct jobs {
 struct group_jobs {
     struct group_reaper reaper;
     struct group_reclaimer reclaimer;
+    struct group_trimmer trimmer;
+    struct footprint footprint;
     struct keyspaces told; /* keyspace settings that this leader has proposed */
     /* The group has applied the keyspace changes up to this map epoch. */
     uint64_t knows;

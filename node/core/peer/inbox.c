@@ -35,12 +35,15 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
     spread_node(s);
     timekeeper_on_clock(s, p, wall_ms);
     p->nearly_full = p->short_of_space = false;
+    p->history_limit = 0;
     for (uint32_t i = 0; i < n; i++) {
         uint32_t group = reader_u32(&in);
         uint64_t term = reader_u64(&in);
         p->nearly_full |= group == GOSSIP_DISK_FULL;
         p->short_of_space |=
             group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
+        if (group == GOSSIP_HISTORY)
+            p->history_limit = term;
         p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
         quiesce_on_leads(s, p, group);

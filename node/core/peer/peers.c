@@ -236,6 +236,11 @@ void peers_gossip(struct shard *s)
         buf_u64(&body, 0);
         n++;
     }
+    if (s->history_limit) {
+        buf_u32(&body, GOSSIP_HISTORY);
+        buf_u64(&body, s->history_limit);
+        n++;
+    }
     buf_u32(&body, GOSSIP_PULSES);
     buf_u64(&body, 0);
     put_u32(body.data + 16, n + 1);

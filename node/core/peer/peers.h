@@ -48,7 +48,7 @@ struct peer {
     size_t lock_bytes;
     bool nearly_full;          /* its disk is nearly full, by its last gossip */
     bool short_of_space;       /* it has no room for new copies of data */
-    uint64_t history_limit;    /* its trimmer.limit, by its last gossip */
+    uint64_t history_limit;    /* as in struct shard, by its last gossip */
     unsigned pressure;         /* store pressure; see jobs/fitness/slowdown.h */
     instant pressure_until;
     bool knows_parts;          /* supports large commands sent in parts */

@@ -11,6 +11,7 @@
 
 #include "node/front/doors.h"
 #include "node/front/http/exposition.h"
+#include "node/front/http/metrics/history.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/store/rocks/pressure.h"
 
@@ -655,6 +656,7 @@ void metrics_write(const struct vitals *v, const struct health *h,
     list_frontends(&s);
     list_keyspaces(&s);
     write_all(metrics, ARRAY_LEN(metrics), &s, out);
+    history_metrics_write(&v->shards.history, out);
     if (groups)
         write_all(group_metrics, ARRAY_LEN(group_metrics), &s, out);
     free(s.keyspaces);

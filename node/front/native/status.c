@@ -187,6 +187,12 @@ static struct node_health probes_of(const struct health *h)
         .not_leading_detail = slice_str(h->not_leading_detail)};
 }
 
+static struct archive_health archive_of(const struct archive_vitals *v)
+{
+    return (struct archive_health){v->interval_ms != 0, v->lag_ms, v->oldest_ms,
+                                   v->newest_ms};
+}
+
 /* The fields that the message requires are zero or empty. */
 static void encode_probes(const struct node *n, const struct status_post *x,
                           struct buf *out)
@@ -265,6 +271,7 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     health_evaluate(&x->vitals, &health);
     s->has_health = true;
     s->health = probes_of(&health);
+    s->health.archive = archive_of(&x->vitals.shards.history.archive);
     s->health.alarms = alarms;
     s->health.n_alarms = health_alarms(&health, alarms);
     status_reply_encode(&m, out);

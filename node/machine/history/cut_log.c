@@ -7,6 +7,7 @@
 #include "node/machine/machine_state.h"
 #include "proto/archive/archive.h"
 #include "proto/auth/access.h"
+#include "proto/map/map_group.h"
 
 enum {
     STATE_FORMAT = 1,
@@ -150,13 +151,47 @@ unsigned cut_log_fullness(const struct cut_log *log)
     return (unsigned)MIN_OF(MAX_OF(by_count, by_bytes), (size_t)CUT_LOG_FULL);
 }
 
+static bool includes(const struct cut_log *log, const struct archive_cut *cut,
+                     uint32_t group)
+{
+    const struct archive_cut *full = find_row(log, cut->catalog_sequence);
+
+    for (unsigned i = 0; full && i < archive_cut_group_count(full); i++)
+        if (archive_cut_group(full, i) == group)
+            return true;
+    return false;
+}
+
+/* A group without slots may have no leader for a long time. It takes part only
+ * if it may have made changes since the last cut. */
+static bool joins_next_cut(const struct cut_log *log, const struct map_group *g)
+{
+    const struct archive_cut *last = cut_log_find(log, log->state.last);
+
+    if (g->state == GROUP_BORN) /* new, or its removal was canceled */
+        return last && includes(log, last, g->id);
+    if (map_group_is_emptied(g))
+        return last && last->time_ms <= g->empty_since;
+    return true;
+}
+
 void cut_log_groups(const struct machine *m, struct buf *out)
 {
-    /* A group that is still being created has no slots, and may have no leader
-     * for a long time. */
     for (unsigned i = 1; i < m->map->n_groups; i++)
-        if (m->map->groups[i].state != GROUP_BORN)
+        if (joins_next_cut(&m->cuts, &m->map->groups[i]))
             buf_u32(out, m->map->groups[i].id);
+}
+
+bool cut_log_needs(const struct cut_log *log, const struct map_group *g)
+{
+    const struct archive_cut *cut = cut_log_find(log, log->state.last);
+
+    while (cut && cut->sequence >= log->state.archived) {
+        if (includes(log, cut, g->id))
+            return true;
+        cut = cut_log_find(log, cut->catalog_sequence - 1);
+    }
+    return joins_next_cut(log, g);
 }
 
 static uint64_t lease_holder(const struct cut_log_state *state, uint64_t now_ms)

@@ -21,6 +21,7 @@ struct archive_request;
 struct archive_status;
 struct doing;
 struct machine;
+struct map_group;
 struct operation;
 struct result;
 
@@ -67,6 +68,9 @@ MUST_CHECK enum status cut_log_load(struct cut_log *log, struct slice key,
 /* Returns a listed cut as it is stored, or NULL. */
 const struct archive_cut *cut_log_find(const struct cut_log *log,
                                        uint64_t sequence);
+/* Returns true if `g` is in the last archived cut, a later one or the next. An
+ * agent may then still read from it. */
+bool cut_log_needs(const struct cut_log *log, const struct map_group *g);
 /* Returns the share of the limits that is used, from 0 to CUT_LOG_FULL. */
 unsigned cut_log_fullness(const struct cut_log *log);
 

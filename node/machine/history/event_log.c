@@ -13,6 +13,7 @@ enum {
     SEGMENT_SHARE = 16,
     SEGMENT_BYTES_MIN = 64 << 10,
     SEGMENT_RECORD_BYTES = 32,
+    STATE_HEAD_BYTES = 24,
 };
 
 static struct event_log *find(const struct event_logs *all, uint32_t keyspace)
@@ -61,7 +62,7 @@ enum status event_logs_load(struct event_logs *all, struct slice key,
     struct reader r = reader_of(value);
     struct event_log *log;
 
-    if (key.size != EVENT_STATE_KEY_BYTES || value.size < 16)
+    if (key.size != EVENT_STATE_KEY_BYTES || value.size < STATE_HEAD_BYTES)
         return STATUS_CORRUPT;
     if (reader_u64(&r) != EVENT_STATE_FORMAT)
         return STATUS_WRONG_VERSION;
@@ -69,6 +70,7 @@ enum status event_logs_load(struct event_logs *all, struct slice key,
     if (!log)
         log = add(all, get_be32(key.data + 3));
     log->begin = reader_u64(&r);
+    log->lost_ms = reader_u64(&r);
     while (reader_left(&r) >= SEGMENT_RECORD_BYTES &&
            log->n < EVENT_SEGMENTS_MAX) {
         struct event_segment *g = &log->segments[log->n++];
@@ -91,11 +93,12 @@ static void put_state(const struct event_log *log, enum event_state which,
     uint8_t key[EVENT_STATE_KEY_BYTES];
     uint8_t *at = write_set_put_reserve(
         set, event_state_key(key, log->keyspace, which),
-        16 + (size_t)(end - first) * SEGMENT_RECORD_BYTES);
+        STATE_HEAD_BYTES + (size_t)(end - first) * SEGMENT_RECORD_BYTES);
 
     put_u64(at, EVENT_STATE_FORMAT);
     put_u64(at + 8, log->begin);
-    at += 16;
+    put_u64(at + 16, log->lost_ms);
+    at += STATE_HEAD_BYTES;
     for (unsigned i = first; i < end; i++, at += SEGMENT_RECORD_BYTES) {
         put_u64(at, log->segments[i].last);
         put_u64(at + 8, log->segments[i].first_ms);
@@ -374,8 +377,12 @@ uint64_t event_logs_trim(struct machine *m, struct write_set *set,
             drop_oldest(log);
         bytes += log->bytes;
     }
-    while (bytes - lost > bytes_max)
-        lost += drop_oldest(largest(&m->events));
+    while (bytes - lost > bytes_max) {
+        struct event_log *log = largest(&m->events);
+
+        log->lost_ms = log->segments[0].last_ms;
+        lost += drop_oldest(log);
+    }
     for (unsigned i = 0; i < m->events.n; i++)
         if (m->events.v[i].touched)
             write_trim(&m->events.v[i], set);

@@ -30,6 +30,7 @@ struct event_log {
     uint32_t keyspace;
     uint64_t begin; /* a version */
     uint64_t bytes; /* of all segments */
+    uint64_t lost_ms; /* time of the last row trimmed for its size, or 0 */
     unsigned n;
     struct event_segment segments[EVENT_SEGMENTS_MAX]; /* oldest first */
     /* Used only during an append or a trim. */

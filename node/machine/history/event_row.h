@@ -5,8 +5,8 @@
  *       `version` is the highest that the entry could assign. A row has at most
  *       EVENT_ROW_BYTES, or one event.
  *   '~' 'K' 'e' | be32 keyspace | u8 enum event_state
- *       u64 format | u64 begin | per segment: u64 last | u64 first ms |
- *       u64 last ms | u64 bytes
+ *       u64 format | u64 begin | u64 lost ms | per segment: u64 last |
+ *       u64 first ms | u64 last ms | u64 bytes
  *
  * Rows hold only what is equal on all replicas. They therefore lack previous
  * values, and the values of paged strings, whose events have the type

@@ -89,6 +89,7 @@ void images_cut(struct doing *d, const struct operation *o, struct result *r)
     }
     advance(d, o->argument, o->argument);
     images->archived = get_u64(o->value.data + 8);
+    images_trim(d, images->archived);
     put_seal(d, get_u64(o->value.data));
     put_state(d->m, d->s);
 }
@@ -121,6 +122,7 @@ void images_stop(struct doing *d)
         return;
     images_trim(d, UINT64_MAX);
     d->m->images.on = false;
+    d->m->images.archived = 0;
     put_state(d->m, d->s);
 }
 

@@ -8,7 +8,7 @@
  * OP_CUT: `argument` is the cut's number, and `value` is u64 id | u64 number of
  * the last archived cut. The result is OK if this raised the group's number,
  * and otherwise NOT_MET, which voids the cut. The result's `argument` is the
- * group's number. A CUT ends its apply step.
+ * group's number. A CUT trims what is archived, and ends its apply step.
  *
  * Pure. */
 #ifndef NODE_MACHINE_HISTORY_IMAGES_H

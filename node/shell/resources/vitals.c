@@ -36,6 +36,7 @@ static void add_disk(const struct node *n, struct vitals *v)
     const struct wal *wal = n->journal.wal;
 
     v->disk_free = n->disk_free;
+    v->shards.history.bytes_max = n->history_bytes;
     v->disk_reserve = n->o.disk_reserve_bytes + n->disk_needs;
     if (!wal)
         return;

@@ -99,6 +99,15 @@ static void delete_range(struct sst_writer *f, int which, struct slice from,
 
 /* ---- bodies: large values, stored out of line ---- */
 
+/* History has no bodies. Its frequent trims must not add a second file to
+ * every flush. */
+static bool deletes_bodies(const struct sst_writer *f, unsigned range,
+                           struct slice *from, struct slice *to)
+{
+    return f->bodies && table_view_range(f->view, range, from, to) &&
+           (!from->size || from->data[0] < LAYOUT_HISTORY);
+}
+
 static void begin_large(struct sst_writer *f)
 {
     struct slice from, to;
@@ -107,8 +116,7 @@ static void begin_large(struct sst_writer *f)
     if (f->file[LARGE].writer)
         return;
     begin(f, LARGE);
-    for (unsigned i = 0; f->bodies && table_view_range(f->view, i, &from, &to);
-         i++) {
+    for (unsigned i = 0; deletes_bodies(f, i, &from, &to); i++) {
         large_values_key(&f->key, from);
         large_values_key(&end, to);
         delete_range(f, LARGE, buf_slice(&f->key), buf_slice(&end));
@@ -286,7 +294,7 @@ void sst_writer_begin(struct sst_writer *f, struct store *s,
     begin(f, SMALL);
     for (unsigned i = 0; table_view_range(v, i, &from, &to); i++)
         delete_range(f, SMALL, from, to);
-    if (f->bodies && table_view_range(v, 0, &from, &to))
+    if (deletes_bodies(f, 0, &from, &to))
         begin_large(f);
 }
 

@@ -2,7 +2,7 @@
  *
  * A delete only hides a record. Ordinary compactions remove both, but they
  * depend on further writes, and a full disk takes none. So a background thread
- * compacts such ranges, for one store of a node at a time. It has two triggers:
+ * compacts such ranges, for one store of a node at a time. Its triggers are:
  *
  * Deletes, to free space (deleted_keys.h). Work starts a while after the last
  * delete. A pause follows that is many times as long as the work took, so a
@@ -12,6 +12,8 @@
  * range is compacted once it has cost them enough: see tombstone_threshold().
  * This covers every kind of record, needs no pause in the deletes, and works
  * after a restart.
+ *
+ * Trimmed history, when the owner asks for it (store_reclaim_trimmed()).
  *
  * Any compaction keeps the deleted records that an older view still needs, and
  * RocksDB does not revisit them later. So this module waits for such views, and
@@ -80,8 +82,19 @@ static bool widen(struct store_reclaim *r, struct slice begin, struct slice end)
 
 void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
 {
-    if (begin.size && widen(&s->reclaim, begin, end))
+    if (begin.size && begin.data[0] == LAYOUT_HISTORY)
+        s->reclaim.trim_flush = s->tables_frozen + 1;
+    else if (begin.size && widen(&s->reclaim, begin, end))
         s->reclaim.flush = s->tables_frozen + 1;
+}
+
+void store_reclaim_trimmed(struct store *s, struct slice begin,
+                           struct slice end, uint64_t bytes)
+{
+    struct store_reclaim *r = &s->reclaim;
+
+    if (!r->taken_ms && !atomic_load(&r->works))
+        (void)key_ranges_add(&r->trimmed, begin, end, bytes);
 }
 
 void store_reclaim_scanned(struct store *s, struct slice low, struct slice high,
@@ -159,19 +172,28 @@ static const char *file_key(const struct pass *p, struct buf *out,
     return (const char *)out->data;
 }
 
-static uint64_t size_of_keys(void *arg, struct slice first, struct slice last)
+uint64_t store_file_bytes(struct store *s, struct slice begin,
+                          struct slice end)
 {
-    struct pass *p = arg;
-    const char *from = file_key(p, &p->first, first);
-    const char *to = file_key(p, &p->last, last);
+    const char *from = (const char *)begin.data, *to = (const char *)end.data;
     uint64_t bytes = 0;
     char *err = NULL;
 
-    if (slice_compare(first, last) < 0)
-        rocksdb_approximate_sizes(p->store->db, 1, &from, &p->first.size, &to,
-                                  &p->last.size, &bytes, &err);
-    (void)rocks_error(store_place(p->store), "reclaim_sizes", err, NULL, 0);
+    if (slice_compare(begin, end) < 0)
+        rocksdb_approximate_sizes(s->db, 1, &from, &begin.size, &to, &end.size,
+                                  &bytes, &err);
+    (void)rocks_error(store_place(s), "reclaim_sizes", err, NULL, 0);
     return bytes;
+}
+
+static uint64_t size_of_keys(void *arg, struct slice first, struct slice last)
+{
+    struct pass *p = arg;
+
+    file_key(p, &p->first, first);
+    file_key(p, &p->last, last);
+    return store_file_bytes(p->store, buf_slice(&p->first),
+                            buf_slice(&p->last));
 }
 
 static void compact_keys(void *arg, struct slice first, struct slice last)
@@ -387,6 +409,11 @@ static bool take(struct store *s, uint64_t now)
     struct store_reclaim *r = &s->reclaim;
 
     release_working(r); /* left over if a thread could not be created */
+    if (r->trimmed.n) {
+        r->working.scanned = r->trimmed;
+        r->trimmed = (struct key_ranges){0};
+        r->flush = MAX_OF(r->flush, r->trim_flush);
+    }
     if (r->earlier && atomic_load(&s->env->space_scarce) &&
         !is_pausing(s, now)) {
         r->earlier = false;
@@ -461,5 +488,6 @@ void store_reclaim_release(struct store_reclaim *r)
     for (unsigned i = 0; i < STORE_RECLAIM_KINDS; i++)
         deleted_keys_release(&r->deleted[i]);
     key_ranges_release(&r->scanned);
+    key_ranges_release(&r->trimmed);
     release_working(r);
 }

@@ -168,6 +168,7 @@ struct sim_node {
     uint64_t stale_until;     /* it takes no newer map until then */
     bool nearly_full;
     uint64_t capacity;        /* of its disk for records; 0: no limit */
+    uint64_t history_bytes;   /* `history-mib`; 0: no limit */
     unsigned level;           /* that its program knows; 0: FEATURE_LEVEL */
     bool deaf;               /* what comes to it comes ever later */
     int64_t wall_skew_ms, wall_skew_max;
@@ -516,6 +517,8 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
 /* ---- cluster_copy.c ---- */
 
 void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e);
+/* Answers the footprint queries of a loop (footprint.h). */
+void copy_measure(struct sim_loop *l);
 /* Performs EFFECT_SCAN. No views are kept, so a backup's PIN and HOLD return
  * the view (BACKUP_VIEW_BYTES), followed by the items of all its pages. */
 void copy_scan(struct cluster *c, struct sim_loop *l, const struct effect *e);

@@ -1,5 +1,6 @@
 /* cluster_copy.c - store scans for slot moves, their cleanup, eviction and
  * backups. See cluster.h. */
+#include "node/core/history/footprint.h"
 #include "node/machine/history/event_row.h"
 #include "node/machine/history/image_read.h"
 #include "node/machine/move/move_cleanup.h"
@@ -243,4 +244,32 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
         k->status = STATUS_CORRUPT;
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
                   k);
+}
+
+static void measure(const struct mem_table *t, struct footprint_range *range)
+{
+    unsigned end = mem_table_lower(t, slice_of(range->end, sizeof range->end));
+
+    for (unsigned i =
+             mem_table_lower(t, slice_of(range->begin, sizeof range->begin));
+         i < end; i++)
+        range->bytes += t->v[i].bytes->size;
+}
+
+void copy_measure(struct sim_loop *l)
+{
+    struct buf queries = {0};
+
+    if (l->shard)
+        footprint_queries(l->shard, &queries);
+    for (size_t i = 0; i < queries.size; i += sizeof(struct footprint_query)) {
+        const struct footprint_query *q = (void *)(queries.data + i);
+        const struct sim_replica *r = cluster_replica(l->node, q->group);
+
+        for (unsigned k = 0; r && r->open && k < q->n; k++)
+            measure(&r->open->live, &q->ranges[k]);
+        footprint_answer(l->shard, q, (instant){0});
+        free(q->ranges);
+    }
+    buf_release(&queries);
 }

@@ -352,6 +352,9 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     e.disk.free_bytes = FREE_BYTES;
     /* A spell of stalling stores comes with pressure. */
     e.disk.pressure = n->pressure ? n->pressure : MIN_OF(5 * c->stall, 999u);
+    e.disk.history_bytes = n->history_bytes;
+    for (unsigned i = 0; n->up && n->history_bytes && i < n->n_loops; i++)
+        copy_measure(&n->loops[i]);
     if (n->capacity) {
         uint64_t used = stored_bytes(n);
         e.disk.nearly_full |= used >= n->capacity;

@@ -1,0 +1,58 @@
+/* history.c - see history.h. */
+#include "client/view/history.h"
+
+#include "client/view/json.h"
+#include "client/view/status.h"
+#include "proto/map/map_group.h"
+
+const struct archive_health *history_archive(const struct survey *s)
+{
+    const struct archive_health *best = NULL;
+
+    /* A deposed leader may report too, with an older window. */
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        const struct archive_health *a = &n->status.health.archive;
+
+        if (n->answered && !status_is_foreign(n) && a->known &&
+            (!best || a->newest_ms > best->newest_ms))
+            best = a;
+    }
+    return best;
+}
+
+json_t *history_archive_json(const struct survey *s)
+{
+    const struct archive_health *a = history_archive(s);
+    json_t *j;
+
+    if (!s->map || !s->map->archive_interval_ms)
+        return json_null();
+    j = json_pack("{so}", "interval_ms", json_u64(s->map->archive_interval_ms));
+    if (a)
+        json_object_set_new(j, "lag_ms", json_u64(a->lag_ms));
+    if (a && a->newest_ms) {
+        json_object_set_new(j, "oldest_ms", json_u64(a->oldest_ms));
+        json_object_set_new(j, "newest_ms", json_u64(a->newest_ms));
+    }
+    return j;
+}
+
+void history_linger_notes(const struct cluster_map *map, uint32_t group,
+                          uint64_t linger_ms, json_t *notes)
+{
+    const struct map_keyspace *k = map_stream_outlasting(map, linger_ms);
+
+    if (k)
+        json_array_append_new(
+            notes,
+            json_sprintf("group %u stays until its part of the stream of "
+                         "keyspace %s has expired; to discard that part, run "
+                         "`coatcheck group remove %u --linger 0`",
+                         group, k->name, group));
+    if (map->archive_interval_ms)
+        json_array_append_new(
+            notes,
+            json_sprintf("group %u stays at least until its last changes are "
+                         "archived, or until `coatcheck archive stop`", group));
+}

@@ -1,0 +1,20 @@
+/* history.h - what status and the console show of the archive and of
+ * streams. */
+#ifndef CLIENT_VIEW_HISTORY_H
+#define CLIENT_VIEW_HISTORY_H
+
+#include <jansson.h>
+
+#include "client/view/survey.h"
+
+/* Returns what the meta group's leader reported, or NULL. */
+const struct archive_health *history_archive(const struct survey *s);
+/* Returns JSON null if the archive is off. */
+json_t *history_archive_json(const struct survey *s);
+
+/* Appends to `notes` why a removed group may outlast its `linger_ms`, and how
+ * to end each wait. */
+void history_linger_notes(const struct cluster_map *map, uint32_t group,
+                          uint64_t linger_ms, json_t *notes);
+
+#endif

@@ -1,0 +1,99 @@
+/* history_vitals.c - see history_vitals.h. */
+#include "node/core/history/history_vitals.h"
+
+#include <stdio.h>
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/shard_state.h"
+#include "proto/map/map_group.h"
+
+enum { LATE_MS = 30000, LATE_INTERVALS = 2 };
+
+static uint64_t age_ms(const struct archive_status *a, uint64_t time_ms)
+{
+    return a->now_ms - MIN_OF(a->now_ms, MAX_OF(time_ms, a->started_ms));
+}
+
+/* Names the first stage that has stalled: cuts, shipping, or the base. */
+static void name_blocker(const struct archive_status *a, char *text,
+                         size_t size)
+{
+    const uint64_t stalled_ms = LATE_MS / 2 + a->interval_ms;
+
+    if (!a->agent)
+        snprintf(text, size, "no agent (`coatcheck archive run`) is active");
+    else if (a->blocker && age_ms(a, a->last_ms) > stalled_ms)
+        archive_blocker_text(a, text, size);
+    else if (age_ms(a, a->archived_ms) > stalled_ms)
+        snprintf(text, size, "the agent does not keep up; see its log");
+    else
+        snprintf(text, size, "the agent has not finished a base backup");
+}
+
+struct archive_vitals archive_vitals_of(const struct archive_status *status)
+{
+    struct archive_vitals v = {
+        .interval_ms = status->interval_ms,
+        .lag_ms = age_ms(status, status->newest_ms),
+        .oldest_ms = status->oldest_ms,
+        .newest_ms = status->newest_ms,
+        .valid_cuts = status->valid_cuts,
+        .void_cuts = status->void_cuts,
+    };
+
+    if (v.interval_ms && v.lag_ms > LATE_MS + LATE_INTERVALS * v.interval_ms)
+        name_blocker(status, v.blocker, sizeof v.blocker);
+    return v;
+}
+
+static bool has_gap(const struct shard *s, const struct replica *r)
+{
+    const struct map_group *g = map_group_find(s->map, r->group);
+    const struct images *images = &r->machine.images;
+
+    /* An emptied group gets no cuts, and so never learns that a gap closed. */
+    return s->map->archive_interval_ms && g && !map_group_is_emptied(g) &&
+           images->on && images->archived && images->trimmed > images->archived;
+}
+
+static void add_streams(const struct shard *s, const struct replica *r,
+                        struct shortened_stream *worst)
+{
+    const uint64_t now_ms = MAX_OF(shard_clock(s), r->applied_clock_ms);
+
+    for (unsigned i = 0; i < r->machine.events.n; i++) {
+        const struct event_log *log = &r->machine.events.v[i];
+        const struct map_keyspace *k = map_keyspace_find(s->map, log->keyspace);
+        const uint64_t kept_ms = now_ms - MIN_OF(now_ms, log->lost_ms);
+
+        if (!k || !log->lost_ms || kept_ms >= k->stream_ms ||
+            (worst->group && kept_ms >= worst->kept_ms))
+            continue;
+        *worst = (struct shortened_stream){
+            .group = r->group, .kept_ms = kept_ms,
+            .retention_ms = k->stream_ms};
+        snprintf(worst->keyspace, sizeof worst->keyspace, "%s", k->name);
+    }
+}
+
+void history_vitals_add(const struct shard *s, struct history_vitals *sum)
+{
+    struct archive_status status;
+
+    if (s->map->archive_interval_ms && cut_driver_status(s, &status))
+        sum->archive = archive_vitals_of(&status);
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct replica *r = s->replicas[i];
+
+        if (!r->raft)
+            continue;
+        sum->event_bytes += event_logs_usage(&r->machine).bytes;
+        sum->image_bytes += footprint_image_bytes(r);
+        sum->trimmed_bytes += r->jobs->footprint.trimmed_bytes;
+        if (r->role != GROUP_LEADER)
+            continue;
+        if (has_gap(s, r) && !sum->gaps++)
+            sum->gap_group = r->group;
+        add_streams(s, r, &sum->shortened);
+    }
+}

@@ -1,0 +1,42 @@
+/* history_vitals.h - the state of streams and the archive, for alarms, metrics
+ * and status. See node/core/vitals.h. */
+#ifndef NODE_CORE_HISTORY_HISTORY_VITALS_H
+#define NODE_CORE_HISTORY_HISTORY_VITALS_H
+
+#include <stdint.h>
+
+#include "proto/limits.h"
+
+struct archive_status;
+struct shard;
+
+struct archive_vitals {
+    uint64_t interval_ms;          /* 0: off, or another node leads group 0 */
+    uint64_t lag_ms;               /* since `newest_ms`, or else the start */
+    uint64_t oldest_ms, newest_ms; /* the restorable window; 0: none */
+    uint64_t valid_cuts, void_cuts;
+    char blocker[112];             /* why the lag is too high, or "" */
+};
+
+/* Totals over any number of shards. Start from a zeroed struct. */
+struct history_vitals {
+    uint64_t event_bytes, image_bytes, trimmed_bytes;
+    uint64_t bytes_max; /* `history-mib`; set by the shell */
+    struct archive_vitals archive;
+
+    /* The rest covers the groups that are led here. */
+    unsigned gaps;      /* groups that lack unarchived images */
+    uint32_t gap_group; /* one of them */
+    /* The shortest of the streams that lack changes within their retention. */
+    struct shortened_stream {
+        uint32_t group; /* 0: there is none */
+        char keyspace[KEYSPACE_NAME_MAX + 1];
+        uint64_t kept_ms, retention_ms;
+    } shortened;
+};
+
+void history_vitals_add(const struct shard *s, struct history_vitals *sum);
+
+struct archive_vitals archive_vitals_of(const struct archive_status *status);
+
+#endif

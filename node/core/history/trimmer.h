@@ -1,0 +1,42 @@
+/* trimmer.h - bounds the disk space of streams and of unarchived images.
+ *
+ * Each group has two parts of history: its events and its images. While those
+ * of a shard's replicas exceed its budget, the shard computes the LIMIT to
+ * which the largest parts must shrink, and gossips it. A leader obeys the
+ * lowest limit among its group's nodes by logging OP_TRIM (trim.h). Streams
+ * lose their oldest events. Images go all at once, since a gap makes the rest
+ * useless.
+ *
+ * The budget is the shard's share of `history-mib`. On a disk that is short of
+ * space, it halves repeatedly, down to a floor that lets an agent or consumer
+ * that keeps up continue.
+ *
+ * Leaders also trim expired events, and stop recording when the archive is off.
+ * Archived images need no TRIM: the next cut deletes them (images.h). */
+#ifndef NODE_CORE_HISTORY_TRIMMER_H
+#define NODE_CORE_HISTORY_TRIMMER_H
+
+#include "node/core/event.h"
+
+struct shard;
+
+struct trimmer {
+    instant next;
+    uint64_t budget;    /* bytes */
+    instant next_halving;
+};
+
+struct group_trimmer {
+    uint64_t cut;        /* the group's cut number at the last check */
+    unsigned off_checks; /* since that changed or the archive was on */
+};
+
+/* Handles EVENT_DISK, and checks all replicas once a second. */
+void trimmer_on_disk(struct shard *s, const struct event *e,
+                     struct effects *fx);
+
+/* Returns the highest limit, at least 1, with which the parts fit the budget,
+ * or 0 if they already fit. Sorts `parts`. */
+uint64_t trimmer_limit(uint64_t *parts, size_t n, uint64_t budget);
+
+#endif

@@ -1,0 +1,40 @@
+/* history.c - see history.h. */
+#include "node/front/http/metrics/history.h"
+
+#include "node/core/history/history_vitals.h"
+#include "node/front/http/exposition.h"
+
+static void write_archive(struct exposition *x, const struct archive_vitals *a)
+{
+    expose_begin(x, "coatcheck_archive_lag_seconds", "gauge",
+                 "Age of the archive's newest restore point.");
+    if (a->interval_ms)
+        expose_us(x, NULL, a->lag_ms * 1000);
+    expose_begin(x, "coatcheck_archive_restorable_timestamp_seconds", "gauge",
+                 "Time of the archive's oldest and newest restore point.");
+    if (a->interval_ms && a->newest_ms) {
+        expose_us(x, LABELS("point", "oldest"), a->oldest_ms * 1000);
+        expose_us(x, LABELS("point", "newest"), a->newest_ms * 1000);
+    }
+    expose_begin(x, "coatcheck_archive_cuts_total", "counter",
+                 "Attempts to create a restore point.");
+    if (a->interval_ms) {
+        expose(x, LABELS("result", "valid"), a->valid_cuts);
+        expose(x, LABELS("result", "void"), a->void_cuts);
+    }
+}
+
+void history_metrics_write(const struct history_vitals *v, struct buf *out)
+{
+    struct exposition x = {.out = out};
+
+    expose_begin(&x, "coatcheck_history_bytes", "gauge",
+                 "Size of the changes that this node stores.");
+    expose(&x, LABELS("kind", "streams"), v->event_bytes);
+    expose(&x, LABELS("kind", "unarchived"), v->image_bytes);
+    expose(&x, LABELS("kind", "trimmed"), v->trimmed_bytes);
+    expose_begin(&x, "coatcheck_history_limit_bytes", "gauge",
+                 "Limit for streams and unarchived changes together.");
+    expose(&x, NULL, v->bytes_max);
+    write_archive(&x, &v->archive);
+}
