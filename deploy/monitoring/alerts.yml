@@ -194,9 +194,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: this node leads a group that the loss of one zone would stop"
           description: "see `coatcheck plan`; if nothing is planned, add nodes in other zones"
+      - alert: CoatcheckArchiveBehind
+        expr: coatcheck_alarm{alarm="archive_behind"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the newest restore point is more than 30 s overdue"
+          description: "check `coatcheck archive run` and its storage, or the named group"
+      - alert: CoatcheckArchiveGap
+        expr: coatcheck_alarm{alarm="archive_gap"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: changes were discarded before they were archived"
+          description: "run the agent, which takes a new base; check history-mib and disks"
+      - alert: CoatcheckStreamShortened
+        expr: coatcheck_alarm{alarm="stream_shortened"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a change stream has lost changes within its retention"
+          description: "raise history-mib on all nodes, free disk space, or shorten --stream"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|stream_shortened"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/archive/archive_file.h"
+#include "proto/archive/images.h"
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
@@ -64,6 +65,25 @@ static void must_start_with(struct slice in, struct buf *encoded)
     buf_clear(encoded);
 }
 
+static void archive_images(struct slice in)
+{
+    struct archive_image image;
+    struct archive_page page;
+    struct archive_seal seal;
+    struct buf b = {0};
+
+    if (archive_seal_decode(in, &seal) == STATUS_OK)
+        archive_seal_encode(&seal, &b);
+    must_start_with(in, &b);
+    if (archive_page_decode(in, &page) == STATUS_OK) {
+        struct reader r = reader_of(page.rows);
+        while (archive_image_read(&r, &image) == STATUS_OK)
+            archive_image_append(&image, &b);
+        must_start_with(page.rows, &b);
+    }
+    buf_release(&b);
+}
+
 static void archive_messages(struct slice in)
 {
     struct reader r = reader_of(in);
@@ -117,6 +137,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     archive_files(slice_of(data, size));
     archive_messages(slice_of(data, size));
+    archive_images(slice_of(data, size));
     if (data[0] % 3 == 0)
         manifest(slice_of(data + 1, size - 1));
     else if (data[0] % 3 == 1)

@@ -30,7 +30,8 @@ class Agent:
         self.c = c
         self.path = path or os.path.join(c.folder, "archive")
         self.log = os.path.join(c.folder, name + ".log")
-        self.command = [program("coatcheck"), "-e", endpoint or c.endpoints,
+        self.command = [*c.prefix, program("coatcheck"),
+                        "-e", endpoint or c.endpoints,
                         "archive", "run", location or self.path, *options]
         self.environment = os.environ | (environment or {})
         self.start()

@@ -10,6 +10,7 @@ import time
 
 from cluster import BUSY, Cluster, authority_of, expect, wait_until
 from harness import skip, test
+from history.agents import Agent, ask
 from namespaces import NetCluster
 from paths import ROOT
 from resp import Resp
@@ -125,7 +126,10 @@ def metrics_tell_what_happened_and_are_those_of_the_manual():
             name += "_duration_seconds_"
             expect(total(name + "sum") / total(name + "count") <
                    total("uptime_seconds"), f"{name}sum is more than can be")
-        text = fetch(first, "/metrics?groups=1")[1]
+        ask(c, "archive", "start", "--every", "100ms")
+        with Agent(c) as agent:
+            agent.wait(lambda: "restorable from" in ask(c, "status"), "window")
+        text = fetch(c.nodes[c.wait_home(0)], "/metrics?groups=1")[1]
     expect('op="lock"' not in text, "an operation between nodes has a series")
     compare_with_manual(text)
     compare_with_queries(text, "alerts.yml", text_of(MONITORING, "alerts.yml"))

@@ -68,6 +68,12 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     v.shards.zone_risk = (struct troubled){1, 4};
     must_raise(ALARM_ZONE_RISK,
                "group 4 would stop if the nodes without a zone failed");
+    v.shards.history.archive =
+        (struct archive_vitals){.lag_ms = 45000, .blocker = "why"};
+    must_raise(ALARM_ARCHIVE_BEHIND, "the last 45 s cannot be restored: why");
+    v.shards.history = (struct history_vitals){.gaps = 1, .gap_group = 4};
+    must_raise(ALARM_ARCHIVE_GAP,
+               "group 4 has discarded changes that were not archived");
     v.shards.stuck_locks = 3;
     v.shards.oldest_lock = (struct lock_vitals){2, 5, "carts", 7, 4711, 31900};
     must_raise(ALARM_SLOTS_LOCKED,

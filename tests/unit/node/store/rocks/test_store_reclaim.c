@@ -335,6 +335,54 @@ static void a_restart_compacts_nothing_where_no_key_went(void **state)
     fixture_release(&f);
 }
 
+/* Would break: a trim each second postpones other reclaiming or causes endless
+ * compactions, or trimmed history never leaves an idle store. */
+static void history_is_compacted_only_on_request(void **state UNUSED)
+{
+    const struct slice begin = slice_str("~i"), end = slice_str("~i2");
+    struct fixture f;
+    uint64_t bytes;
+
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    put_many(f.store, "~i1", RECORDS);
+    put(f.store, "~i2", "kept");
+    flush(f.store);
+    del_range(f.store, "~i", "~i2");
+    assert_int_equal(f.store->reclaim.last_ms, 0);
+    bytes = store_file_bytes(f.store, begin, end);
+    assert_true(bytes > (uint64_t)RECORDS * 500);
+    store_reclaim_trimmed(f.store, begin, end, bytes);
+    while (bytes_on_disk(f.store) > bytes / 10)
+        look(f.store);
+    expect(f.store, NULL, "~i2", "kept");
+    fixture_release(&f);
+}
+
+/* Would break: each trim empties the row cache, or leaves stale rows in it. */
+static void trimming_keeps_the_row_cache(void **state UNUSED)
+{
+    struct store_value v;
+    struct fixture f;
+
+    fixture_init(&f, NULL);
+    fixture_open(&f);
+    put(f.store, "dkey", "value");
+    put(f.store, "~i1", "image");
+    flush(f.store);
+    for (unsigned i = 0; i < 4; i++) {
+        expect(f.store, NULL, "dkey", "value");
+        expect(f.store, NULL, "~i1", "image");
+    }
+    del_range(f.store, "~i", "~i2");
+    expect(f.store, NULL, "~i1", NULL);
+    assert_int_equal(store_get(f.store, NULL, slice_str("dkey"), STORE_ANY, &v),
+                     STATUS_OK);
+    assert_non_null(v.rows);
+    store_value_release(&v);
+    fixture_release(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -344,6 +392,8 @@ int main(void)
         cmocka_unit_test(
             reclaiming_needs_deletes_and_a_cooldown),
         cmocka_unit_test(closing_ends_it),
+        cmocka_unit_test(history_is_compacted_only_on_request),
+        cmocka_unit_test(trimming_keeps_the_row_cache),
         cmocka_unit_test(it_begins_although_more_is_deleted),
         cmocka_unit_test(a_restart_does_not_forget_what_was_deleted),
         cmocka_unit_test(a_restart_remembers_deleted_large_values),
