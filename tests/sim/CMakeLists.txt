@@ -22,7 +22,7 @@ add_library(coat_sim STATIC
   rows/row_evaluation.c rows/row_expiry.c rows/row_large.c rows/row_leftover.c
   rows/row_lock.c rows/row_pair.c rows/row_queue.c rows/row_scan.c
   rows/row_stream.c rows/row_tenant.c rows/row_token.c rows/row_watch.c
-  rows/rows.c rows/stored_calls.c
+  rows/row_consumer.c rows/rows.c rows/stored_calls.c
   # Pure parts of the client library.
   ${root}/client/engine/order.c ${root}/client/engine/retry.c
   ${root}/client/engine/routes.c ${root}/client/stream/merge.c
@@ -79,7 +79,7 @@ planted_tests(
   node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce
   node/core/peer/lease node/core/peer/failover
   node/core/placement node/core/replica/snapshots node/core/request/blocked
-  node/core/request/forward_term
+  node/core/request/forward_term node/machine/history/leader_ids
   node/core/request/readpath node/core/request/replies
   node/core/request/script_queue node/core/scan_moving
   node/core/watch/stream_reads node/machine/history/event_log

@@ -193,7 +193,7 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     what = draw_types(x, seed);
     for (unsigned i = 0; i < ROW_KINDS; i++)
         if (i != ROW_leftovers && i != ROW_caches && i != ROW_stream &&
-            rng_below(&rng, 2))
+            i != ROW_consumers && rng_below(&rng, 2))
             x->askers[i] = 0;
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
         x->askers[rows[i]] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
@@ -269,11 +269,23 @@ struct course course_of(uint64_t seed)
     return draw(seed, WANDER_SOME);
 }
 
+static struct course draw_streams(uint64_t seed)
+{
+    struct course x = draw(seed, seed % 4 ? WANDER_TYPES : WANDER_ACROSS);
+
+    x.o.level = FEATURE_LEVEL;
+    x.askers[ROW_consumers] = ASKERS_OF_ROW_MAX;
+    x.askers[ROW_backups] = 0;
+    return x;
+}
+
 struct course course_wandering(uint64_t seed, enum wanders what)
 {
     bool addresses = what == WANDER_ADDRESSES;
     struct course x = draw(seed, addresses ? WANDER_NODES : what);
 
+    if (what == WANDER_STREAMS)
+        return draw_streams(seed);
     x.o.addresses = addresses;
     if (what == WANDER_EVICT) { /* a restored cache goes on evicting */
         x.askers[ROW_caches] = ASKERS_OF_ROW_MAX;

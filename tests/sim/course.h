@@ -49,6 +49,7 @@ enum wanders {
     WANDER_TYPES, /* one of these three, and keys hold collections */
     WANDER_ACROSS, /* the same, and transactions cross groups */
     WANDER_EVICT,  /* the same, and keyspaces evict */
+    WANDER_STREAMS, /* as TYPES or ACROSS, and consumers read a change stream */
     WANDER_ADDRESSES, /* as NODES, and nodes change their addresses */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);

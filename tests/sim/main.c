@@ -36,6 +36,7 @@ static const char usage[] =
     "  --types          one of these three, and keys hold collections\n"
     "  --across         the same, and transactions cross groups\n"
     "  --evict          the same, and keyspaces evict\n"
+    "  --streams        as --types or --across, with a change stream\n"
     "  --addresses      as --moves, and nodes change their addresses\n"
     "  --service ROW    no storms, but one fault and a bound on every wait:\n"
     "                   a row of service.c, or `all` for each in turn\n"
@@ -63,7 +64,7 @@ enum {
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
-    OPT_READS_STALL,
+    OPT_STREAMS, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
     OPT_HELP,
 };
@@ -97,6 +98,7 @@ static const struct option options[] = {
     {"types", no_argument, NULL, OPT_TYPES},
     {"across", no_argument, NULL, OPT_ACROSS},
     {"evict", no_argument, NULL, OPT_EVICT},
+    {"streams", no_argument, NULL, OPT_STREAMS},
     {"addresses", no_argument, NULL, OPT_ADDRESSES},
     {"service", required_argument, NULL, OPT_SERVICE},
     {"verify", required_argument, NULL, OPT_VERIFY},
@@ -208,6 +210,7 @@ static void take(struct run *r, int option)
     case OPT_TYPES: r->wanders = WANDER_TYPES; break;
     case OPT_ACROSS: r->wanders = WANDER_ACROSS; break;
     case OPT_EVICT: r->wanders = WANDER_EVICT; break;
+    case OPT_STREAMS: r->wanders = WANDER_STREAMS; break;
     case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
@@ -295,7 +298,7 @@ static void add(struct run *r, const struct attempt *a)
     r->repeated += a->repeated;
     for (unsigned i = 0; i < ROW_KINDS; i++) {
         r->rows[i] += a->rows[i];
-        r->answered += i == ROW_watches ? 0 : a->rows[i];
+        r->answered += i == ROW_watches || i == ROW_consumers ? 0 : a->rows[i];
     }
     for (unsigned i = 0; i < FAULT_KINDS; i++)
         r->faults[i] += a->faults[i];
@@ -320,6 +323,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
         [WANDER_SLOTS] = " --slots", [WANDER_GROUPS] = " --regroup",
         [WANDER_TYPES] = " --types", [WANDER_ACROSS] = " --across",
         [WANDER_EVICT] = " --evict", [WANDER_ADDRESSES] = " --addresses",
+        [WANDER_STREAMS] = " --streams",
     };
     const char *large = r->large ? " --large" : wanders[r->wanders];
     char again[2048];

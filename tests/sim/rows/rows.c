@@ -145,10 +145,12 @@ bool rows_replied(struct rows *r, struct sim_node *n, const struct effect *e)
 
 uint64_t rows_part(struct rows *r, struct sim_node *n, const struct effect *e)
 {
+    uint64_t delay = 0;
+
     for (unsigned k = 0; k < ROW_KINDS; k++)
         if (r->row[k] && kinds[k]->part)
-            return kinds[k]->part(r, r->row[k], n, e);
-    return 0;
+            delay += kinds[k]->part(r, r->row[k], n, e);
+    return delay;
 }
 
 void rows_died(struct rows *r, struct sim_node *n)

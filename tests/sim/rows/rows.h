@@ -22,6 +22,7 @@
  *   token       a key that is renamed is always found once      row_token.c
  *   jobs        scripts move each element to a key that it names row_queue.c
  *   stream      a consumer group loses and doubles no entry     row_stream.c
+ *   consumers   a change stream resumes without a gap           row_consumer.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -56,7 +57,8 @@
     X(token)                                                                   \
     X(jobs)                                                                    \
     X(caches)                                                                  \
-    X(stream)
+    X(stream)                                                                  \
+    X(consumers)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -71,6 +73,7 @@ enum {
     ASKERS_MAX = ROW_KINDS * ASKERS_OF_ROW_MAX,
     ASKER_PLACE = 200, /* the first one's connections */
     WATCHER_PLACE = 300,
+    CONSUMER_PLACE = 310,
     SLEEPER_PLACE = 320,
     BANK_ACCOUNTS = 4,
 };
