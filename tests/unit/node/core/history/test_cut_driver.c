@@ -174,7 +174,9 @@ static void the_bound_follows_the_round_trip(void **state UNUSED)
     before = status();
     network_lag(&t.c, far->place, meta->place, 80);
     for (unsigned i = 0; i < 1000; i++) {
-        trial_ask(&t, meta, OP_SET, i % GROUPS * KEYS_PER_GROUP);
+        const struct operation o = {.op = OP_DELETE,
+                                    .key = slice_of(&i, sizeof i)};
+        asking_send(meta, "", &o, NULL);
         trial_run(&t, 5);
     }
     network_lag(&t.c, far->place, meta->place, 0);
