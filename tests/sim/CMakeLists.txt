@@ -139,6 +139,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(failing_stores --seed 13 --reads-stall --writes-fail)
   sim_sample(across --seed 15 --across)
   sim_sample(eviction --seed 17 --evict)
+  sim_sample(streams --seed 1 --streams --seeds 1)
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once
