@@ -7,7 +7,7 @@
 #                             backup|idle|console|secure|transactions|
 #                             limits|listing|
 #                             bystanders|rest|resume|latency|nodes|versus|
-#                             cloud|order|ycsb|kvrocks|all]
+#                             cloud|cuts|order|ycsb|kvrocks|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -36,6 +36,7 @@
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
+#   cuts       void cuts and latency while archiving; not part of all
 #   order      versus: standalone mode, ordered against unordered
 #   ycsb       half an hour on data 20 times the memory; not part of all
 #   kvrocks    one node beside Kvrocks, with small caches; not part of all
@@ -49,7 +50,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    bystanders | limits | listing | resume | cloud | \
+    bystanders | limits | listing | resume | cloud | cuts | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
