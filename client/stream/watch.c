@@ -40,7 +40,7 @@ static const char *check(const struct coat_watch_options *o)
     if (kinds > 1)
         return "a watch takes only one of a key, a prefix and a range";
     if (o->flags & ~(unsigned)(COAT_WATCH_PREVIOUS | COAT_WATCH_PROGRESS |
-                               COAT_WATCH_KEYS_ONLY))
+                               COAT_WATCH_KEYS_ONLY | COAT_WATCH_MAY_OMIT))
         return "a flag does not apply to a watch";
     if (o->flags & COAT_WATCH_PREVIOUS && o->flags & COAT_WATCH_KEYS_ONLY)
         return "a watch of keys only cannot have previous values";
@@ -96,6 +96,7 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
         begin = slice_from(o->begin);
     }
     w->flags = o->flags & COAT_WATCH_PREVIOUS ? WATCH_PREVIOUS : 0;
+    w->flags |= o->flags & COAT_WATCH_MAY_OMIT ? WATCH_MAY_OMIT : 0;
     w->keys_only = o->flags & COAT_WATCH_KEYS_ONLY;
     w->tells_progress = o->flags & COAT_WATCH_PROGRESS;
     w->progress = o->progress ? o->progress : WATCH_PROGRESS_DEFAULT_MS;
@@ -288,7 +289,9 @@ static void ask(struct strand *x)
     m.group = x->place.group;
     leader = routes_leader(&w->flow.client->routes, m.group);
     x->leader = leader ? leader : x->leader;
-    if (w->keys_only && w->flow.client->routes.map->level >= SINCE_7)
+    if (w->flow.client->routes.map->level < SINCE_7)
+        m.flags &= ~(unsigned)WATCH_MAY_OMIT;
+    else if (w->keys_only)
         m.flags |= WATCH_KEYS_ONLY; /* otherwise show() drops the values */
     x->follows = watch_follows(w);
     if (x->follows) {

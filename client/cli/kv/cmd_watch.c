@@ -138,7 +138,8 @@ static const struct argp argp = {
     "When the watch ends, even by Ctrl-C, it prints a cursor on standard "
     "error; pass that to --cursor to continue. Changes within a group arrive "
     "in order and none is skipped: if they are no longer kept, the watch ends "
-    "with an error.",
+    "with an error. `keyspace alter --stream` keeps them on disk. From there, "
+    "VALUE is \\... for a string above 16 KiB that was edited in place.",
     cli_common, NULL, NULL};
 
 static volatile sig_atomic_t stopped;
@@ -173,6 +174,8 @@ static void event_json(struct cli *cli, const struct coat_event *e, bool keys)
     json_object_set_new(j, "group", json_integer(e->group));
     if (e->kind == COAT_EVENT_PUT && e->type && e->type < ARRAY_LEN(types))
         json_object_set_new(j, "type", json_string(types[e->type]));
+    else if (e->type == COAT_PUT_OMITTED)
+        json_object_set_new(j, "value_omitted", json_true());
     else if (e->kind == COAT_EVENT_PUT && !keys)
         json_set_bytes(j, "value", slice_of(e->value.data, e->value.size));
     if (e->before == COAT_BEFORE_VALUE)
@@ -194,6 +197,8 @@ static void event_print(struct cli *cli, const struct coat_event *e, bool keys)
         text_print(cli, slice_of(e->key.data, e->key.size));
         fprintf(cli->out, "\t%" PRIu64 "%s", e->version, keys ? "" : "\t");
         text_print(cli, slice_of(e->value.data, e->value.size));
+        if (e->type == COAT_PUT_OMITTED)
+            fputs("\\...", cli->out);
         if (e->before == COAT_BEFORE_VALUE) {
             fputc('\t', cli->out);
             text_print(cli, slice_of(e->previous.data, e->previous.size));
@@ -220,7 +225,7 @@ static struct coat_watch_options watch_options(const struct watch_args *a)
     o.end = bytes_of(a->to);
     o.tag = bytes_of(a->tag);
     o.flags = (a->previous ? COAT_WATCH_PREVIOUS : 0u) |
-              (a->keys ? COAT_WATCH_KEYS_ONLY : 0u);
+              (a->keys ? COAT_WATCH_KEYS_ONLY : COAT_WATCH_MAY_OMIT);
     o.cursor = a->cursor;
     o.after = a->after;
     return o;

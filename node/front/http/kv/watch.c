@@ -108,7 +108,9 @@ static void send_change(struct watch_stream *s, const struct coat_event *e)
                                                                   : "delete");
 
     kv_format_key(&event, e->key, e->version);
-    if (put)
+    if (e->type == COAT_PUT_OMITTED)
+        json_text_raw(&event, ",\"type\":\"string\",\"value_omitted\":true");
+    else if (put)
         kv_format_string(&event, ",\"type\":", scan_type_name(e->type));
     if (put && !e->type && !s->keys_only) {
         buf_u8(&event, ',');
@@ -235,7 +237,8 @@ static void start(struct exchange *x, const struct http_request *r,
     o.prefix = kv_bytes(q->text[KV_PREFIX]);
     o.begin = kv_bytes(q->text[KV_BEGIN]);
     o.end = kv_bytes(q->text[KV_END]);
-    o.flags = q->number[KV_KEYS_ONLY] ? COAT_WATCH_KEYS_ONLY : 0;
+    o.flags =
+        q->number[KV_KEYS_ONLY] ? COAT_WATCH_KEYS_ONLY : COAT_WATCH_MAY_OMIT;
     o.cursor = kv_query_string(q, KV_CURSOR);
     s = xmalloc(sizeof *s);
     *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,

@@ -373,6 +373,29 @@ static void changes_read_back_as_written(void **state)
     buf_release(&b);
 }
 
+static void a_stream_needs_its_level_and_a_valid_retention(void **state)
+{
+    struct keyspace_change c = {.action = KEYSPACE_CREATE,
+                                .set = KEYSPACE_SET_STREAM, .stream_ms = 1000};
+    const struct slice name = slice_str("orders");
+    struct buf bytes = {0};
+
+    (void)state;
+    m->level = LEVEL_OF_CHANGE_STREAMS - 1;
+    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_WRONG_VERSION);
+    m->level++;
+    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_OK);
+    assert_int_equal(map_keyspace_find(m, id)->altered, m->epoch);
+    assert_int_equal(change("orders", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
+    c.stream_ms = 0;
+    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_EXISTS);
+    c.stream_ms = 999;
+    keyspace_change_encode(&c, &bytes);
+    assert_int_equal(keyspace_change_decode(buf_slice(&bytes), true, &c),
+                     STATUS_INVALID);
+    buf_release(&bytes);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
 int main(void)
@@ -386,6 +409,7 @@ int main(void)
         CASE(keys_live_together_or_not_for_ever),
         CASE(those_that_live_together_are_in_different_groups),
         CASE(default_stays),
+        CASE(a_stream_needs_its_level_and_a_valid_retention),
         CASE(new_keyspaces_are_atomic_until_altered),
         CASE(below_its_level_nothing_is_atomic),
         CASE(only_some_are_dropped_at_the_same_time),
