@@ -1,10 +1,11 @@
 /* fuzz_reclaim.c - fuzzes the lists of deleted collections to reclaim, and the
- * collection records that a slot move copies.
+ * collection records that a slot move copies, and the rows of images.
  *
  * A valid list must round-trip, and every accepted collection record must have
  * a slot. */
 #include <stdlib.h>
 
+#include "node/machine/history/image_row.h"
 #include "node/machine/state/reclaim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -46,8 +47,27 @@ static void items(struct slice bytes)
     buf_release(&page);
 }
 
+static void image_rows(struct slice bytes)
+{
+    uint8_t prefix[IMAGE_PREFIX_BYTES];
+    struct buf again = {0};
+    struct image_seal seal;
+    struct images state;
+    struct image_key k;
+
+    if (image_state_decode(bytes, &state) == STATUS_OK)
+        image_state_encode(&state, &again);
+    if (image_seal_decode(bytes, &seal) == STATUS_OK)
+        image_seal_encode(&seal, &again);
+    if (image_key_parse(bytes, &k) == STATUS_OK &&
+        memcmp(image_prefix(prefix, &k).data, bytes.data, sizeof prefix))
+        abort();
+    buf_release(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    image_rows(slice_of(data, size));
     lines(slice_of(data, size));
     items(slice_of(data, size));
     return 0;

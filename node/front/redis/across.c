@@ -43,10 +43,26 @@ static bool add_key(void *arg, uint32_t place, unsigned use)
     return !x->s->several;
 }
 
+/* Returns true for a RENAME that a group may refuse because it records images
+ * (machine_may_rename()). Such a refusal would let later pipelined commands
+ * overtake it. */
+static bool is_archived_rename(const struct redis_client *c,
+                               const struct redis_command *what,
+                               const struct redis_args *a)
+{
+    const struct loop *l = c->door->l;
+
+    return (what->start == redis_rename || what->start == redis_renamenx) &&
+           a->n == 3 && l->shard && shard_map(l->shard)->archive_interval_ms &&
+           redis_slot(l, c->database, redis_arg(a, 1)) !=
+               redis_slot(l, c->database, redis_arg(a, 2));
+}
+
 void redis_spread_add_all(const struct redis_client *c, struct redis_spread *s,
                           const struct redis_command *what,
                           const struct redis_args *a)
 {
+    s->several |= is_archived_rename(c, what, a);
     redis_each_key(what, a, &c->door->words, add_key,
                    &(struct spreading){c, a, s});
 }
