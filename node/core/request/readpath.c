@@ -133,6 +133,13 @@ static bool has_other_store(const struct replica *r, const struct read *x)
     return r->id != x->replica || r->era != x->era;
 }
 
+/* A read that outlasts its leader could see what the next leader still holds
+ * back for a cut, because followers do not hold (SAFETY, Cuts). */
+static bool evades_hold(const struct replica *r, const struct read *x)
+{
+    return r && r->role != GROUP_LEADER && r->machine.images.on && !x->stale;
+}
+
 /* A door may have held it back: clock and slots are those of the state that is
  * read, so that all its keys are of one moment. */
 enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
@@ -141,7 +148,8 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
     const struct replica *r = shard_find(s, x->group);
     const struct move *move;
 
-    if (!r || has_other_store(r, x) || r->mode != REPLICA_SERVING)
+    if (!r || has_other_store(r, x) || r->mode != REPLICA_SERVING ||
+        evades_hold(r, x))
         return STATUS_UNAVAILABLE;
     if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace))
         return STATUS_NO_KEYSPACE;
@@ -525,7 +533,8 @@ void readpath_on_read(struct shard *s, const struct event *e,
         return;
     }
     /* A door may have held it back until its client had room. */
-    if (reply.status != STATUS_CANCELLED && r && has_other_store(r, x)) {
+    if (reply.status != STATUS_CANCELLED && r &&
+        (has_other_store(r, x) || evades_hold(r, x))) {
         refuse(s, x, STATUS_UNAVAILABLE, fx);
         return;
     }
@@ -584,6 +593,9 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     if (reply.status == STATUS_EXPIRED && x->due_ms &&
         overdue_after_read(s, x, true, fx))
         return;
+    if (reply.status == STATUS_OK && !x->backup &&
+        evades_hold(shard_find(s, x->group), x))
+        reply.status = STATUS_UNAVAILABLE;
     if (reply.status != STATUS_OK)
         backup_barrier_read_failed(s, x);
     switch (reply.status) {

@@ -14,6 +14,7 @@ enum {
     STATE_BYTES = 8 + sizeof(struct cut_log_state),
     PREFIX_BYTES = 3,
     ROW_KEY_BYTES = PREFIX_BYTES + 8,
+    ROWS_STEP = 256, /* by which the array grows */
     /* Above this size, archived cuts are dropped at once. */
     KEPT_BYTES_MAX = CUT_LOG_BYTES_MAX / CUT_LOG_FULL / 2,
     DEFAULT_INTERVAL_MS = 1000,
@@ -61,7 +62,8 @@ static void append(struct cut_log *log, struct slice value)
     memcpy(row.data, value.data, value.size);
     if (!decode(slice_of(row.data, row.size), &row.cut))
         assert(!"the caller has checked the row");
-    log->rows = xrealloc(log->rows, (log->n + 1) * sizeof row);
+    if (log->n % ROWS_STEP == 0)
+        log->rows = xrealloc(log->rows, (log->n + ROWS_STEP) * sizeof row);
     log->rows[log->n++] = row;
     log->bytes += row.size;
 }

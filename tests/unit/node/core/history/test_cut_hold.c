@@ -1,5 +1,7 @@
 /* test_cut_hold.c - a leader hides what follows a cut until the release. The
  * tests act as the driver. */
+#include "node/core/request/readpath.h"
+#include "node/machine/calls/read_call.h"
 #include "tests/unit/node/core/scripting.h"
 
 #include "node/core/jobs/jobs.h"
@@ -91,6 +93,48 @@ static void a_batch_of_scripts_is_held_as_a_whole(void **state UNUSED)
     assert_int_equal(number_of(read), 1);
 }
 
+/* Returns the token of a read that `follower` confirmed while it still led,
+ * and that has not reached the store yet. */
+static uint64_t delayed_read(enum op op)
+{
+    const struct request q = {
+        .from = {.conn = UINT64_C(1) << 32 | FIRST_PLACE, .id = n_asked++},
+        .operation = {.op = op, .key = slice_str("n")}};
+    const struct replica *r = trial_replica(follower, 1);
+    struct effects fx = {0};
+    struct read *x = readpath_new(loop_of(follower, 1)->shard, r, &q, 0, &fx);
+
+    x->partial = r->machine.locks.partial;
+    readpath_ask_store(r, x, &fx);
+    effects_release(&fx);
+    return (uint64_t)(uintptr_t)x;
+}
+
+static enum status finish_read(struct event e)
+{
+    loop_step(&t.c, loop_of(follower, 1), &e);
+    wait_for_all();
+    return told[n_asked - 1].status;
+}
+
+/* Would break: a slow client's read runs on a former leader, and sees writes
+ * that the new leader holds back. */
+static void a_former_leader_finishes_no_read(void **state UNUSED)
+{
+    struct event read = {.type = EVENT_READ, .read.status = STATUS_NOT_FOUND};
+    struct event scan = {.type = EVENT_SCANNED};
+    struct read_call call;
+
+    read.read.token = delayed_read(OP_GET);
+    assert_int_equal(finish_read(read), STATUS_UNAVAILABLE);
+    scan.scanned.token = delayed_read(OP_SCAN);
+    assert_int_equal(finish_read(scan), STATUS_UNAVAILABLE);
+    read.read.token = delayed_read(OP_LOOK);
+    read.read.status =
+        shard_look(loop_of(follower, 1)->shard, read.read.token, &call);
+    assert_int_equal(finish_read(read), STATUS_UNAVAILABLE);
+}
+
 /* Would break: a dead driver stops the group, or a late one gets its cut. */
 static void an_expired_hold_confirms_nothing(void **state UNUSED)
 {
@@ -176,6 +220,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(nothing_after_the_cut_is_visible),
         TEST(a_batch_of_scripts_is_held_as_a_whole),
+        TEST(a_former_leader_finishes_no_read),
         TEST(an_expired_hold_confirms_nothing),
         TEST(a_hold_that_delays_nothing_does_not_expire),
         TEST(an_isolated_leader_confirms_nothing),
