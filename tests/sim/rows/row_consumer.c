@@ -4,7 +4,8 @@
  * (watch_moves.h). It is often away for seconds, and some consumers miss whole
  * storms. It must get every change of the truth (truth.h), in order per key.
  * COMPACTED is allowed only where the group has trimmed the consumer's next
- * changes, and is required for an anchor from another history. */
+ * changes, or was removed after the retention. It is required for an anchor
+ * from another history. */
 #include "tests/sim/rows/rows.h"
 
 #include <inttypes.h>
@@ -48,7 +49,9 @@ struct consumer {
 struct head {
     uint64_t version;
     uint64_t begin, trimmed; /* of its stream; `begin` if that has advanced */
+    uint64_t owned_at; /* the meta group's clock when it last had slots */
     bool streams, empty;
+    bool lingers; /* false if the operator wants it removed at once */
 };
 
 struct consumers_row {
@@ -57,7 +60,7 @@ struct consumers_row {
     struct head heads[GROUPS];
     struct consumer v[ASKERS_OF_ROW_MAX];
     unsigned n;
-    uint64_t requests;
+    uint64_t requests, meta_clock;
 };
 
 static _Noreturn void fail(const struct consumer *x, const struct feed *f,
@@ -137,13 +140,18 @@ static void add_place(struct consumer *x, struct place place)
 }
 
 /* A removed group stays until its stream has expired, so that must be soon. */
+static uint64_t retention_ms(const struct cluster *c)
+{
+    return c->o.regroups || c->o.seed % 3 == 0 ? 20000 : 3600000;
+}
+
 static void enable_stream(struct consumer *x)
 {
     struct cluster *c = x->rows->c;
     struct sim_node *n = &c->nodes[rng_below(&x->rng, c->o.nodes)];
     const struct keyspace_change change = {
         .action = KEYSPACE_ALTER, .set = KEYSPACE_SET_STREAM,
-        .stream_ms = c->o.regroups || c->o.seed % 3 == 0 ? 20000 : 3600000};
+        .stream_ms = retention_ms(c)};
     struct request q = {.operation = {.op = OP_KEYSPACE}};
     struct buf value = {0};
 
@@ -186,8 +194,11 @@ static void begin(struct consumer *x)
 static void lose(struct consumer *x, uint32_t group, const char *how)
 {
     const struct feed *f = &x->feeds[group];
+    const struct head *h = &x->row->heads[group];
+    const bool expired = !h->lingers || x->row->meta_clock - h->owned_at >=
+                                            retention_ms(x->rows->c);
 
-    if (x->row->heads[group].trimmed <= f->place.version)
+    if (h->trimmed <= f->place.version && (exists(x->rows, group) || !expired))
         fail(x, f, how);
     x->n_places = 0;
 }
@@ -210,7 +221,7 @@ static void tick_feed(struct consumer *x, struct feed *f, bool away)
     } else if (f->place.empty) {
         f->place.over = true;
     } else {
-        lose(x, f->place.group, "the group was removed before its trim");
+        lose(x, f->place.group, "the group was removed too early");
     }
 }
 
@@ -337,6 +348,18 @@ static bool on_replied(struct rows *r, void *row, struct sim_node *n UNUSED,
 
 /* ---- the truth ---- */
 
+static void note_map(struct consumers_row *s, const struct replica *meta)
+{
+    const struct cluster_map *map = meta->machine.map;
+
+    if (meta->apply.last <= s->heads[0].version)
+        return;
+    s->heads[0].version = meta->apply.last;
+    s->meta_clock = meta->apply.clock_ms;
+    for (unsigned i = 0; i < map->n_groups; i++)
+        s->heads[map->groups[i].id].lingers = map->groups[i].linger_ms != 0;
+}
+
 static void on_applying(struct rows *r, void *row, struct sim_node *n,
                         struct sim_replica *x)
 {
@@ -347,15 +370,21 @@ static void on_applying(struct rows *r, void *row, struct sim_node *n,
     const struct machine *m;
     unsigned count;
 
-    if (!x->group || !replica || !replica->raft || replica->apply.cancelled ||
+    if (!replica || !replica->raft || replica->apply.cancelled ||
         replica->apply.state != APPLY_WRITING)
         return;
+    if (!x->group) {
+        note_map(s, replica);
+        return;
+    }
     changes = machine_changes(applying_step(&replica->apply), &count);
     truth_note(&s->truth[x->group], r->c, x->group, changes, count);
     m = &replica->machine;
     if (machine_version(m, replica->apply.last) <= head->version)
         return;
     head->version = machine_version(m, replica->apply.last);
+    if (!head->empty)
+        head->owned_at = s->meta_clock;
     head->empty = !move_marks_slots_owned(m->slots);
     if (!m->events.n)
         return;

@@ -41,8 +41,7 @@ def format_of(cursor):
 
 @test
 def a_rollback_ends_watches_and_cursors():
-    """Breaks if reused versions pass for the undone ones. A single node also
-    reuses its term."""
+    """Breaks if reused versions pass for the undone ones."""
     with Cluster(1, 1, options=API) as c:
         node, snapshot = c.nodes[1], os.path.join(c.folder, "snapshot")
         node.stop()
@@ -107,3 +106,52 @@ def cursors_gain_anchors_at_level_7():
             wait_until(lambda: done(c, "set", "k", "v") and watch.take() > 30,
                        60, "changes arrive")
             same(format_of(watch.interrupt()), b"A")
+
+
+@test(full=True)
+def a_cursor_follows_groups_that_were_added_meanwhile():
+    """Breaks if it matters which group's move marks a consumer reads first."""
+    keys = [f"key{i}" for i in range(40)]
+    steps = (("add", "2"), ("remove", "3"), ("remove", "1"))
+    with Cluster(1, 2, options=API) as c:
+        done(c, "keyspace", "alter", "default", "--stream", "1h")
+        running = running_watch(c, "running")
+        cursor = event_id(c)
+        for _ in range(30):  # one group's marks come late
+            c.set("large", b"x" * 200_000)
+        for i, step in enumerate(steps):
+            done(c, "group", *step, "--wait", seconds=180)
+            with Http(c.nodes[1]) as web:
+                for key in keys:
+                    web.request("PUT", "/v1/kv/" + key, b"%d" % i)
+        c.nodes[1].stop()
+        c.nodes[1].start().wait_ready()
+        with EventStream(c.nodes[1], last_id=cursor) as stream:
+            values = {key: "" for key in keys}
+            while any(len(v) < len(steps) for v in values.values()):
+                name, event = stream.next()
+                expect(name == "put", f"{event}")
+                if event["key"] in values:
+                    values[event["key"]] += event["value"]
+        same(set(values.values()), {"012"})
+        wait_until(lambda: running.take() and all(
+            running.state.get(k, (0, ""))[1] == "2" for k in keys), 60,
+            "the running watch has every change")
+        running.interrupt()
+
+
+@test(full=True)
+def a_recovery_ends_cursors_that_saw_lost_writes():
+    """Breaks if the survivor's stream continues such a cursor."""
+    with Cluster(groups=1) as c:
+        done(c, "keyspace", "alter", "default", "--stream", "1h")
+        c.nodes[1].stop()
+        cursor = running_watch(c, "absent").interrupt()
+        for number in 2, 3:
+            c.nodes[number].kill()
+        c.nodes[1].start().wait_ready()
+        wait_until(lambda: not c.cli("recover", "--lost", "2,3", "--force",
+                                     endpoint=1, seconds=150).code,
+                   180, "the recovery")
+        c.set("new", b"v")
+        expect_compacted(Watch(c, "*", "--cursor", cursor))

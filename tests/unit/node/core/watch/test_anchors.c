@@ -92,7 +92,7 @@ static void restart_all(uint64_t entropy)
     trial_run(&t, 3000);
 }
 
-/* A single node restarts in the same term, so the term cannot be the id. */
+/* Breaks if the id depends only on terms and indexes, which repeat. */
 static void only_an_undone_anchor_is_refused(void **state UNUSED)
 {
     for (unsigned nodes = 1; nodes <= 3; nodes += 2) {
