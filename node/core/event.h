@@ -344,6 +344,7 @@ struct event {
                                     is for votes */
             uint64_t free_bytes; /* that may still be filled; 0: unknown */
             uint64_t history_bytes; /* `history-mib`; 0: unknown */
+            uint64_t spare_bytes;   /* until `nearly_full` */
             bool no_replicas;    /* too few files may be open for one more */
             uint16_t pressure;   /* on the stores: store/rocks/pressure.h */
         } disk;

@@ -213,6 +213,9 @@ static void on_tick(uv_timer_t *t)
     e.disk.short_of_space = n->disk_short;
     e.disk.free_bytes = n->disk_free + damaged_data_bytes(n);
     e.disk.history_bytes = n->history_bytes;
+    e.disk.spare_bytes =
+        n->disk_free -
+        MIN_OF(n->disk_free, n->o.disk_reserve_bytes + n->disk_needs);
     e.disk.pressure = (uint16_t)store_env_tick(n->env);
     e.disk.no_replicas = replicas_full(n);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);

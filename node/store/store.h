@@ -274,9 +274,9 @@ bool store_reclaim_look(struct store *s);
 
 /* History is trimmed too often to compact after each delete. This requests it
  * for a trimmed range of `bytes` > 0. It is ignored while an earlier compaction
- * is under way. Owner only. */
+ * is under way. `urgent` suspends the pacing of compactions. Owner only. */
 void store_reclaim_trimmed(struct store *s, struct slice begin,
-                           struct slice end, uint64_t bytes);
+                           struct slice end, uint64_t bytes, bool urgent);
 
 /* Returns the approximate size of [begin, end) in the files, including deleted
  * records; 0 on an error. WAITS for the disk. Any thread. */

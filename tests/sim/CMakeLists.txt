@@ -74,6 +74,7 @@ endfunction()
 planted_tests(
   client/engine/order node/core/backup_barrier node/core/control/group_life
   node/core/history/cut_hold node/machine/history/cut_log
+  node/core/history/trimmer node/machine/history/image_read
   node/core/jobs/members node/core/jobs/members_next node/core/jobs/recover
   node/core/jobs/spread node/core/jobs/tenancy node/core/jobs/verify
   node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce

@@ -11,10 +11,10 @@ enum {
      * must free at least a share of that. */
     REWRITE_BYTES_MAX = 512 << 20,
     GAIN_SHARE = 4,
-    GAIN_SHARE_SHORT = 32, /* the SHORT values apply when space is short */
+    GAIN_SHARE_TIGHT = 16, /* see trimmer.tight */
     GAIN_BYTES_MIN = 1 << 20,
-    PAUSE_MS = 10000,
-    PAUSE_SHORT_MS = 1000,
+    /* Each compaction needs a flush, which writes more short-lived images. */
+    PAUSE_MS = 30000,
     OTHER_RANGES = 5, /* besides one per stream */
 };
 
@@ -89,13 +89,18 @@ void footprint_queries(struct shard *s, struct buf *out)
     }
 }
 
+bool footprint_is_urgent(const struct shard *s)
+{
+    return s->jobs->trimmer.tight;
+}
+
 bool footprint_answer(struct shard *s, const struct footprint_query *q,
                       instant now)
 {
     const struct replica *r = shard_find(s, q->group);
     const uint64_t cost = MIN_OF(q->store_bytes, (uint64_t)REWRITE_BYTES_MAX);
-    const unsigned share = s->short_of_space ? GAIN_SHARE_SHORT : GAIN_SHARE;
-    const unsigned pause_ms = s->short_of_space ? PAUSE_SHORT_MS : PAUSE_MS;
+    const bool tight = footprint_is_urgent(s);
+    const unsigned share = tight ? GAIN_SHARE_TIGHT : GAIN_SHARE;
     struct footprint *f = r ? &r->jobs->footprint : NULL;
 
     if (!f || !f->pending)
@@ -110,7 +115,7 @@ bool footprint_answer(struct shard *s, const struct footprint_query *q,
             f->image_bytes += q->ranges[i].bytes;
     }
     if (f->trimmed_bytes < GAIN_BYTES_MIN || f->trimmed_bytes < cost / share ||
-        instant_since(now, f->compacted).ms < pause_ms)
+        (!tight && instant_since(now, f->compacted).ms < PAUSE_MS))
         return false;
     f->compacted = now;
     return true;

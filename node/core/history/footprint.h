@@ -47,6 +47,8 @@ void footprint_queries(struct shard *s, struct buf *out);
 /* Returns true if the trimmed ranges should be compacted now. */
 bool footprint_answer(struct shard *s, const struct footprint_query *q,
                       instant now);
+/* Returns true if compactions must not yield to other work. */
+bool footprint_is_urgent(const struct shard *s);
 
 /* Returns the last known size of the images and seals that are not trimmed. */
 uint64_t footprint_image_bytes(const struct replica *r);

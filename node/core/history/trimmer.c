@@ -14,7 +14,10 @@
 
 enum {
     CHECK_MS = 1000,
-    HALVING_MS = 10000, /* time for compactions to free what was trimmed */
+    /* Of the space that would be spare without it, history leaves this much
+     * free, but may always take AVAILABLE_SHARE. */
+    HEADROOM_GIB = 4,
+    AVAILABLE_SHARE = 8,
     FLOOR_SHARE = 8,    /* of `history-mib` */
     FLOOR_BYTES_MAX = 64 << 20,
     /* The first cut can overtake the map that turns the archive on. */
@@ -59,28 +62,25 @@ static uint64_t shard_share(const struct shard *s, uint64_t bytes)
     return own ? bytes / all * own : bytes;
 }
 
-static void set_budget(struct shard *s, const struct event *e, uint64_t used)
+/* Returns what the disk allows, if history now takes `stored` bytes. */
+static uint64_t disk_budget(const struct shard *s, const struct event *e,
+                            uint64_t stored)
 {
-    struct trimmer *t = &s->jobs->trimmer;
+    const uint64_t available = shard_share(s, e->disk.spare_bytes) + stored;
+    const uint64_t headroom = shard_share(s, (uint64_t)HEADROOM_GIB << 30);
     const uint64_t floor = MIN_OF(e->disk.history_bytes / FLOOR_SHARE,
                                   (uint64_t)FLOOR_BYTES_MAX);
+    const uint64_t least =
+        MAX_OF(available / AVAILABLE_SHARE, shard_share(s, floor));
 
-    /* `nearly_full` alone may only mean that the log awaits a new segment. */
-    if (!e->disk.short_of_space) {
-        t->budget = shard_share(s, e->disk.history_bytes);
-    } else if (e->disk.nearly_full) {
-        t->budget = shard_share(s, floor);
-    } else if (instant_reached(s->now, t->next_halving)) {
-        t->budget = MAX_OF(used / 2, shard_share(s, floor));
-        t->next_halving = instant_add(s->now, MS(HALVING_MS));
-    }
+    return available > headroom + least ? available - headroom : least;
 }
 
 static void set_limit(struct shard *s, const struct event *e)
 {
     struct trimmer *t = &s->jobs->trimmer;
     uint64_t *parts = xcalloc(2 * (size_t)s->n_replicas + 1, sizeof *parts);
-    uint64_t used = 0;
+    uint64_t used = 0, trimmed = 0;
     size_t n = 0;
 
     for (unsigned i = 0; i < s->n_replicas; i++) {
@@ -90,11 +90,16 @@ static void set_limit(struct shard *s, const struct event *e)
             continue;
         used += parts[n++] = event_logs_usage(&r->machine).bytes;
         used += parts[n++] = footprint_image_bytes(r);
+        trimmed += r->jobs->footprint.trimmed_bytes;
     }
     s->history_limit = 0;
-    if (used && e->disk.history_bytes) {
-        set_budget(s, e, used);
-        s->history_limit = trimmer_limit(parts, n, t->budget);
+    t->tight = s->short_of_space;
+    if (used + trimmed && e->disk.history_bytes) {
+        const uint64_t setting = shard_share(s, e->disk.history_bytes);
+        const uint64_t disk = disk_budget(s, e, used + trimmed);
+
+        s->history_limit = trimmer_limit(parts, n, MIN_OF(setting, disk));
+        t->tight |= used + trimmed > disk || trimmed > setting;
     }
     free(parts);
 }

@@ -7,9 +7,9 @@
  * lose their oldest events. Images go all at once, since a gap makes the rest
  * useless.
  *
- * The budget is the shard's share of `history-mib`. On a disk that is short of
- * space, it halves repeatedly, down to a floor that lets an agent or consumer
- * that keeps up continue.
+ * The budget is the shard's share of `history-mib`. It shrinks with the free
+ * space, well before writes would be refused, because a trim frees nothing
+ * until a compaction. A floor lets an agent or consumer that keeps up continue.
  *
  * Leaders also trim expired events, and stop recording when the archive is off.
  * Archived images need no TRIM: the next cut deletes them (images.h). */
@@ -22,8 +22,7 @@ struct shard;
 
 struct trimmer {
     instant next;
-    uint64_t budget;    /* bytes */
-    instant next_halving;
+    bool tight; /* the space of trimmed rows is needed urgently */
 };
 
 struct group_trimmer {

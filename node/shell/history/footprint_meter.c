@@ -48,12 +48,14 @@ static void measure(uv_work_t *request)
     }
 }
 
-static void compact(struct store *store, const struct footprint_query *q)
+static void compact(const struct loop *l, const struct footprint_query *q)
 {
+    struct store *store = stores_find(l, q->group);
+
     for (const struct footprint_range *r = q->ranges; r < q->ranges + q->n; r++)
         if (store && r->trimmed && r->bytes)
             store_reclaim_trimmed(store, bound(r->begin), bound(r->end),
-                                  r->bytes);
+                                  r->bytes, footprint_is_urgent(l->shard));
 }
 
 static void on_measured(uv_work_t *request, int canceled UNUSED)
@@ -66,7 +68,7 @@ static void on_measured(uv_work_t *request, int canceled UNUSED)
 
         if (l->shard && !l->closing &&
             footprint_answer(l->shard, q, node_now()))
-            compact(stores_find(l, q->group), q);
+            compact(l, q);
         free(q->ranges);
     }
     buf_release(&m->queries);

@@ -89,10 +89,12 @@ void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
 }
 
 void store_reclaim_trimmed(struct store *s, struct slice begin,
-                           struct slice end, uint64_t bytes)
+                           struct slice end, uint64_t bytes, bool urgent)
 {
     struct store_reclaim *r = &s->reclaim;
 
+    if (urgent)
+        store_compact_hurry(s->env);
     if (!r->taken_ms && !atomic_load(&r->works))
         (void)key_ranges_add(&r->trimmed, begin, end, bytes);
 }

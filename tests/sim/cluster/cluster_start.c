@@ -349,7 +349,7 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     e.disk.nearly_full =
         n->nearly_full || !wal_accepts_entries(n->journal.wal);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);
-    e.disk.free_bytes = FREE_BYTES;
+    e.disk.free_bytes = e.disk.spare_bytes = FREE_BYTES;
     /* A spell of stalling stores comes with pressure. */
     e.disk.pressure = n->pressure ? n->pressure : MIN_OF(5 * c->stall, 999u);
     e.disk.history_bytes = n->history_bytes;
@@ -358,6 +358,7 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     if (n->capacity) {
         uint64_t used = stored_bytes(n);
         e.disk.nearly_full |= used >= n->capacity;
+        e.disk.spare_bytes = n->capacity - MIN_OF(n->capacity, used);
         e.disk.short_of_space = used >= n->capacity / 8 * 7;
     }
     for (unsigned i = 0; n->up && i < n->n_loops; i++)

@@ -214,7 +214,7 @@ static void history_yields_to_a_filling_disk(void **state UNUSED)
     trial_run(&t, 4000);
     n->nearly_full = false;
     assert_true(stored_kib(HISTORY_EVENT) >= 1024);
-    n->capacity = UINT64_C(2200) * KIB; /* short of space, but not full */
+    n->capacity = UINT64_C(5120) * KIB; /* 4 MiB besides the keys */
     trial_run(&t, 30000);
     assert_in_range(stored_kib(HISTORY_EVENT), 384, 520);
     n->capacity = 1;

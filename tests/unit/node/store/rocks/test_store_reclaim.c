@@ -352,7 +352,7 @@ static void history_is_compacted_only_on_request(void **state UNUSED)
     assert_int_equal(f.store->reclaim.last_ms, 0);
     bytes = store_file_bytes(f.store, begin, end);
     assert_true(bytes > (uint64_t)RECORDS * 500);
-    store_reclaim_trimmed(f.store, begin, end, bytes);
+    store_reclaim_trimmed(f.store, begin, end, bytes, false);
     while (bytes_on_disk(f.store) > bytes / 10)
         look(f.store);
     expect(f.store, NULL, "~i2", "kept");
