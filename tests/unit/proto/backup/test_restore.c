@@ -33,7 +33,7 @@ static void steps_round_trip(void **state)
     for (size_t n = 0; n < 36; n++)
         assert_int_equal(restore_request_decode(slice_of(b.data, n), &out),
                          STATUS_BAD_MESSAGE);
-    put_u32(b.data + 24, 2);
+    put_u32(b.data + 24, RESTORE_REPLAY << 1);
     assert_int_equal(restore_request_decode(buf_slice(&b), &out),
                      STATUS_INVALID);
     put_u32(b.data + 24, 0);

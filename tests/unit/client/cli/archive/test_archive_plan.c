@@ -52,7 +52,7 @@ static void a_time_must_be_in_one_window(void **state UNUSED)
     must_say(printed, "newer timeline");
     sample_base(15);
     assert_int_equal(make_plan("latest", NULL, 0), 25);
-    assert_int_equal(make_plan("latest", "0001-00000000", 0), 20);
+    assert_int_equal(make_plan("latest", "000001-00000000", 0), 20);
     assert_int_equal(make_plan("1700000016", NULL, 0), 16);
     must_refuse("1700000018", 0, "--timeline");
     assert_int_equal(make_plan("1700000018", "2", 0), 18);
