@@ -4,7 +4,7 @@
 #include "client/cli/report.h"
 
 enum { KEY_EVERY = 300, KEY_KEEP, KEY_BASE_EVERY, KEY_RATE };
-enum { DAY_MS = 86400000, KEEP_MS = 7 * DAY_MS, PERIOD_MIN_MS = 1000 };
+enum { DAY_MS = 86400000, KEEP_MS = 14 * DAY_MS, PERIOD_MIN_MS = 1000 };
 
 #define OPTION_BIT(key) (1U << ((key) - KEY_EVERY))
 
@@ -94,7 +94,7 @@ static const struct argp_option options[] = {
      "start: The time between restore points, 50ms to 1h (default: 1s per 100 "
      "groups)", 0},
     {"keep", KEY_KEEP, "TIME", 0,
-     "run: Keep every restore point for at least this long (default: 7d)", 0},
+     "run: Keep every restore point for at least this long (default: 14d)", 0},
     {"base-every", KEY_BASE_EVERY, "TIME", 0,
      "run: Take a full backup at least this often (default: 1d, or --keep if "
      "that is shorter)", 0},

@@ -132,20 +132,19 @@ static enum location_claim check_timeline(struct location *l,
     return rv == STORAGE_FAILED ? LOCATION_FAILED : claim;
 }
 
-/* Without a label, the location must be empty or have our timelines. */
-static enum location_claim check_contents(struct location *l,
-                                          const uint8_t *cluster)
+/* Labels a location that is empty or has our timelines. */
+static enum location_claim write_label(struct location *l,
+                                       const struct storage_list *top,
+                                       const uint8_t *cluster)
 {
     enum location_claim claim = LOCATION_OURS;
     const char *other = NULL;
     bool has_timeline = false;
-    struct storage_list list;
+    struct buf file = {0};
     uint32_t generation;
 
-    if (storage_list(l->storage, "", &list, &l->error))
-        return LOCATION_FAILED;
-    for (size_t i = 0; claim == LOCATION_OURS && i < list.count; i++) {
-        const char *name = list.entries[i].name;
+    for (size_t i = 0; claim == LOCATION_OURS && i < top->count; i++) {
+        const char *name = top->entries[i].name;
         if (archive_parse_timeline(name, &generation)) {
             has_timeline = true;
             claim = check_timeline(l, name, cluster);
@@ -156,17 +155,26 @@ static enum location_claim check_contents(struct location *l,
     if (other && !has_timeline) {
         snprintf(l->error.text, sizeof l->error.text,
                  "it is not an archive, and contains '%.100s'", other);
-        claim = LOCATION_FOREIGN;
+        return LOCATION_FOREIGN;
     }
-    storage_list_release(&list);
+    archive_label_encode(cluster, &file);
+    if (claim == LOCATION_OURS && storage_put(l->storage, ARCHIVE_LABEL_NAME,
+                                              buf_slice(&file), &l->error))
+        claim = LOCATION_FAILED;
+    buf_release(&file);
     return claim;
 }
 
-static enum storage_result read_label(struct location *l, uint8_t *owner)
+static enum storage_result
+read_label(struct location *l, const struct storage_list *top, uint8_t *owner)
 {
+    enum storage_result rv = STORAGE_MISSING;
     struct buf file = {0};
-    enum storage_result rv = get_header(l, ARCHIVE_LABEL_NAME, &file);
 
+    for (size_t i = 0; i < top->count; i++)
+        if (!top->entries[i].is_folder &&
+            !strcmp(top->entries[i].name, ARCHIVE_LABEL_NAME))
+            rv = get_header(l, ARCHIVE_LABEL_NAME, &file);
     if (!rv)
         rv = decoded(l, "the archive",
                      archive_label_decode(buf_slice(&file), owner));
@@ -177,26 +185,20 @@ static enum storage_result read_label(struct location *l, uint8_t *owner)
 enum location_claim location_claim(struct location *l,
                                    const uint8_t cluster[ID_BYTES])
 {
-    enum location_claim claim;
-    struct storage_error verdict;
+    enum location_claim claim = LOCATION_FAILED;
     uint8_t owner[ID_BYTES];
-    struct buf file = {0};
-    enum storage_result rv = read_label(l, owner);
+    struct storage_list top;
+    enum storage_result rv;
 
-    if (rv != STORAGE_MISSING)
-        return rv ? LOCATION_FAILED : compare_owner(l, owner, cluster);
-    claim = check_contents(l, cluster);
-    verdict = l->error;
-    if (!read_label(l, owner)) /* another agent has just written it */
-        return compare_owner(l, owner, cluster);
-    l->error = verdict;
-    if (claim != LOCATION_OURS)
-        return claim;
-    archive_label_encode(cluster, &file);
-    rv = storage_put(l->storage, ARCHIVE_LABEL_NAME, buf_slice(&file),
-                     &l->error);
-    buf_release(&file);
-    return rv ? LOCATION_FAILED : LOCATION_OURS;
+    if (storage_list(l->storage, "", &top, &l->error))
+        return LOCATION_FAILED;
+    rv = read_label(l, &top, owner);
+    if (rv == STORAGE_OK)
+        claim = compare_owner(l, owner, cluster);
+    else if (rv == STORAGE_MISSING)
+        claim = write_label(l, &top, cluster);
+    storage_list_release(&top);
+    return claim;
 }
 
 /* ---- the log ---- */
