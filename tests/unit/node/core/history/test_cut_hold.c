@@ -158,11 +158,14 @@ static void a_hold_that_delays_nothing_does_not_expire(void **state UNUSED)
 /* Would break: a cut counts although a new leader served writes after it. */
 static void an_isolated_leader_confirms_nothing(void **state UNUSED)
 {
+    bool confirmed;
+
     drive(CUT_HOLD, 1);
     trial_run(&t, SETTLE_MS);
     trial_isolate(&t, leader, true);
-    assert_false(confirms(1));
+    confirmed = confirms(1);
     trial_isolate(&t, leader, false);
+    assert_false(confirmed);
 }
 
 /* Would break: a deposed driver ends or uses the hold of its successor. */
