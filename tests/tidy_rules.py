@@ -84,7 +84,8 @@ MAY_INCLUDE = {
                             "node/machine/collection/", "node/machine/types/"],
     # Parts of a shard that do not know each other: shard.c puts them together.
     "node/core/watch/": [*_FOR_PARTS, "node/core/watch/"],
-    **{part: [*_FOR_PARTS, "raft/", "node/core/request/requests.h", *_JOBS]
+    **{part: [*_FOR_PARTS, "raft/", "node/core/request/requests.h", *_JOBS,
+              "node/core/history/"]
        for part in _JOBS},
     **{f"node/front/{name}/": [*_FOR_FRONTENDS, f"node/front/{name}/"]
        for name in ("http", "native", "redis")},
