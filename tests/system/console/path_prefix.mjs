@@ -1,7 +1,7 @@
 // path_prefix.mjs - the console behind a proxy that compresses and adds TLS.
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
-import { given, origin, run, screenshot } from "./harness.mjs";
+import { allow, given, origin, run, screenshot } from "./harness.mjs";
 import { KeysPage } from "./keys_page.mjs";
 import { PAGES, button, link, logIn, sees, visit } from "./viewer.mjs";
 
@@ -29,6 +29,7 @@ await run(async (page) => {
   assert.equal(statSync(await download.path()).size, 8 << 20);
   await screenshot(page, "path-prefix");
 
+  allow(/status of 401.*console\/api/); // a poll may overlap the logout
   await button(page, "Log out").click();
   await sees(page, "You are logged out");
   assert.deepEqual(await page.context().cookies(), []);
