@@ -49,7 +49,7 @@ static void start_cluster(unsigned nodes, unsigned replicas, unsigned level)
     o.replicas = replicas;
     o.level = level;
     o.groups = GROUPS;
-    o.loops = 2;
+    o.loops = 3;
     trial_start(&t, &o);
     asking_begin(&t);
     trial_run(&t, 5000); /* leadership settles, and idle groups rest */
@@ -119,6 +119,7 @@ static void all_groups_take_a_cut_per_interval(void **state UNUSED)
     struct archive_cut cut;
 
     start(3, 3);
+    assert_true(trial_elect(&t, 0)->n_loops > 1);
     cut = archive_all();
     assert_int_equal(archive_cut_group_count(&cut), GROUPS);
     assert_in_range(cuts_within(5000), 5, 6);
