@@ -100,6 +100,10 @@ static void reap(struct shard *s, struct replica *r, struct effects *fx)
     if (!r->raft || r->mode != REPLICA_SERVING || r->group == 0 ||
         x->looking || !r->applied)
         return; /* EVENT_DUE comes back here, or a first snapshot */
+    /* Many restored deadlines have passed, but a sweep can remove nothing until
+     * the group takes its slots. */
+    if (s->map->restoring && r->machine.move.phase == MOVE_IN)
+        return;
     if (timekeeper_stamp(s, r, &clock_ms)) {
         if (x->next_due > clock_ms) {
             look_by(s, due_at(s, r, x->next_due, clock_ms));

@@ -218,6 +218,40 @@ static void an_archive_waits_for_level_7(void **state)
     }
 }
 
+/* Would break: the leader logs useless sweeps of overdue keys after each page,
+ * or forgets these keys when the restore ends. */
+static void sweeps_wait_for_the_end_of_a_restore(void **state)
+{
+    const uint8_t overdue[24] = {LAYOUT_VALUE_FORMAT, [4] = 1, [12] = 2};
+    struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
+                                .flags = RESTORE_LAST};
+    struct buf items = {0};
+    const struct expiry *expiry;
+    uint64_t applied;
+
+    (void)state;
+    start(true);
+    trial_run(&t, 5000); /* lets leadership settle */
+    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
+                                         slice_of("d\0\0\0\0k", 6),
+                                         slice_of(overdue, sizeof overdue)},
+                     &items);
+    a.items = buf_slice(&items);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    applied = trial_replica(trial_elect(&t, 1), 1)->applied;
+    assert_int_equal(ask(&a)->status, STATUS_OK);
+    trial_run(&t, 500);
+    assert_int_equal(trial_replica(trial_elect(&t, 1), 1)->applied,
+                     applied + 1);
+    assert_int_equal(step(RESTORE_TAKE), STATUS_OK);
+    trial_run(&t, 500);
+    expiry = &trial_replica(trial_elect(&t, 1), 1)->machine.expiry;
+    assert_int_equal(expiry->next_due, UINT64_MAX);
+    buf_release(&items);
+    trial_release(&t);
+    asking_end();
+}
+
 static enum status keyspace(struct sim_node *n, enum keyspace_action action)
 {
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("foo")};
@@ -339,6 +373,7 @@ int main(void)
         cmocka_unit_test(a_group_gets_each_page_once),
         cmocka_unit_test(a_cluster_in_use_takes_nothing),
         cmocka_unit_test(an_archive_waits_for_level_7),
+        cmocka_unit_test(sweeps_wait_for_the_end_of_a_restore),
         cmocka_unit_test(types_wait_for_their_level),
         cmocka_unit_test(keyspaces_wait_for_the_backup),
         cmocka_unit_test(a_purged_keyspace_id_blocks_a_restore),

@@ -1,6 +1,7 @@
 /* test_replay.c - a group imports an archive's changes after its base. */
 #include "tests/unit/node/machine/two_groups.h"
 
+#include "node/machine/state/reclaim.h"
 #include "proto/backup/restore_split.h"
 
 enum { NOW = 1000, KEYSPACE = 5 };
@@ -155,6 +156,64 @@ static void the_largest_record_fits_a_page(void **state UNUSED)
     buf_release(&got);
 }
 
+/* Most archived deadlines have passed, but a later file may remove them. */
+static void nothing_expires_during_a_replay(void **state UNUSED)
+{
+    const struct sweep_line line = {
+        {NOW - 1, LAYOUT_DATA, KEYSPACE, slice_str("k")}, SWEEP_UNKNOWN};
+    struct buf sweep = {0}, got = {0};
+    unsigned rows;
+
+    begin(1, EVICT_NONE);
+    change(COPY_RECORD, "k", 1, NOW - 1, 10);
+    rows = side.r.store.n;
+    sweep_begin(&sweep);
+    sweep_add(&sweep, &line);
+    side_do(&side, NOW,
+            &(struct operation){.op = OP_SWEEP, .value = buf_slice(&sweep)});
+    assert_int_equal(side.r.store.n, rows);
+    change(COPY_SAME, "k", 1, 0, 0);
+    assert_int_equal(rig_lines(&side.r), 0);
+    finish(&got, 1);
+    buf_release(&sweep);
+    buf_release(&got);
+}
+
+/* The log has only the changed pages of a tree that died before the base. */
+static void the_audit_reclaims_a_partial_tree(void **state UNUSED)
+{
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    const struct slice page = layout_page_key(key, KEYSPACE, 1, 70);
+    struct table_walk walk = {.t = &side.r.store};
+    const struct copy_source store = table_source(&walk);
+    struct buf items = {0}, lines = {0}, next = {0};
+    size_t size;
+
+    begin(1, EVICT_NONE);
+    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
+                                         slice_of(key, COPY_TREE_KEY_BYTES),
+                                         slice_of("\0k", 2)}, &items);
+    copy_item_append(
+        &(struct copy_item){COPY_RECORD, 0, page, slice_of("\0\0p", 3)},
+        &items);
+    assert_int_equal(restore_split_log(&split, ++cut, 0, buf_slice(&items)),
+                     STATUS_OK);
+    restore_split_end(&split);
+    step(MOVE_STEP_TAKE);
+    assert_int_equal(side.r.m.blind, side.r.index);
+    assert_true(table_get(&walk, page, NULL, &size));
+    assert_int_equal(reclaim_run(&store, slice_str("w"), &lines, &next),
+                     STATUS_OK);
+    side_do(&side, NOW,
+            &(struct operation){.op = OP_RECLAIM, .value = buf_slice(&lines)});
+    assert_false(table_get(&walk, page, NULL, &size));
+    buf_release(&items);
+    buf_release(&lines);
+    buf_release(&next);
+    restore_split_release(&split);
+    side_release(&side);
+}
+
 static enum status check_patch(unsigned flags, const char *key, size_t size)
 {
     const uint8_t value[32] = {LAYOUT_VALUE_FORMAT};
@@ -184,6 +243,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_history_equals_its_final_state),
         cmocka_unit_test(the_largest_record_fits_a_page),
+        cmocka_unit_test(nothing_expires_during_a_replay),
+        cmocka_unit_test(the_audit_reclaims_a_partial_tree),
         cmocka_unit_test(a_patch_is_the_header_of_a_key),
     };
 
