@@ -4,6 +4,7 @@
  * The first byte chooses which; what is accepted has to read back as itself. */
 #include <stdlib.h>
 
+#include "client/cli/archive/moment.h"
 #include "client/stream/cursor.h"
 #include "proto/op/keyspace.h"
 #include "tests/check/text.h"
@@ -95,11 +96,25 @@ static void history(struct slice in)
     free(text);
 }
 
+static void moment(struct slice in)
+{
+    const uint64_t now_ms = UINT64_C(1801400580000);
+    char *text = text_of(in);
+    struct moment m, again;
+
+    if (moment_parse(text, now_ms, &m) && m.ms > now_ms / 2 && m.ms <= now_ms &&
+        (!moment_parse(moment_format(m.ms).text, now_ms, &again) ||
+         again.ms != m.ms))
+        abort();
+    free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static void (*const kinds[])(struct slice) = {
         cursor, cursor_changed, keyspace, history};
 
+    moment(slice_of(data, size));
     if (size)
         kinds[data[0] % ARRAY_LEN(kinds)](slice_of(data + 1, size - 1));
     return 0;

@@ -44,6 +44,16 @@ static bool has_moment(const struct indexed_timeline *t, uint64_t ms)
                           (t->oldest_ms <= ms && ms <= t->newest_ms));
 }
 
+/* Generations decide, because a clock may have been wrong. Only rival agents
+ * start two timelines of one generation. */
+static bool is_newer(const struct indexed_timeline *a,
+                     const struct indexed_timeline *b)
+{
+    int order = strncmp(a->name.text, b->name.text, strcspn(a->name.text, "-"));
+
+    return order ? order > 0 : a->newest_ms > b->newest_ms;
+}
+
 static void print_windows(const struct archive_plan *p)
 {
     for (unsigned i = 0; i < p->index->n_timelines; i++) {
@@ -119,7 +129,7 @@ int archive_plan_choose(struct archive_plan *p)
     for (unsigned i = 0; i < x->n_timelines; i++) {
         const struct indexed_timeline *t = &x->timelines[i];
         if (is_allowed(p, t) && has_moment(t, p->moment.ms) &&
-            (!found++ || t->newest_ms >= p->timeline->newest_ms))
+            (!found++ || is_newer(t, p->timeline)))
             p->timeline = t;
     }
     if (!found || (found > 1 && !latest))

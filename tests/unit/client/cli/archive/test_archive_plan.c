@@ -47,11 +47,11 @@ static void a_time_must_be_in_one_window(void **state UNUSED)
     must_refuse("1700000002", 0, "from 2023-11-14 22:13:23.000 UTC to");
     must_refuse("1700000021", 0, "--at latest");
     sample_timeline(2);
-    sample_cuts(15, 25);
+    sample_cuts(15, 19);
     assert_int_equal(make_plan("latest", NULL, 0), 20);
     must_say(printed, "newer timeline");
     sample_base(15);
-    assert_int_equal(make_plan("latest", NULL, 0), 25);
+    assert_int_equal(make_plan("latest", NULL, 0), 19);
     assert_int_equal(make_plan("latest", "000001-00000000", 0), 20);
     assert_int_equal(make_plan("1700000016", NULL, 0), 16);
     must_refuse("1700000018", 0, "--timeline");
