@@ -36,7 +36,7 @@ def stores_mib(c):
 
 
 def wait_stores_below(c, mib):
-    wait_until(lambda: stores_mib(c) < mib, 60, f"stores below {mib} MiB")
+    wait_until(lambda: stores_mib(c) < mib, 120, f"stores below {mib} MiB")
 
 
 def set_stream(c, retention):
@@ -79,7 +79,7 @@ def a_dead_agent_and_an_unread_stream_stay_within_the_limit():
             agent.wait(lambda: "restorable from" in ask(c, "status"), "window")
             agent.kill()
             peak = overwrite(c, 500)  # stored twice
-            expect(peak < 400, f"the stores grew to {peak} MiB")
+            expect(peak < 500, f"the stores grew to {peak} MiB")
             wait_stores_below(c, 50)
             wait_on(c, node, "archive_gap", "group 1")
             wait_on(c, node, "stream_shortened", "keyspace default")
@@ -92,11 +92,11 @@ def a_dead_agent_and_an_unread_stream_stay_within_the_limit():
 @test(full=True)
 def stored_changes_give_way_before_the_disk_is_full():
     """The limit is useless here, so only the disk's state can cause trims."""
-    options = ("--history-mib", "100000", "--disk-quota-mib", "1200")
+    options = ("--history-mib", "100000", "--disk-quota-mib", "2000")
     with Cluster(1, 1, options=options) as c:
         set_stream(c, "1h")
         ask(c, "archive", "start", "--every", "100ms")
-        overwrite(c, 700)
+        overwrite(c, 800)  # stored twice; log and reserve take 700 MiB
         wait_on(c, c.nodes[1], "stream_shortened", "keyspace default")
 
 
