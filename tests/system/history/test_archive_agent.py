@@ -10,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from cluster import Cluster, Skipped, expect
+from cluster import Cluster, Skipped, expect, wait_until
 from harness import test
 from history.agents import Agent, ask
 from resp import Resp
@@ -210,6 +210,38 @@ def a_restart_of_archiving_or_a_rollback_starts_a_timeline():
         agent.check_restore()
         has_timelines(agent, 3)
         expect(files == {f: os.stat(f).st_ino for f in files}, "overwritten")
+
+
+@test(full=True)
+def a_recovery_starts_a_timeline():
+    """Breaks if the archive keeps writes that the survivor never had."""
+    with archiving(nodes=3) as c, Agent(c) as agent:
+        agent.wait_restorable()
+        c.nodes[1].stop()
+        c.set("lost", b"1")
+        agent.wait_shipped()
+        for number in 2, 3:
+            c.nodes[number].kill()
+        c.nodes[1].start().wait_ready()
+        wait_until(lambda: not c.cli("recover", "--lost", "2,3", "--force",
+                                     endpoint=1).code, 60, "the recovery")
+        c.set("new", b"1")
+        agent.check_restore()
+        expect(len(agent.timelines()) > 1, agent.said())
+
+
+@test(full=True)
+def a_pruned_log_still_continues_and_restores():
+    """Breaks if the catalog or the agent's position goes with old files."""
+    with archiving(every="50ms") as c, Agent(c, "--keep", "3s") as agent:
+        agent.wait_restorable()
+        ask(c, "keyspace", "create", "early")
+        ask(c, "-k", "early", "set", "key", "value")
+        wait_until(lambda: not agent.files("*/log/000000000"), 120, "pruning")
+        agent.kill()
+        agent.start()
+        agent.check_restore()
+        has_timelines(agent, 1)
 
 
 @test(full=True)

@@ -73,12 +73,14 @@ static bool delete_records(struct location *l, const struct timeline *t)
     return true;
 }
 
-static bool keeps_record(const struct timeline *t, uint64_t first, uint32_t tag)
+/* A record sorts after its base, which is the entry `at`. */
+static bool keeps_record(const struct timeline *t, size_t at, uint64_t first,
+                         uint32_t tag)
 {
     uint64_t other_first;
     uint32_t other_tag;
 
-    for (size_t i = t->keep_from; i < t->list.count; i++)
+    for (size_t i = MAX_OF(at, t->keep_from); i < t->list.count; i++)
         if (archive_parse_base_record(t->list.entries[i].name, &other_first,
                                       &other_tag) &&
             other_first == first && other_tag == tag)
@@ -93,7 +95,7 @@ static bool delete_bases(struct location *l, const struct timeline *t)
 
     for (size_t i = 0; i < t->list.count; i++)
         if (archive_parse_base(t->list.entries[i].name, &first, &tag) &&
-            !keeps_record(t, first, tag) &&
+            !keeps_record(t, i, first, tag) &&
             !delete_folder(l, archive_base_name(t->name, first, tag).text))
             return false;
     return true;

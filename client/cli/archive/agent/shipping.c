@@ -320,11 +320,11 @@ void agent_ship(struct agent *a)
     }
     s.shipper = shipper_new(a->timeline.text, a->start, MS(poll_ms));
     while (may_continue(&s)) {
-        report(&s, agent_now());
         upload_files(&s, agent_now());
         note_progress(&s);
         upload_head(&s, agent_now());
         send_requests(&s, agent_now());
+        report(&s, agent_now()); /* blocks, while the others proceed */
         session_sleep(a->calls.session,
                       s.pending ? BUSY_TICK_MS : IDLE_TICK_MS);
     }
