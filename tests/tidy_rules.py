@@ -224,7 +224,7 @@ UNTESTED["node/front/limits/limiter.c"] = \
     "see tests/system/security/test_user_limits.py"
 UNTESTED |= {f"client/cli/archive/{name}.c":
              "see tests/system/history/test_archive_agent.py"
-             for name in ("cmd_archive", "agent/agent", "agent/calls",
+             for name in ("agent/agent", "agent/calls",
                           "agent/maintenance", "agent/shipping",
                           "agent/trouble")}
 UNTESTED |= {name: "see tests/system/history/test_history_space.py"
