@@ -130,8 +130,8 @@ static json_t *path_of(const struct storage *s, const char *name)
 
 /* ---- operations ---- */
 
-/* Uploads the open file `fd`. rclone reads it through /proc, because it may
- * store a request body that was cut off as if it were complete. */
+/* Uploads the open file `fd`. rclone reads it through /proc, and so knows its
+ * size. A request body would become a multipart upload. */
 static enum storage_result upload(const struct storage *s, int fd, size_t size,
                                   const char *name, struct storage_error *error)
 {
