@@ -19,23 +19,32 @@ enum {
     READ_AHEAD = 1024,          /* prefetch distance in the deferred records */
 };
 
-/* A batch of records from a write set, and the data keys among them. */
+/* A batch of records from a write set, and the keys of data and of images
+ * among them. */
 struct run {
     struct write_record v[3 * EXPECT_MAX];
-    struct slice keys[EXPECT_MAX];
-    unsigned n, n_keys;
+    struct slice keys[EXPECT_MAX], images[EXPECT_MAX];
+    unsigned n, n_keys, n_images;
 };
+
+static bool is_image(struct slice key)
+{
+    return key.data[0] == LAYOUT_HISTORY && key.size > 1 &&
+           key.data[1] == HISTORY_IMAGE;
+}
 
 static bool next_run(const struct write_set *w, size_t *at, struct run *r)
 {
-    r->n = r->n_keys = 0;
+    r->n = r->n_keys = r->n_images = 0;
     while (r->n < ARRAY_LEN(r->v) && r->n_keys < EXPECT_MAX &&
-           write_set_next(w, at, &r->v[r->n])) {
+           r->n_images < EXPECT_MAX && write_set_next(w, at, &r->v[r->n])) {
         struct slice key = r->v[r->n++].key;
         if (*at + READ_AHEAD + EXPECT_BYTES < w->records.size)
             memory_prefetch(w->records.data + *at + READ_AHEAD, EXPECT_BYTES);
         if (key.data[0] == LAYOUT_DATA)
             r->keys[r->n_keys++] = key;
+        else if (is_image(key))
+            r->images[r->n_images++] = key;
     }
     return r->n;
 }
@@ -59,7 +68,9 @@ static void put(struct table *t, const struct write_record *r)
     case WRITE_PUT:
         if (puts_page(r))
             break;
-        if (r->memory)
+        /* Copy a page's image, so that the next one can reuse its memory. */
+        if (r->memory &&
+            (!is_image(r->key) || r->value.size > PAGE_CACHE_BYTES_MAX))
             table_put_far(t, r->key, r->value, r->memory);
         else
             table_put(t, r->key, r->value);
@@ -87,6 +98,8 @@ static void fill(struct table *t, const struct write_set *w)
 
     while (next_run(w, &at, &run)) {
         table_expect(t, run.keys, run.n_keys, true);
+        if (run.n_images)
+            table_expect_exactly(t, run.images, run.n_images);
         for (unsigned i = 0; i < run.n; i++) {
             const struct write_record *r = &run.v[i];
             if (puts_group_record(r)) {
@@ -180,7 +193,7 @@ static void expect_notes(struct store *s, const struct run *run)
         if (layout_is_page_key(run->v[i].key)) {
             pages[n_pages++] = run->v[i].key;
             memory_prefetch_line(run->v[i].memory);
-        } else if (run->n_keys <= 1) {
+        } else if (run->n_keys <= 1 && !is_image(run->v[i].key)) {
             row_cache_expect_slot(s->rows, run->v[i].key);
         }
     }
@@ -191,8 +204,10 @@ static void expect_notes(struct store *s, const struct run *run)
 }
 
 /* Updates the caches and counts for all records of `w`. Returns the bytes of
- * the pages that went only to the page cache, not to the memtable. */
-static size_t note_all(struct store *s, const struct write_set *w)
+ * the pages that went only to the page cache, not to the memtable. Adds
+ * those of images to `*images`. */
+static size_t note_all(struct store *s, const struct write_set *w,
+                       size_t *images)
 {
     struct run run;
     size_t at = 0, pages = 0;
@@ -206,6 +221,8 @@ static size_t note_all(struct store *s, const struct write_set *w)
             if (puts_page(r)) {
                 page_cache_write(s->pages, r->key, r->memory);
                 pages += r->value.size;
+            } else if (r->op == WRITE_PUT && is_image(r->key)) {
+                *images += r->key.size + r->value.size;
             } else {
                 note(s, r);
             }
@@ -244,7 +261,7 @@ enum status store_apply(struct store *s, const struct write_set *w)
 {
     struct store_view *old;
     enum status status;
-    size_t pages;
+    size_t pages, images = 0;
 
     if (!write_set_count(w))
         return STATUS_OK;
@@ -255,14 +272,15 @@ enum status store_apply(struct store *s, const struct write_set *w)
     pthread_mutex_lock(&s->lock);
     memory_prefetch(s->active, 2ul * MEMORY_LINE);
     write_set_expect_append(&s->put_off, w);
-    pages = note_all(s, w);
+    pages = note_all(s, w, &images);
     if (!pages && may_defer(s, w)) {
         write_set_append(&s->put_off, w);
     } else {
         fill(store_table(s), w);
         store_account(s);
     }
-    atomic_fetch_add(&s->unflushed_bytes, write_set_bytes(w) - pages);
+    /* This estimates the log's growth, to which neither of them adds. */
+    atomic_fetch_add(&s->unflushed_bytes, write_set_bytes(w) - pages - images);
     old = s->view_now;
     s->view_now = NULL;
     pthread_mutex_unlock(&s->lock);

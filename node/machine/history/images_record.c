@@ -51,7 +51,7 @@ static void put_image(struct recording *x, uint16_t slot,
 {
     x->at.slot = slot;
     x->at.patch = r->op == WRITE_PATCH;
-    if (r->memory && r->key.data[0] == LAYOUT_DATA)
+    if (r->memory)
         write_set_put_far(x->rows, full_key(x, r->key), r->value, r->memory);
     else
         memcpy(reserve(x, r->key, r->value.size), r->value.data, r->value.size);

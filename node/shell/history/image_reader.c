@@ -5,7 +5,9 @@
 #include "node/machine/history/image_row.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/move_reader.h"
+#include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
+#include "node/store/store_view.h"
 #include "proto/archive/archive.h"
 
 struct image_job {
@@ -47,11 +49,13 @@ static void done(void *job)
 void image_reader_begin(struct loop *l, const struct effect *e)
 {
     struct image_job *j = xcalloc(1, sizeof *j);
+    struct store *store = stores_find(l, e->group);
 
     /* Not a background job: the archive must keep up with a busy node. */
-    j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
-                               .work = work, .done = done,
+    j->job = (struct view_job){.l = l, .work = work, .done = done,
                                .status = STATUS_UNAVAILABLE};
+    if (store) /* it reads no pages of trees, so these may stay dirty */
+        j->job.view = store_view_take_for(store, NULL, 0);
     j->token = e->scan.token;
     j->request = e->scan.request;
     view_job_start(&j->job);

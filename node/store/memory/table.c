@@ -3,7 +3,8 @@
  * Generations: a view is of one generation, and taking it begins the next.
  * What was made in the present generation no view can see. A node that is
  * replaced in generation g is seen by views older than g only: it is used
- * again when no such view lives. Records are not used again. */
+ * again when no such view lives. Records are not used again. While no view
+ * lives at all, everything changes in place, whatever its generation. */
 #include "node/store/memory/table.h"
 
 #include <assert.h>
@@ -51,7 +52,7 @@ static struct table_record *record_new(struct table *t, struct slice key,
 /* Can nobody see what becomes of this record? */
 static bool record_own(const struct table *t, const struct table_record *r)
 {
-    return r->generation == t->generation && !r->pinned;
+    return (r->generation == t->generation || !t->oldest) && !r->pinned;
 }
 
 /* Write the new value over the old one, where nobody can see that. */
@@ -152,7 +153,7 @@ static void free_push(struct table *t, struct table_node *n)
 /* Nodes that only views could see that are no more. */
 static void reclaim(struct table *t)
 {
-    if (!t->retired_count)
+    if (!t->retired_count && !t->oldest)
         return;
     views_sweep(t, false);
     while (t->retired_count) {
@@ -212,6 +213,11 @@ static struct table_node *node_own(struct table *t, struct table_node *n)
 
     if (n->generation == t->generation)
         return n;
+    if (!t->oldest) {
+        n->generation = t->generation;
+        atomic_store_explicit(&n->all_deleted, false, memory_order_relaxed);
+        return n;
+    }
     copy = node_new(t, n->level);
     copy->count = n->count;
     copy->prefix_size = n->prefix_size;

@@ -98,6 +98,10 @@ struct slice table_patched(struct slice begin);
  * nothing. */
 void table_expect(const struct table *t, const struct slice *keys, unsigned n,
                   bool written);
+/* The same before puts of keys with a long common prefix. It compares whole
+ * keys where table_expect() would guess. */
+void table_expect_exactly(const struct table *t, const struct slice *keys,
+                          unsigned n);
 
 /* Memory used, in bytes; 0: nothing was ever written. */
 uint64_t table_bytes(const struct table *t);

@@ -35,8 +35,8 @@ enum table_answer table_get(struct table *t, struct slice key,
 
 /* Descends one level at a time for all keys, so that their CPU cache misses
  * overlap and `n` keys take about as long as one. */
-void table_expect(const struct table *t, const struct slice *keys, unsigned n,
-                  bool written)
+static inline void expect(const struct table *t, const struct slice *keys,
+                          unsigned n, bool written, bool exact)
 {
     const struct table_node *at[EXPECT_MAX];
     struct table_record *const *record[EXPECT_MAX];
@@ -48,8 +48,9 @@ void table_expect(const struct table *t, const struct slice *keys, unsigned n,
         at[i] = t->root;
     for (unsigned level = t->root->level; level; level--)
         for (unsigned i = 0; i < n; i++) {
-            at[i] = table_inner_of_const(at[i])
-                        ->children[table_node_guess_child(at[i], keys[i])];
+            unsigned child = exact ? table_node_child(at[i], keys[i])
+                                   : table_node_guess_child(at[i], keys[i]);
+            at[i] = table_inner_of_const(at[i])->children[child];
             table_node_prefetch(at[i]);
         }
     for (unsigned i = 0; i < n; i++) {
@@ -65,6 +66,18 @@ void table_expect(const struct table *t, const struct slice *keys, unsigned n,
     for (unsigned i = 0; i < n; i++)
         if (record[i])
             memory_prefetch(*record[i], EXPECT_BYTES);
+}
+
+void table_expect(const struct table *t, const struct slice *keys, unsigned n,
+                  bool written)
+{
+    expect(t, keys, n, written, false);
+}
+
+void table_expect_exactly(const struct table *t, const struct slice *keys,
+                          unsigned n)
+{
+    expect(t, keys, n, true, true);
 }
 
 uint64_t table_bytes(const struct table *t)

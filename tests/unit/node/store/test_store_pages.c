@@ -343,6 +343,23 @@ static void a_range_of_pages_leaves_other_rows(void **state)
     assert_int_equal(row_cache_count(s->rows), 1);
 }
 
+/* Would break: a hot page fills the memtable, or causes early flushes. */
+static void images_of_a_page_overwrite_each_other(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+
+    for (unsigned i = 0; i < 1000; i++) {
+        struct blob *page = blob_new(KIB);
+        struct write_set w = {0};
+        memset(page->data, (int)i, KIB);
+        write_set_put_far(&w, slice_str("~image"), blob_slice(page), page);
+        blob_unref(page);
+        apply(s, &w);
+    }
+    assert_in_range(atomic_load(&s->table_bytes), KIB, 8 * KIB);
+    assert_in_range(atomic_load(&s->unflushed_bytes), 0, 64 * KIB);
+}
+
 #define WITH_STORE(t) \
     cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
 
@@ -352,6 +369,7 @@ int main(void)
         WITH_STORE(random_histories_agree_with_an_array),
         WITH_STORE(a_glimpse_shows_what_the_caches_have),
         WITH_STORE(views_for_some_keys_agree_with_an_array),
+        WITH_STORE(images_of_a_page_overwrite_each_other),
         WITH_STORE(a_page_is_not_copied),
         cmocka_unit_test(pages_count_for_the_node_alone),
         cmocka_unit_test(unflushed_pages_use_half_of_the_cache),

@@ -409,12 +409,28 @@ static void a_view_keeps_what_is_deleted_once(void **state)
     table_unref(t);
 }
 
+/* Would break: an archive's agent, which takes short views every second, makes
+ * all writes copy their nodes and records. */
+static void a_released_view_costs_later_writes_nothing(void **state UNUSED)
+{
+    struct table *t = table_new();
+    uint64_t bytes;
+
+    table_put(t, slice_str("key"), slice_str("old"));
+    bytes = table_bytes(t);
+    table_view_unref(table_view_take(t));
+    table_put(t, slice_str("key"), slice_str("new"));
+    assert_int_equal(table_bytes(t), bytes);
+    table_unref(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_table_equals_a_sorted_array),
         cmocka_unit_test(views_are_read_while_the_owner_writes),
         cmocka_unit_test(overwriting_is_in_place_unless_somebody_looks),
+        cmocka_unit_test(a_released_view_costs_later_writes_nothing),
         cmocka_unit_test(a_new_beginning_copies_nothing),
         cmocka_unit_test(a_far_value_stays_where_it_is),
         cmocka_unit_test(nodes_that_no_view_sees_are_used_again),
