@@ -229,11 +229,8 @@ UNTESTED |= {f"client/cli/archive/{name}.c":
                           "agent/trouble")}
 UNTESTED |= {name: "see tests/system/history/test_history_space.py"
              for name in ("client/view/history.c",
-                          "node/front/http/metrics/history.c",
                           "node/shell/history/footprint_meter.c",
                           "node/shell/history/image_reader.c")}
-UNTESTED["proto/archive/images.c"] = \
-    "see tests/unit/node/machine/history/test_image_read.c"
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"

@@ -6,6 +6,7 @@
 
 #include "node/core/control/balance.h"
 #include "proto/base/sorted.h"
+#include "proto/map/map_group.h"
 
 enum {
     ELECTION_MS = 2000, /* longest gap in a healthy group's reports */
@@ -118,9 +119,11 @@ static struct safety_check without_majority(const struct view *v,
     char name[NAME_SIZE];
 
     /* A group without slots needs no majority: the planner recreates or removes
-     * it (planner_groups.h). */
+     * it (planner_groups.h), unless its history may still be needed. */
     if (g->state == GROUP_BORN ||
-        (g->state == GROUP_LEAVING && !map_slots_of(v->map, g->id)))
+        (g->state == GROUP_LEAVING && !map_slots_of(v->map, g->id) &&
+         !v->map->archive_interval_ms &&
+         !map_stream_outlasting(v->map, g->linger_ms)))
         return (struct safety_check){0};
     if (n.ill && 2 * n.well <= n.all)
         return reject(told + ELECTION_MS < v->clock_ms ? STATUS_DENIED

@@ -74,6 +74,22 @@ static void only_a_majority_lets_a_replica_go(void **state)
     release(s);
 }
 
+/* Would break: a node's removal waits for a group that waits for ever. */
+static void an_emptied_group_with_history_needs_a_leader(void **state UNUSED)
+{
+    struct context *s = five();
+    const struct map_change c = state_of(1, NODE_LEAVING, 0);
+
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        s->map->owner[slot] = 0;
+    s->map->groups[1].state = GROUP_LEAVING;
+    s->groups[1].reported_ms = NOW - 60000;
+    expect(s, c, STATUS_OK, "");
+    s->map->archive_interval_ms = 1000;
+    expect(s, c, STATUS_BUSY, "group 1 has no leader");
+    release(s);
+}
+
 /* Would break: the restart after a drain costs a group its majority. */
 static void a_drain_leaves_a_majority(void **state)
 {
@@ -180,6 +196,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_majority_lets_a_replica_go),
         cmocka_unit_test(auto_replace_needs_silence_and_majorities),
+        cmocka_unit_test(an_emptied_group_with_history_needs_a_leader),
         cmocka_unit_test(a_drain_leaves_a_majority),
         cmocka_unit_test(a_replacement_needs_health_and_space),
         cmocka_unit_test(a_group_moves_one_of_several_at_a_time),
