@@ -548,6 +548,8 @@ enum status machine_apply(struct machine *m, struct machine_step *s,
     if (s->gained)
         machine_gain(m, s);
     sessions_entry_end(&m->sessions, index, s->clock_ms, &s->set);
+    if (m->images.on) /* for the cached replies */
+        images_record(m, s, m->images.cut);
     keyspaces_write(&m->keyspaces, &s->set);
     if (m->move.phase != MOVE_NONE)
         machine_mark(m, s, entry, s->entry_records, s->entry_pass);

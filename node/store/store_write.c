@@ -221,7 +221,7 @@ static size_t note_all(struct store *s, const struct write_set *w,
             if (puts_page(r)) {
                 page_cache_write(s->pages, r->key, r->memory);
                 pages += r->value.size;
-            } else if (r->op == WRITE_PUT && is_image(r->key)) {
+            } else if (r->op != WRITE_DELETE_RANGE && is_image(r->key)) {
                 *images += r->key.size + r->value.size;
             } else {
                 note(s, r);

@@ -36,7 +36,7 @@ struct archive_image {
     uint16_t slot;  /* SLOT_COUNT for a record that every group needs */
     uint64_t cut;
     uint64_t since; /* orders two owners of the slot between the same cuts */
-    struct copy_item item; /* COPY_RECORD, COPY_GONE or COPY_SAME */
+    struct copy_item item; /* of any kind but COPY_HERE */
 };
 void archive_image_append(const struct archive_image *i, struct buf *out);
 /* Decodes the next row, borrowing from the input. Fails with BAD_MESSAGE. */

@@ -210,6 +210,8 @@ enum status restore_split_log(struct restore_split *s, uint64_t cut,
         enum status st = copy_item_read(&in, &i);
         if (st != STATUS_OK)
             return st;
+        if (i.key.size && is_outdated(s, &i))
+            continue;
         if (i.mark == SLOT_COUNT)
             add_to_all(s, &i, position);
         else if (i.mark > SLOT_COUNT || i.key.size <= KEYSPACE_PREFIX_BYTES)

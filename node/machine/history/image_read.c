@@ -6,6 +6,7 @@
 #include "node/machine/history/image_read.h"
 
 #include "node/machine/history/image_row.h"
+#include "node/machine/state/sessions.h"
 #include "proto/archive/archive.h"
 #include "proto/archive/images.h"
 #include "proto/base/planted.h"
@@ -102,6 +103,33 @@ static struct run *next_run(const struct merge *m)
     return best;
 }
 
+/* Appends a session record (sessions.h) as the items that a slot move uses. */
+static void append_replies(struct merge *m, struct archive_image *image,
+                           struct buf *out)
+{
+    struct reader in = reader_of(image->item.value);
+    uint8_t key[SESSION_KEY_BYTES + 2] = {0};
+
+    reader_u64(&in);
+    image->item = (struct copy_item){COPY_CLIENT, 0, slice_of(key, sizeof key),
+                                     reader_bytes(&in, 16)};
+    memcpy(key, m->row.key.data, MIN_OF(m->row.key.size, sizeof key));
+    while (!in.failed) {
+        struct slice head, reply;
+        archive_image_append(image, out);
+        if (!reader_left(&in))
+            return;
+        head = reader_bytes(&in, 16);
+        reply = reader_bytes(&in, reader_u32(&in));
+        buf_clear(&m->scratch);
+        buf_append(&m->scratch, head.data, head.size);
+        buf_append(&m->scratch, reply.data, reply.size);
+        image->item.kind = COPY_RESULT;
+        image->item.value = buf_slice(&m->scratch);
+    }
+    m->status = STATUS_CORRUPT;
+}
+
 /* Appends rows, and returns the next position. */
 static struct slice append_rows(struct merge *m, struct buf *out)
 {
@@ -120,7 +148,10 @@ static struct slice append_rows(struct merge *m, struct buf *out)
         image = (struct archive_image){
             m->row.slot, m->row.cut, m->row.since,
             image_item(&m->row, view->value(view->of), &m->scratch)};
-        archive_image_append(&image, out);
+        if (m->row.key.data[0] == LAYOUT_SESSION)
+            append_replies(m, &image, out);
+        else
+            archive_image_append(&image, out);
         view->next(view->of);
         run->slot =
             load_row(m) && m->row.cut == run->cut ? m->row.slot : EXHAUSTED;

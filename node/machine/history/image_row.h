@@ -10,8 +10,8 @@
  * cut A to cut B are the images with A <= cut < B. Apply those of one slot in
  * the order of cut, since, patch and store key.
  *
- * Images cover keys ('d'), fencing tokens ('f'), trees ('t', as in copy_item.h)
- * and the tree counter ('n'). Range deletions and cached replies have none.
+ * Images cover keys ('d'), fencing tokens ('f'), trees ('t', as in
+ * copy_item.h), the tree counter ('n') and cached replies ('r').
  *
  * A SEAL is written with its cut, but counts only once `sealed` has reached it.
  * Pure. */
@@ -26,7 +26,7 @@
 enum {
     IMAGE_CUT_KEY_BYTES = 10,
     IMAGE_PREFIX_BYTES = IMAGE_CUT_KEY_BYTES + 11,
-    IMAGE_SLOT_ALL = SLOT_COUNT, /* the tree counter, which every group needs */
+    IMAGE_SLOT_ALL = SLOT_COUNT, /* 'n' and 'r', which every group needs */
 };
 
 struct image_key {

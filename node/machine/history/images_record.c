@@ -114,6 +114,18 @@ static void record_key(struct recording *x, const struct write_record *r)
     drop_patch(x, r);
 }
 
+/* Records cached replies. Most are acknowledged and deleted before the next
+ * cut. A deletion is not archived, because the receiver infers it. */
+static void record_replies(struct recording *x, const struct write_record *r)
+{
+    x->at.slot = IMAGE_SLOT_ALL;
+    x->at.patch = false;
+    if (r->op == WRITE_DELETE)
+        write_set_delete_once(x->rows, full_key(x, r->key));
+    else if (r->value.size > 1) /* not the mark of sessions_widen() */
+        put_image(x, IMAGE_SLOT_ALL, r);
+}
+
 static int by_tree(const void *a, const void *b)
 {
     const struct tree_slot *x = a, *y = b;
@@ -150,6 +162,8 @@ static void record_writes(struct recording *x)
             record_key(x, &r);
         else if (r.key.data[0] == LAYOUT_NEXT_TREE)
             put_image(x, IMAGE_SLOT_ALL, &r);
+        else if (r.key.data[0] == LAYOUT_SESSION)
+            record_replies(x, &r);
     }
     if (x->trees.size)
         record_pages(x);

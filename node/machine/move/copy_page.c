@@ -60,7 +60,7 @@ void copy_head_write(const struct copy_head *h, uint8_t *at)
     put_u32(at + 40, h->marked_keys);
     put_u32(at + 44, h->marked_bytes);
     if (h->cut)
-        put_u64(at + 40, h->cut);
+        put_u64(at + (h->flags & COPY_FROZEN ? 40 : 32), h->cut);
 }
 
 /* ---- reading ---- */
@@ -93,6 +93,9 @@ struct copy_reader copy_reader_of(struct slice page)
     if (r.head.flags & COPY_FROZEN) {
         r.head.cut = get_u64(at + 40);
         r.head.marked_keys = r.head.marked_bytes = 0;
+    } else {
+        r.head.cut = r.head.version;
+        r.head.version = 0;
     }
     if (get_u16(at + 2) || !r.head.pass || !r.head.move)
         r.status = STATUS_CORRUPT;

@@ -70,8 +70,8 @@ struct copy_head {
     /* With END: the keys that the next pass must copy, capped at
      * COPY_MARKED_MAX, and their bytes. Both are 0 if the source is frozen. */
     uint32_t marked_keys, marked_bytes;
-    /* With FROZEN, in their place: the cut number of a source that records
-     * images (level 7), else 0. */
+    /* The cut number of a source that records images (level 7), else 0. It is
+     * encoded in place of those two if FROZEN, and else of `version`. */
     uint64_t cut;
 };
 

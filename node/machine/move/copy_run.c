@@ -659,7 +659,7 @@ enum status copy_run(const struct copy_source *from,
             h.flags |= COPY_FROZEN | (remembers(&r) ? COPY_REMEMBERS : 0);
         if (ask->pass == 1 ? first_pass(&r) : later_pass(&r))
             h.flags |= COPY_END;
-        if (h.flags & COPY_FROZEN && !ask->owned)
+        if (!ask->owned)
             h.cut = current_cut(&r);
         if (h.flags == COPY_END)
             count_marks(&r, &h);

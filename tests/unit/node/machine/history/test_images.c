@@ -188,6 +188,36 @@ static void a_tree_is_not_renamed_to_another_slot(void **state UNUSED)
     assert_string_equal(rig_says(r, "rename {a}b b"), "+OK");
 }
 
+/* Would break: a cut has a copied reply, but not its write. */
+static void every_page_of_a_move_carries_the_cut(void **state UNUSED)
+{
+    const struct slot_set slots = {{1}};
+    struct move_spec move = {1, 1, 2, slots.bits};
+
+    cut(&g, 5);
+    while (!target.r.m.move.done)
+        assert_true(sides_step(&g, &target, &move, 1000, false));
+    assert_int_equal(r->m.move.phase, MOVE_OUT);
+    assert_int_equal(target.r.m.images.cut, 5);
+}
+
+static void acknowledged_replies_leave_no_images(void **state UNUSED)
+{
+    const struct operation set = rig_op(OP_SET, "a", "1", 0);
+    unsigned before;
+
+    cut(&g, 1);
+    rig_says(r, "set a 0");
+    before = rig_rows(r, LAYOUT_HISTORY);
+    for (uint64_t n = 1; n <= 10; n++) {
+        side_add(&g, 0, &set,
+                 &(struct session){.client = {1}, .sequence = n,
+                                   .acknowledged = n, .not_after = 9000});
+        apply(&g);
+    }
+    assert_int_equal(rig_rows(r, LAYOUT_HISTORY), before + 1);
+}
+
 static void the_longest_key_has_an_image(void **state UNUSED)
 {
     cut(&g, 1);
@@ -207,6 +237,8 @@ int main(void)
         TEST(a_recovery_leaves_a_visible_gap),
         TEST(a_new_group_records_its_first_write),
         TEST(a_tree_is_not_renamed_to_another_slot),
+        TEST(every_page_of_a_move_carries_the_cut),
+        TEST(acknowledged_replies_leave_no_images),
         TEST(the_longest_key_has_an_image),
     };
 

@@ -16,7 +16,7 @@ static void begin(struct buf *page, const struct copy_head *h)
 
 static const struct copy_head head = {
     .flags = COPY_END, .pass = 3, .move = 8, .after = 5,
-    .clock = 99, .version = 77, .marked_keys = 6, .marked_bytes = 7};
+    .clock = 99, .cut = 77, .marked_keys = 6, .marked_bytes = 7};
 
 static void copy_ask_comes_back_as_it_was(void **state)
 {

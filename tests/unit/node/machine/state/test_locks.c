@@ -101,7 +101,7 @@ static void the_records_bring_it_back(void **state UNUSED)
         assert_int_equal(locks_load(&l, key, slice_of(value.data, size)),
                          STATUS_CORRUPT);
     buf_append(&bad, value.data, value.size);
-    bad.data[0]++;
+    bad.data[0] = 3;
     assert_int_equal(locks_load(&l, key, buf_slice(&bad)),
                      STATUS_WRONG_VERSION);
     buf_release(&bad);

@@ -1,0 +1,50 @@
+"""test_images.py - renamed large values and cached replies in an archive."""
+from contextlib import closing
+
+from backups.test_backup import WAITING
+from cluster import Cluster, expect
+from harness import test
+from history.agents import Agent, ask
+from http_api.test_http_idempotency import send
+from http_client import API
+from resp import Resp
+
+
+@test
+def renames_keep_their_order_while_archiving():
+    with Cluster(nodes=1, groups=1) as c:
+        ask(c, "archive", "start", "--every", "100ms")
+        with Agent(c) as agent, closing(Resp(c.nodes[1].redis_port)) as r:
+            agent.wait_said("base_finished")
+            r.ask("RPUSH", "a", *(f"{i:0100}" for i in range(500)))
+            r.ask("SETBIT", "bits", "8000000", "1")
+            script = "return redis.call('rename', KEYS[1], KEYS[2])"
+            replies = r.pipeline([
+                ("RENAME", "a", "b"), ("RPUSH", "b", "x"), ("RPUSH", "a", "x"),
+                ("MULTI",), ("RENAMENX", "b", "c"), ("EXEC",),
+                ("RPUSH", "c", "x"),
+                ("EVAL", script, "2", "c", "d"), ("RPUSH", "d", "x"),
+                ("RENAME", "bits", "moved"), ("BITCOUNT", "moved")])
+            expect(replies == ["OK", 501, 1, "OK", "QUEUED", [1], 502,
+                               "OK", 503, "OK", 1], replies)
+
+
+@test
+def a_retry_after_a_restore_gets_its_cached_reply():
+    """Breaks if a write from after the base runs again."""
+    def increment(cluster, name):
+        return send(cluster.nodes[1], name * 20, "POST", "/v1/kv/n?incr=1")
+
+    with Cluster(1, 2, options=API) as c:
+        ask(c, "archive", "start", "--every", "100ms")
+        with Agent(c) as agent:
+            agent.wait_restorable()
+            first = increment(c, "a")
+            ask(c, "set", "native", "client")
+            agent.wait_shipped()
+        with Cluster(1, 3, init=WAITING, options=API) as new:
+            ask(new, "restore", agent.path)
+            again = increment(new, "a")
+            expect(again == first, f"{first}, and then {again}")
+            increment(new, "b")
+            expect(ask(new, "get", "n").strip() == "2", "two increments")
