@@ -96,7 +96,8 @@ planted_tests(
 planted_tests(
   node/machine/ops/machine_call node/machine/ops/machine_round
   node/core/txn/participant node/core/txn/pass_time node/core/txn/short_round
-  node/machine/txn/remote
+  node/machine/txn/remote node/core/txn/round_cut
+  node/machine/history/images node/machine/history/images_record
   WITH tests/unit/node/machine/calls/caller.c)
 planted_tests(
   raft/group raft/group_forgot raft/group_receive raft/group_send
