@@ -128,8 +128,9 @@ bool archive_reader_next(struct archive_reader *r)
         r->complete++;
         return true;
     }
-    if (!fetch(r, &r->parts, MIN_OF(r->part + PARTS_AHEAD, r->log.parts),
-               decode_part))
+    r->bad_part = !fetch(
+        r, &r->parts, MIN_OF(r->part + PARTS_AHEAD, r->log.parts), decode_part);
+    if (r->bad_part)
         return false;
     r->items = buf_slice(&r->part_items);
     return true;

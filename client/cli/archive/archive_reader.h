@@ -23,6 +23,7 @@ struct archive_reader {
     struct buf catalog; /* empty unless it changed at this cut */
     /* Why archive_reader_next() returned false; OK at the end. */
     enum archive_read result;
+    bool bad_part;      /* the error is in `part`, and `log` is valid */
     uint64_t complete;  /* the last cut that was read completely */
 
     /* Private. */

@@ -1,18 +1,38 @@
 /* cmd_archive.c - the `archive` command: continuous backup. */
+#include <time.h>
+
 #include "client/cli/archive/agent/agent.h"
+#include "client/cli/archive/inspect.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
 
-enum { KEY_EVERY = 300, KEY_KEEP, KEY_BASE_EVERY, KEY_RATE };
+enum {
+    KEY_EVERY = 300,
+    KEY_KEEP,
+    KEY_BASE_EVERY,
+    KEY_RATE,
+    KEY_AROUND,
+    KEY_SPAN,
+};
+enum { SPAN_MS = 60000, SPAN_MAX_MS = 12 * 3600000 };
 enum { DAY_MS = 86400000, KEEP_MS = 14 * DAY_MS, PERIOD_MIN_MS = 1000 };
 
 #define OPTION_BIT(key) (1U << ((key) - KEY_EVERY))
 
 struct archive_args {
+    struct cli *cli;
     const struct verb *verb;
     const char *location;
     unsigned given; /* OPTION_BIT() of each option */
-    uint64_t every_ms, keep_ms, base_every_ms, rate;
+    uint64_t every_ms, keep_ms, base_every_ms, rate, span_ms;
+    struct moment around;
+};
+
+struct verb {
+    const char *name;
+    int (*run)(struct cli *cli, const struct archive_args *a);
+    bool has_location;
+    unsigned options;
 };
 
 static void print_setting(struct cli *cli, uint64_t interval_ms)
@@ -76,18 +96,39 @@ static int run(struct cli *cli, const struct archive_args *a)
     return agent_run(cli, &options);
 }
 
-static const struct verb {
-    const char *name;
-    int (*run)(struct cli *cli, const struct archive_args *a);
-    bool has_location;
-    unsigned options;
-} verbs[] = {
+static int inspect(struct cli *cli, const struct archive_args *a)
+{
+    struct archive_index x = {0};
+    struct storage *storage = storage_open(a->location, 0, &x.error);
+    int code;
+
+    if (!storage || !archive_index_load(&x, storage))
+        code = cli_error(cli, EXIT_REFUSED, "archive %s: %s", a->verb->name,
+                         x.error.text);
+    else if (!x.is_archive)
+        code = cli_error(cli, EXIT_REFUSED, "archive %s: %s is not an archive; "
+                         "for a backup, see `coatcheck backup --help`",
+                         a->verb->name, a->location);
+    else if (!strcmp(a->verb->name, "verify"))
+        code = inspect_verify(cli, &x);
+    else if (a->given & OPTION_BIT(KEY_AROUND))
+        code = inspect_cuts(cli, &x, a->around.ms, a->span_ms);
+    else
+        code = inspect_timelines(cli, &x);
+    archive_index_release(&x);
+    storage_close(storage);
+    return code;
+}
+
+static const struct verb verbs[] = {
     {"start", start, false, OPTION_BIT(KEY_EVERY)},
     {"stop", stop, false, 0},
     {"run", run, true,
      OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE)},
+    {"list", inspect, true, OPTION_BIT(KEY_AROUND) | OPTION_BIT(KEY_SPAN)},
+    {"verify", inspect, true, 0},
 };
-#define VERB_NAMES "start, stop or run"
+#define VERB_NAMES "start, stop, run, list or verify"
 
 static const struct argp_option options[] = {
     {"every", KEY_EVERY, "TIME", 0,
@@ -101,6 +142,11 @@ static const struct argp_option options[] = {
     {"rate", KEY_RATE, "SIZE", 0,
      "run: Read full backups at no more than SIZE bytes per second, such as "
      "20M (default: no limit)", 0},
+    {"around", KEY_AROUND, "TIME", 0,
+     "list: Show the puts and deletes of each restore point near TIME, such as "
+     "14:03, '10m ago' or latest", 0},
+    {"span", KEY_SPAN, "TIME", 0,
+     "list: Show this much before and after --around (default: 1m)", 0},
     {0},
 };
 
@@ -132,6 +178,9 @@ static void check(const struct archive_args *a, struct argp_state *state)
         if (a->given & ~a->verb->options & OPTION_BIT(o->key))
             argp_error(state, "--%s does not apply to %s", o->name,
                        a->verb->name);
+    if (a->given == OPTION_BIT(KEY_SPAN))
+        argp_error(state, "--span requires --around");
+    a->cli->offline = a->verb->run == inspect;
 }
 
 /* Requires a unit, because a bare number would be milliseconds. */
@@ -166,6 +215,16 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "--rate must be a size of at least 1K, such as "
                               "20M, not '%.50s'", arg);
         break;
+    case KEY_AROUND:
+        if (!moment_parse(arg, (uint64_t)time(NULL) * 1000, &a->around))
+            argp_error(state, "--around: %s", a->around.why);
+        break;
+    case KEY_SPAN:
+        if (!parse_duration(arg, &a->span_ms) || a->span_ms < PERIOD_MIN_MS ||
+            a->span_ms > SPAN_MAX_MS)
+            argp_error(state, "--span must be a time from 1s to 12h, not "
+                              "'%.50s'", arg);
+        break;
     case ARGP_KEY_ARG:
         take_operand(a, arg, state);
         return 0;
@@ -180,12 +239,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp argp = {
-    options, take, "start|stop\nrun LOCATION",
+    options, take, "start|stop\nrun|list|verify LOCATION",
     "Back up the cluster continuously, so that `coatcheck restore` can return "
     "to any second. start makes the cluster record its changes. run is the "
     "agent that saves them to LOCATION, a directory or an rclone remote; it "
     "also takes full backups and deletes what has expired. stop ends the "
-    "recording, and discards changes that are not saved yet.\v"
+    "recording, and discards changes that are not saved yet. list shows the "
+    "times that can be restored. verify reads the whole archive, and names "
+    "each missing or damaged file. These two need no cluster.\v"
     "The agent runs until it is stopped, retries during outages, and can be "
     "killed at any moment. A second agent waits as a spare. LOCATION must be "
     "empty or this cluster's archive.",
@@ -193,7 +254,8 @@ static const struct argp argp = {
 
 int cmd_archive(struct cli *cli, int argc, char **argv)
 {
-    struct archive_args a = {.keep_ms = KEEP_MS};
+    struct archive_args a = {
+        .cli = cli, .keep_ms = KEEP_MS, .span_ms = SPAN_MS};
 
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;

@@ -1,0 +1,53 @@
+/* delete_burst.c - see delete_burst.h. */
+#include "client/cli/archive/delete_burst.h"
+
+#include <stdlib.h>
+
+enum {
+    PEAK_FACTOR = 5,  /* times the median: a cut stands out */
+    BURST_FACTOR = 2, /* times the median: a cut continues a burst */
+    PAUSE_MS = 1500,  /* a burst may pause this long, as for an election */
+};
+
+static int compare(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+static uint64_t median_deletes(const struct archive_log *cuts, size_t n)
+{
+    uint64_t *sorted = xcalloc(n, sizeof *sorted), median;
+
+    for (size_t i = 0; i < n; i++)
+        sorted[i] = cuts[i].deletes;
+    qsort(sorted, n, sizeof *sorted, compare);
+    median = sorted[(n - 1) / 2];
+    free(sorted);
+    return median;
+}
+
+struct delete_burst delete_burst_find(const struct archive_log *cuts, size_t n)
+{
+    uint64_t usual = n ? median_deletes(cuts, n) : 0, peak = 0;
+    struct delete_burst run = {0}, best = {0};
+
+    for (size_t i = 0; i < n; i++) {
+        if (cuts[i].deletes <= BURST_FACTOR * usual)
+            continue;
+        if (!run.end ||
+            cuts[i - 1].time_ms > cuts[run.end - 1].time_ms + PAUSE_MS)
+            run.first = i;
+        run.end = i + 1;
+        if (cuts[i].deletes > peak || best.first == run.first)
+            best = run;
+        peak = MAX_OF(peak, cuts[i].deletes);
+    }
+    if (peak <= PEAK_FACTOR * usual)
+        return (struct delete_burst){0};
+    /* Its first deletes may hide among the usual ones of the cut before. */
+    if (best.first && cuts[best.first - 1].deletes)
+        best.first--;
+    return best;
+}
