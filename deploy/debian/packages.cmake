@@ -64,6 +64,7 @@ coat_package(cli coatcheck-client database
   "command line of the Coatcheck key-value cluster\n${about}
 This package has the program that reads and writes keys, and that sets up,
 watches, changes and backs up a cluster.")
+set(CPACK_DEBIAN_CLI_PACKAGE_SUGGESTS rclone)
 
 coat_package(library libcoatcheck${PROJECT_VERSION_MAJOR} libs
   "client library of the Coatcheck key-value cluster\n${about}
@@ -109,7 +110,7 @@ and its service.")
   install(FILES ${debian}/sysusers.conf RENAME coatcheck.conf
     DESTINATION lib/sysusers.d)
   set(units ${debian}/coatcheckd.service ${debian}/coatcheck-backup.service
-    ${debian}/coatcheck-backup.timer)
+    ${debian}/coatcheck-backup.timer ${debian}/coatcheck-archive.service)
   # Debian 12 keeps systemd units below /lib, Debian 13 below /usr/lib.
   if(release VERSION_EQUAL 12)
     install(FILES ${units} DESTINATION /lib/systemd/system)

@@ -130,6 +130,18 @@ def the_timer_keeps_a_series_of_backups(w):
     expect(len(kept) == 2, f"kept: {kept}")
 
 
+def the_archive_unit_writes_a_base(w):
+    """Breaks if the agent is enabled by default, or if its unit cannot reach a
+    secure cluster or write its directory."""
+    m = w.nodes[1]
+    cli = "coatcheck -e unix:/run/coatcheck/admin.sock"
+    m.sh("systemctl is-enabled coatcheck-archive", fails=True)
+    m.sh(f"{cli} archive start; systemctl enable --now coatcheck-archive;"
+         "timeout 240 sh -c "
+         "'until ls /var/lib/coatcheck-archive/*/*.ok; do sleep 1; done';"
+         f"systemctl stop coatcheck-archive; {cli} archive stop")
+
+
 def still_the_same_processes(w):
     pids = [m.unit("MainPID") for m in w.nodes]
     expect(pids == w.pids, f"{w.pids} have become {pids}")

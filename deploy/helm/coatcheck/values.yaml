@@ -104,18 +104,42 @@ backup:
   consistent: auto
   # A backup that takes longer is stopped.
   deadlineSeconds: 21600
+  # REMOTE:PATH, to use an rclone remote instead of a volume.
+  remote: ""
   # The volume for backups. By default, the chart creates one.
   existingClaim: ""
   size: 50Gi
   className: ""
 
-# Set both when installing to form the cluster from a backup.
+# Continuous backup, for restores to a point in time.
+archive:
+  enabled: false
+  # How far back a restore can go.
+  keep: 14d
+  # The time between restore points, if not the default of `archive start`.
+  every: ""
+  # As for `backup`.
+  remote: ""
+  existingClaim: ""
+  size: 50Gi
+  className: ""
+
+rclone:
+  # A secret whose key `rclone.conf` defines the remotes.
+  existingSecret: ""
+
+# Set when installing, to form the cluster from a backup or an archive.
 restore:
   # The volume that has the backup, and the backup's directory in it.
   claim: ""
   directory: ""
+  # REMOTE:PATH, instead of those two.
+  remote: ""
+  # For an archive: the options --at (required) and --timeline of `restore`.
+  at: ""
+  timeline: ""
 
-# For the backup, restore and scale-down jobs.
+# For the backup, restore and scale-down jobs, and the archive agent.
 jobResources:
   requests: {cpu: 100m, memory: 256Mi}
 

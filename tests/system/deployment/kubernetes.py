@@ -24,7 +24,7 @@ PACKAGES = {"etcd": "etcd", "helm": "kubernetes-helm=4",
             "kubectl": "kubernetes-client=1.34"}
 CORE = "/api/v1/namespaces/default"
 CONTROLLERS = ("statefulset,job,endpointslice,disruption,garbagecollector,"
-               "persistentvolume-binder,pvc-protection")
+               "persistentvolume-binder,pvc-protection,deployment,replicaset")
 TOKEN = "test"
 
 

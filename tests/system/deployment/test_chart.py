@@ -1,6 +1,7 @@
 """The Helm chart, installed by helm into a real Kubernetes control plane."""
 import base64
 import contextlib
+import glob
 import json
 import os
 import re
@@ -15,6 +16,10 @@ IMAGE = "--set=image.repository=coatcheck"
 SMALL = "groups=3,settings.segment-mib=32,settings.segment-fill-mib=1"
 ACCEPTED = (
     "replicas=3",
+    "archive.enabled=true,archive.className=slow,archive.every=5s",
+    "rclone.existingSecret=r,archive.enabled=true,archive.remote=vault:a,"
+    "backup.enabled=true,backup.remote=vault:b,restore.remote=vault:old,"
+    "restore.at=2027-01-01 14:02:59",
     "http.api=true,http.console=true,http.names={kv.example}",
     "replicas=1,auth.enabled=false,antiAffinity=none,zones.spread=none,"
     "networkPolicy.enabled=false,backup.enabled=true,ipv6=true,"
@@ -30,7 +35,7 @@ ACCEPTED = (
     f"fullnameOverride={'n' * 45}",
     "tls.existingSecret=tls,auth.existingSecret=admin,backup.enabled=true,"
     "backup.existingClaim=mine,restore.claim=old,restore.directory=a/b,"
-    f"replicas=64,fullnameOverride={'n' * 45}")
+    f"archive.enabled=true,replicas=64,fullnameOverride={'n' * 45}")
 REJECTED = {
     "image.repository=": "image.repository is required",
     "replicas=0": "replicas",
@@ -43,6 +48,9 @@ REJECTED = {
     "tls.existingSecret=a,tls.certManager.issuerRef.name=b": "not both",
     "tls.existingSecret=a,auth.enabled=false": "TLS requires auth.enabled",
     "auth.existingSecret=a,auth.enabled=false": "require auth.enabled",
+    "archive.enabled=true,archive.remote=a:b": "rclone.existingSecret",
+    "archive.keep=14": "keep",
+    "restore.at=14:03": "require restore.claim",
     "restore.claim=a": "restore.directory",
     "restore.claim=a,restore.directory=b,replicas=65": "scale up after",
     f"fullnameOverride={'n' * 46}": "at most 45"}
@@ -353,3 +361,25 @@ def one_pod_grows_to_three_which_kubernetes_keeps_available():
             with r.kubelet.lock:
                 codes = [evict(0), evict(1)]
             expect(codes == [201, 429], f"two evictions: {codes}")
+
+
+@test(slow=True)
+def a_release_is_restored_from_the_archive_of_its_agent():
+    """Breaks if the agent or the restore job cannot use the cluster, or their
+    volume."""
+    def has_base():
+        return glob.glob(r.kubelet.volume("coatcheck-archive") + "/*/*/*.ok")
+
+    with release(tls=False) as r:
+        r.helm("replicas=1")
+        r.settle(1)
+        r.ask("set", "key", "kept")
+        r.helm("replicas=1,archive.enabled=true,archive.every=500ms")
+        r.kubelet.wait(has_base, "the archive is restorable")
+        r.k.run("helm", "uninstall", "coatcheck")
+        r.kubectl("delete pvc -l app.kubernetes.io/component=node")
+        notes = r.helm("replicas=1,restore.claim=coatcheck-archive,"
+                       "restore.directory=coatcheck-archive,restore.at=latest")
+        r.wait_job(re.search(r"logs -f job/(\S+)", notes)[1])
+        r.settle(1)
+        expect(r.ask("get", "key").get("value") == "kept", "the key is lost")

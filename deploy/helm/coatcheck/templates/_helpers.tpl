@@ -40,7 +40,7 @@ labels:
 they are the first ones: scaling does not change them, so it restarts no node. */}}
 {{- define "coatcheck.founders" -}}
 {{- $first := min .Values.replicas .Values.replicationFactor }}
-{{- range $i := until (int (empty .Values.restore.claim | ternary $first .Values.replicas)) }}
+{{- range $i := until (int (empty (include "coatcheck.restoring" .) | ternary $first .Values.replicas)) }}
 {{- if $i }},{{ end }}
 {{- include "coatcheck.name" $ }}-{{ $i }}.{{ include "coatcheck.domain" $ }}:7410
 {{- end }}

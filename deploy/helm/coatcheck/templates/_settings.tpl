@@ -16,7 +16,7 @@ advertise-peer: {{ $host }}:7411
 advertise-redis: {{ $host }}:7412
 advertise-redis-cluster: {{ $host }}:7414
 advertise-redis-sentinel: {{ $host }}:7415
-{{- if not .Values.restore.claim }}
+{{- if not (include "coatcheck.restoring" .) }}
 founders: {{ include "coatcheck.founders" . }}
 join: {{ include "coatcheck.domain" . }}:7410
 auto-replace: true

@@ -14,39 +14,21 @@ spec:
       activeDeadlineSeconds: {{ int .Values.backup.deadlineSeconds }}
       template:
         {{- include "coatcheck.jobPod" . | nindent 8 }}
-            - name: backups
-              persistentVolumeClaim:
-                claimName: {{ .Values.backup.existingClaim | default $name | quote }}
+            {{- include "coatcheck.storageVolume" (list . .Values.backup.remote (.Values.backup.existingClaim | default $name)) | nindent 12 }}
           containers:
             - name: backup
               command:
                 - coatcheck
                 - --timeout=30000
                 - backup
-                - /mnt/{{ include "coatcheck.name" . }}
+                - {{ .Values.backup.remote | default (print "/mnt/" (include "coatcheck.name" .)) | quote }}
                 - --keep={{ .Values.backup.keep }}
                 {{- if kindIs "bool" .Values.backup.consistent }}
                 - {{ ternary "--consistent" "--no-consistent" .Values.backup.consistent }}
                 {{- end }}
               {{- include "coatcheck.container" . | nindent 14 }}
-                - {name: backups, mountPath: /mnt}
+                - {name: storage, mountPath: /mnt}
               resources: {{ toJson .Values.jobResources }}
-              env: {{- include "coatcheck.jobEnv" . | nindent 16 }}
-{{- if not .Values.backup.existingClaim }}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: {{ $name }}
-  {{- include "coatcheck.metadata" . | nindent 2 }}
-  annotations:
-    helm.sh/resource-policy: keep
-spec:
-  accessModes: [ReadWriteOnce]
-  {{- with .Values.backup.className }}
-  storageClassName: {{ quote . }}
-  {{- end }}
-  resources:
-    requests: {storage: {{ .Values.backup.size }}}
-{{- end }}
+              env: {{- include "coatcheck.storageEnv" (list . .Values.backup.remote) | nindent 16 }}
+{{- include "coatcheck.storageClaim" (list . .Values.backup $name) }}
 {{- end }}

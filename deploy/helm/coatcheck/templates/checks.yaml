@@ -22,6 +22,12 @@
 {{- if ne (empty $v.restore.claim) (empty $v.restore.directory) }}
 {{- fail "set both restore.claim and restore.directory, or neither" }}
 {{- end }}
-{{- if and $v.restore.claim (gt (int $v.replicas) 64) }}
+{{- if and $v.restore.claim $v.restore.remote }}
+{{- fail "set restore.claim or restore.remote, not both" }}
+{{- end }}
+{{- if and (or $v.restore.at $v.restore.timeline) (not (include "coatcheck.restoring" .)) }}
+{{- fail "restore.at and restore.timeline require restore.claim or restore.remote" }}
+{{- end }}
+{{- if and (include "coatcheck.restoring" .) (gt (int $v.replicas) 64) }}
 {{- fail "restore needs replicas to be at most 64, the limit of `cluster init`: scale up after clearing it" }}
 {{- end }}

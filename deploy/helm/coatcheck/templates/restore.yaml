@@ -1,4 +1,4 @@
-{{- if .Values.restore.claim -}}
+{{- if include "coatcheck.restoring" . -}}
 # While `restore` is set, the nodes do not form a cluster by themselves.
 apiVersion: batch/v1
 kind: Job
@@ -8,28 +8,33 @@ metadata:
 spec:
   template:
     {{- include "coatcheck.jobPod" . | nindent 4 }}
-        - name: backups
-          persistentVolumeClaim:
-            claimName: {{ quote .Values.restore.claim }}
+        {{- include "coatcheck.storageVolume" (list . .Values.restore.remote .Values.restore.claim) | nindent 8 }}
       containers:
         - name: restore
           command:
             - sh
             - -ec
             - |
-              if [ ! -e "/mnt/$1/manifest" ]; then
-                echo "restore.directory: $1 is not a backup. The volume has:"
+              {{- if not (or .Values.restore.remote .Values.restore.at) }}
+              if [ ! -e "$1/manifest" ]; then
+                echo "restore.directory: ${1#/mnt/} is not a backup. The volume has:"
                 find /mnt -maxdepth 3 -name manifest -printf '%h\n' | cut -c 6-
                 exit 1
               fi
+              {{- end }}
               until coatcheck health; do sleep 2; done
               coatcheck --timeout=30000 cluster init --for-restore --groups={{ .Values.groups }}
                 {{- if gt (int .Values.replicas) 1 }} --replicas={{ .Values.replicationFactor }}{{ end }}
-              exec coatcheck --timeout=30000 restore "/mnt/$1"
+              exec coatcheck --timeout=30000 restore "$@"
             - restore
-            - {{ quote .Values.restore.directory }}
+            - {{ .Values.restore.remote | default (print "/mnt/" .Values.restore.directory) | quote }}
+            {{- range $option := list "at" "timeline" }}
+            {{- with get $.Values.restore $option }}
+            - {{ print "--" $option "=" . | quote }}
+            {{- end }}
+            {{- end }}
           {{- include "coatcheck.container" . | nindent 10 }}
-            - {name: backups, mountPath: /mnt, readOnly: true}
+            - {name: storage, mountPath: /mnt, readOnly: true}
           resources: {{ toJson .Values.jobResources }}
-          env: {{- include "coatcheck.jobEnv" . | nindent 12 }}
+          env: {{- include "coatcheck.storageEnv" (list . .Values.restore.remote) | nindent 12 }}
 {{- end }}
