@@ -1,6 +1,4 @@
 /* keyspace.c - keyspaces: made, changed, dropped and listed. */
-#include "client/keyspace.h"
-
 #include "client/engine/engine.h"
 #include "client/operate.h"
 #include "client/session.h"

@@ -4,6 +4,7 @@
 #define CLIENT_OPERATE_H
 
 #include "client/engine/engine.h"
+#include "proto/op/keyspace.h"
 #include "proto/op/operation.h"
 
 /* The conditions and times of `with` (NULL: none) into `o`. INVALID: flags that
@@ -18,5 +19,16 @@ enum coat_status operate_submit(struct coat_client *c,
                                 const struct operation *o,
                                 const struct coat_call *how,
                                 coat_on_reply *on_reply, void *user);
+
+/* Converts `settings`, which may be NULL. The caller can add what the public
+ * struct, whose size is fixed, cannot hold. */
+struct keyspace_change keyspace_change_of(enum keyspace_action action,
+                                          const struct coat_keyspace *settings);
+
+/* Like coat_keyspace_alter(), for any action. */
+enum coat_status keyspace_submit(struct coat_client *c, const char *name,
+                                 struct keyspace_change change,
+                                 const struct coat_call *how,
+                                 coat_on_reply *on_reply, void *user);
 
 #endif

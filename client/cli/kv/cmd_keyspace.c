@@ -8,7 +8,7 @@
 #include "client/cli/kv/keys.h"
 #include "client/cli/parse.h"
 #include "client/engine/engine.h"
-#include "client/keyspace.h"
+#include "client/operate.h"
 #include "client/session.h"
 #include "proto/codec/codec.h"
 #include "proto/op/keyspace.h"
