@@ -3,7 +3,7 @@ add_library(coat_sim STATIC
   course.c fail.c planted.c service.c trial.c waits.c
   checks/check.c checks/durable.c checks/history.c checks/homes.c
   checks/invariants.c checks/leases.c checks/lists.c checks/promises.c
-  checks/restored.c checks/truth.c
+  checks/replayed.c checks/restored.c checks/truth.c clients/archiver.c
   clients/asker.c clients/callers.c clients/clients.c clients/sleeper.c
   clients/users.c clients/workload.c clients/writers.c
   cluster/cluster.c cluster/cluster_copy.c cluster/cluster_digest.c
@@ -17,7 +17,8 @@ add_library(coat_sim STATIC
   faults/faults_network.c faults/faults_node.c faults/faults_slots.c
   faults/outage.c faults/steward.c
   net/addresses.c net/frames.c net/network.c net/routing.c
-  rows/model.c rows/row_backup.c rows/row_bank.c rows/row_cache.c
+  rows/model.c rows/row_archive.c
+  rows/row_backup.c rows/row_bank.c rows/row_cache.c
   rows/row_collection.c rows/row_condition.c rows/row_count.c
   rows/row_evaluation.c rows/row_expiry.c rows/row_large.c rows/row_leftover.c
   rows/row_lock.c rows/row_pair.c rows/row_queue.c rows/row_scan.c
@@ -142,6 +143,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(across --seed 15 --across)
   sim_sample(eviction --seed 17 --evict)
   sim_sample(streams --seed 1 --streams --seeds 1)
+  sim_sample(archive --seed 1 --archive --seeds 1)
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once

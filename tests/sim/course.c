@@ -193,7 +193,7 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     what = draw_types(x, seed);
     for (unsigned i = 0; i < ROW_KINDS; i++)
         if (i != ROW_leftovers && i != ROW_caches && i != ROW_stream &&
-            i != ROW_consumers && rng_below(&rng, 2))
+            i < ROW_consumers && rng_below(&rng, 2))
             x->askers[i] = 0;
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
         x->askers[rows[i]] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
@@ -279,6 +279,20 @@ static struct course draw_streams(uint64_t seed)
     return x;
 }
 
+static struct course draw_archive(uint64_t seed)
+{
+    struct course x = seed % 3 ? draw(seed, WANDER_ACROSS) : draw_streams(seed);
+
+    if (x.o.segment_bytes) /* its log files would have several parts */
+        x = draw(seed, WANDER_ACROSS);
+    x.askers[ROW_archive] = x.askers[ROW_bank] = ASKERS_OF_ROW_MAX;
+    x.askers[ROW_caches] = seed % 3 == 1 ? ASKERS_OF_ROW_MAX : 0;
+    if (x.askers[ROW_caches])
+        x.askers[ROW_backups] = 0;
+    x.o.view_bytes = x.askers[ROW_large] = 0; /* too small for this row */
+    return x;
+}
+
 struct course course_wandering(uint64_t seed, enum wanders what)
 {
     bool addresses = what == WANDER_ADDRESSES;
@@ -286,6 +300,8 @@ struct course course_wandering(uint64_t seed, enum wanders what)
 
     if (what == WANDER_STREAMS)
         return draw_streams(seed);
+    if (what == WANDER_ARCHIVE)
+        return draw_archive(seed);
     x.o.addresses = addresses;
     if (what == WANDER_EVICT) { /* a restored cache goes on evicting */
         x.askers[ROW_caches] = ASKERS_OF_ROW_MAX;

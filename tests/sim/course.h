@@ -50,6 +50,7 @@ enum wanders {
     WANDER_ACROSS, /* the same, and transactions cross groups */
     WANDER_EVICT,  /* the same, and keyspaces evict */
     WANDER_STREAMS, /* as TYPES or ACROSS, and consumers read a change stream */
+    WANDER_ARCHIVE, /* as EVICT, ACROSS or STREAMS, with an archive */
     WANDER_ADDRESSES, /* as NODES, and nodes change their addresses */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);

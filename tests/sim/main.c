@@ -37,6 +37,7 @@ static const char usage[] =
     "  --across         the same, and transactions cross groups\n"
     "  --evict          the same, and keyspaces evict\n"
     "  --streams        as --types or --across, with a change stream\n"
+    "  --archive        as --evict, --across or --streams, with an archive\n"
     "  --addresses      as --moves, and nodes change their addresses\n"
     "  --service ROW    no storms, but one fault and a bound on every wait:\n"
     "                   a row of service.c, or `all` for each in turn\n"
@@ -64,7 +65,7 @@ enum {
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
-    OPT_STREAMS, OPT_READS_STALL,
+    OPT_STREAMS, OPT_ARCHIVE, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
     OPT_HELP,
 };
@@ -99,6 +100,7 @@ static const struct option options[] = {
     {"across", no_argument, NULL, OPT_ACROSS},
     {"evict", no_argument, NULL, OPT_EVICT},
     {"streams", no_argument, NULL, OPT_STREAMS},
+    {"archive", no_argument, NULL, OPT_ARCHIVE},
     {"addresses", no_argument, NULL, OPT_ADDRESSES},
     {"service", required_argument, NULL, OPT_SERVICE},
     {"verify", required_argument, NULL, OPT_VERIFY},
@@ -211,6 +213,7 @@ static void take(struct run *r, int option)
     case OPT_ACROSS: r->wanders = WANDER_ACROSS; break;
     case OPT_EVICT: r->wanders = WANDER_EVICT; break;
     case OPT_STREAMS: r->wanders = WANDER_STREAMS; break;
+    case OPT_ARCHIVE: r->wanders = WANDER_ARCHIVE; break;
     case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
@@ -323,7 +326,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
         [WANDER_SLOTS] = " --slots", [WANDER_GROUPS] = " --regroup",
         [WANDER_TYPES] = " --types", [WANDER_ACROSS] = " --across",
         [WANDER_EVICT] = " --evict", [WANDER_ADDRESSES] = " --addresses",
-        [WANDER_STREAMS] = " --streams",
+        [WANDER_STREAMS] = " --streams", [WANDER_ARCHIVE] = " --archive",
     };
     const char *large = r->large ? " --large" : wanders[r->wanders];
     char again[2048];

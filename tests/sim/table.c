@@ -130,6 +130,7 @@ static bool read_row(const char *line, struct row *r)
                  : !strcmp(loss, "types")   ? WANDER_TYPES
                  : !strcmp(loss, "across")  ? WANDER_ACROSS
                  : !strcmp(loss, "streams") ? WANDER_STREAMS
+                 : !strcmp(loss, "archive") ? WANDER_ARCHIVE
                  : !strcmp(loss, "address") ? WANDER_ADDRESSES
                                             : WANDER_SOME;
     r->service = service_find(loss, r->first);

@@ -12,6 +12,7 @@ static void on_stepped(void *arg, struct sim_loop *l)
     invariants_stepped(&((struct trial *)arg)->invariants, l);
     promises_stepped(&((struct trial *)arg)->promises, l);
     leases_stepped(&((struct trial *)arg)->leases, l->cluster, l);
+    rows_stepped(&((struct trial *)arg)->rows, l);
 }
 
 static void on_applying(void *arg, struct sim_node *n, struct sim_replica *r)

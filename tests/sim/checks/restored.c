@@ -7,7 +7,7 @@
 #include "node/machine/machine.h"
 #include "node/machine/state/tree_owner.h"
 #include "proto/backup/copy_item.h"
-#include "proto/backup/restore.h"
+#include "proto/backup/restore_split.h"
 #include "proto/map/map_change.h"
 #include "proto/slot.h"
 #include "tests/sim/checks/homes.h"
@@ -23,6 +23,8 @@ enum {
 struct restoring {
     struct cluster c;
     const struct backup_image *backup;
+    struct restore_split split; /* of an archive */
+    bool interrupted;
     uint64_t asked;
     bool answered;
     struct reply reply; /* reply.value points into `value` */
@@ -287,7 +289,8 @@ static void check_next_write(struct restoring *x, uint32_t group)
                      x->reply.version, x->reply.clock);
 }
 
-void restored_check(const struct cluster *of, const struct backup_image *backup)
+static struct restoring *restoring_new(const struct cluster *of,
+                                       const struct backup_image *backup)
 {
     struct restoring *x = xcalloc(1, sizeof *x);
     const struct cluster_judge judge = {.arg = x, .replied = on_replied};
@@ -298,6 +301,21 @@ void restored_check(const struct cluster *of, const struct backup_image *backup)
 
     x->backup = backup;
     cluster_init(&x->c, &o, &judge);
+    return x;
+}
+
+static void restoring_free(struct restoring *x)
+{
+    cluster_release(&x->c);
+    buf_release(&x->value);
+    free(x);
+}
+
+void restored_check(const struct cluster *of, const struct backup_image *backup)
+{
+    struct restoring *x = restoring_new(of, backup);
+    const struct cluster_options o = x->c.o;
+
     for (uint32_t g = 1; g <= o.groups; g++)
         restore_group(x, g);
     finish_restore(x);
@@ -307,7 +325,91 @@ void restored_check(const struct cluster *of, const struct backup_image *backup)
     }
     for (uint32_t g = 1; g <= o.groups; g++)
         check_next_write(x, g);
-    cluster_release(&x->c);
-    buf_release(&x->value);
-    free(x);
+    restoring_free(x);
+}
+
+/* ---- archives ---- */
+
+static void on_page(void *user, unsigned target, struct restore_page page)
+{
+    struct restoring *x = user;
+    const struct restore_request a = {
+        .what = RESTORE_PAGE, .group = x->split.targets[target].group,
+        .version = restore_version(x->backup->version, 0, 0),
+        .clock = x->backup->clock, .flags = page.flags,
+        .at = buf_slice(&page.before), .items = buf_slice(&page.items)};
+
+    if (!x->interrupted)
+        ask_group(x, &a);
+    x->interrupted |= cluster_chance(&x->c, 20);
+    restore_page_release(&page);
+}
+
+static void resume_target(struct restoring *x, unsigned target)
+{
+    struct restore_request a = {.what = RESTORE_BEGIN,
+                                .group = x->split.targets[target].group};
+    struct restore_state s;
+
+    ask_group(x, &a);
+    a.what = RESTORE_STATE;
+    ask_group(x, &a);
+    if (restore_state_decode(x->reply.value, &s) != STATUS_OK ||
+        (s.phase == RESTORE_COPYING &&
+         !restore_split_resume(&x->split, target, s.at)))
+        cluster_fail(&x->c, "restored: group %u cannot resume", a.group);
+}
+
+static void send_archive(struct restoring *x, struct slice base,
+                         const struct buf *files, size_t n)
+{
+    struct restore_position position = {0};
+    struct reader in = reader_of(base);
+    struct buf items = {0};
+    struct archive_log log;
+    struct copy_item item;
+
+    x->interrupted = false;
+    x->split.page_bytes = (size_t)2048 << cluster_random(&x->c, 5);
+    restore_split_init(&x->split, x->c.initial);
+    for (unsigned i = 0; i < x->split.n_targets; i++)
+        resume_target(x, i);
+    for (; next_item(&in, &item); position.item++)
+        restore_split_backup(&x->split, &item, position);
+    for (size_t i = 0; i < n && !x->interrupted; i++)
+        if (archive_log_decode(buf_slice(&files[i]), &log, NULL, &items) ||
+            restore_split_log(&x->split, log.sequence, 0, buf_slice(&items)))
+            cluster_fail(&x->c, "restored: a log file is refused");
+    restore_split_end(&x->split);
+    restore_split_release(&x->split);
+    buf_release(&items);
+}
+
+void restored_check_archive(const struct replayed *expected, struct slice base,
+                            const struct buf *files, size_t n)
+{
+    const struct backup_image cut = {.version = expected->log.version,
+                                     .clock = expected->log.clock};
+    struct restoring *x = restoring_new(expected->c, &cut);
+    struct group_stores stores = {.name = "the restored cluster"};
+
+    x->split = (struct restore_split){.catalog = &expected->catalog,
+                                      .replays = true, .on_page = on_page,
+                                      .user = x};
+    do
+        send_archive(x, base, files, n);
+    while (x->interrupted);
+    /* Compare before the groups take their slots, when keys start to expire. */
+    cluster_run(&x->c, x->c.now + SETTLED_MS);
+    for (uint32_t g = 1; g <= x->c.o.groups; g++)
+        stores.tables[g] = homes_table(&x->c, g);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        stores.owner[slot] = (uint8_t)x->c.initial->owner[slot];
+    replayed_compare(expected, &stores);
+    for (uint32_t g = 1; g <= x->c.o.groups; g++)
+        restore_group(x, g);
+    finish_restore(x);
+    for (uint32_t g = 1; g <= x->c.o.groups; g++)
+        check_next_write(x, g);
+    restoring_free(x);
 }

@@ -9,7 +9,7 @@
 #ifndef TESTS_SIM_CHECKS_RESTORED_H
 #define TESTS_SIM_CHECKS_RESTORED_H
 
-#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/checks/replayed.h"
 
 /* A backup: the contents of one view of each group. */
 struct backup_image {
@@ -21,5 +21,10 @@ struct backup_image {
  * cluster `of` does not run meanwhile. */
 void restored_check(const struct cluster *of,
                     const struct backup_image *backup);
+
+/* Restores a base's items and `n` log files through restore_split.h, which is
+ * sometimes interrupted. The result must equal `expected`, in all keyspaces. */
+void restored_check_archive(const struct replayed *expected, struct slice base,
+                            const struct buf *files, size_t n);
 
 #endif

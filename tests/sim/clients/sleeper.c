@@ -141,6 +141,8 @@ bool sleeper_replied(struct sleeper *z, const struct effect *e)
     z->answered = z->request;
     z->state = r->status == STATUS_OK ? SLEEPER_WOKEN : SLEEPER_UNASKED;
     z->version = r->version;
+    if (r->status == STATUS_OK)
+        rows_saw(z->of, z->await.key, r->version, "a wake-up");
     if (!same_leadership(z->leadership, leadership_of(z, z->node)))
         z->leadership = (struct leadership){0};
     return true;

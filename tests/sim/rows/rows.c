@@ -202,6 +202,9 @@ void rows_applied(struct rows *r, struct sim_node *n, struct sim_replica *x)
 
     if (!r->n)
         return;
+    for (unsigned k = 0; k < ROW_KINDS; k++)
+        if (r->row[k] && kinds[k]->applied)
+            kinds[k]->applied(r, r->row[k], x);
     clock = mem_table_record(&x->open->live).clock_ms;
     r->clock[x->group] = MAX_OF(r->clock[x->group], clock);
     r->had_few_nodes |= n->map && has_few_nodes(n->map);
@@ -255,6 +258,11 @@ void rows_heard(struct asker *x, const struct reply *m)
         h->at = x->of->c->now;
     }
     h->index = MAX_OF(h->index, m->version >> 10);
+    if (x->group && !x->keyspace.size && m->version &&
+        !(x->o.flags & (OPERATION_STALE | OPERATION_ANY_GROUP)) &&
+        (x->o.op == OP_GET || operation_is_write(x->o.op)))
+        rows_saw(x->of, x->o.key, m->version,
+                 x->o.op == OP_GET ? "a read" : "a write's reply");
 }
 
 struct slice rows_key(const struct rows *r, uint32_t group, const char *fmt,

@@ -23,6 +23,7 @@
  *   jobs        scripts move each element to a key that it names row_queue.c
  *   stream      a consumer group loses and doubles no entry     row_stream.c
  *   consumers   a change stream resumes without a gap           row_consumer.c
+ *   archive     every cut is a state that the cluster had       row_archive.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -58,7 +59,8 @@
     X(jobs)                                                                    \
     X(caches)                                                                  \
     X(stream)                                                                  \
-    X(consumers)
+    X(consumers)                                                               \
+    X(archive)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -75,6 +77,7 @@ enum {
     WATCHER_PLACE = 300,
     CONSUMER_PLACE = 310,
     SLEEPER_PLACE = 320,
+    AGENT_PLACE = 340,
     BANK_ACCOUNTS = 4,
 };
 
@@ -93,6 +96,7 @@ struct row_kind {
     void (*died)(struct rows *r, void *row, struct sim_node *n);
     void (*applying)(struct rows *r, void *row, struct sim_node *n,
                      struct sim_replica *x);
+    void (*applied)(struct rows *r, void *row, struct sim_replica *x);
     uint64_t (*part)(struct rows *r, void *row, struct sim_node *n,
                      const struct effect *e);
     /* What has still to happen by itself before it is quiet; NULL: nothing. */
@@ -160,6 +164,7 @@ void rows_quiet(struct rows *r);
 
 /* For the judge's hooks. */
 bool rows_replied(struct rows *r, struct sim_node *n, const struct effect *e);
+void rows_stepped(struct rows *r, const struct sim_loop *l);
 void rows_died(struct rows *r, struct sim_node *n);
 void rows_applying(struct rows *r, struct sim_node *n, struct sim_replica *x);
 void rows_applied(struct rows *r, struct sim_node *n, struct sim_replica *x);
@@ -170,6 +175,10 @@ uint64_t rows_part(struct rows *r, struct sim_node *n, const struct effect *e);
 const char *rows_name(const struct asker *x);
 void rows_count(struct asker *x, enum status st);
 void rows_heard(struct asker *x, const struct reply *m);
+/* A client has learned of `version` of a key in "default", so later cuts must
+ * include it (row_archive.c). `how` is a static text for messages. */
+void rows_saw(struct rows *r, struct slice key, uint64_t version,
+              const char *how);
 /* The latest clock by which keys of what was the group's at first may be
  * looked at. */
 uint64_t rows_latest(const struct rows *r, uint32_t group);

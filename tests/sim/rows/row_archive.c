@@ -1,0 +1,490 @@
+/* row_archive.c - archives the whole workload, and checks each cut. See rows.h.
+ *
+ * A cut's moment is when the meta leader releases the groups. A base plus the
+ * log files up to a cut must:
+ *
+ *   - equal the groups' stores at their CUT entries (replayed.h);
+ *   - have balanced bank accounts;
+ *   - include whatever a reply, watch or wake-up showed before the moment;
+ *   - include no step of a relay that began after the moment.
+ *
+ * The last two rule out an effect without its cause, however clients pass it
+ * on. After each storm, one cut is also restored into a second cluster.
+ *
+ * A quarter of the trials stop and restart archiving. Another quarter limit its
+ * space, and have no agent in their second storm. Only these may fork. */
+#include "tests/sim/rows/rows.h"
+
+#include <inttypes.h>
+
+#include "node/core/jobs/jobs.h"
+#include "node/machine/history/image_row.h"
+#include "proto/slot.h"
+#include "tests/sim/clients/archiver.h"
+
+enum {
+    GROUPS = CLUSTER_GROUPS_MAX,
+    RELAYS = ASKERS_OF_ROW_MAX - 1,
+    HISTORY_BYTES = 100 << 10,
+    POLL_MS = 500,
+    NAMES = 3, /* of the third client's keys, each in another slot */
+};
+
+/* The highest version of a slot that any client has seen. */
+struct slot_seen {
+    uint16_t slot;
+    uint64_t version;
+    const char *how;
+};
+
+/* A relay writes growing numbers to one key per group. */
+struct relays {
+    uint64_t begun[RELAYS][GROUPS], acknowledged[RELAYS][GROUPS];
+};
+
+/* What is known of a cut, which may be void. */
+struct true_cut {
+    struct true_cut *older;
+    uint64_t id;
+    struct mem_table stores[GROUPS];
+    uint64_t moment; /* 0: not reached. The following are as of then. */
+    struct buf sightings;
+    struct relays relays;
+};
+
+struct archive_row {
+    struct archiver archiver;
+    struct true_cut *cuts;
+    uint64_t numbers[GROUPS]; /* each group's latest cut */
+    struct buf sightings;
+    struct relays relays;
+    bool limited;
+    unsigned storms;
+    uint64_t healed_number; /* the latest cut after a storm; 0 during one */
+};
+
+static void must(const struct rows *r, enum status st)
+{
+    if (st != STATUS_OK)
+        cluster_fail(r->c, "archive: cannot decode: %s", status_name(st));
+}
+
+/* ---- clients ---- */
+
+/* Replies leave before rows_stepped() is called for their step. */
+static void note_moments(struct rows *r)
+{
+    for (unsigned i = 0; i < r->c->o.nodes; i++)
+        if (r->c->nodes[i].up && r->c->nodes[i].loops[0].shard)
+            rows_stepped(r, &r->c->nodes[i].loops[0]);
+}
+
+static struct slice relay_key(const struct rows *r, uint32_t group,
+                              unsigned relay)
+{
+    return rows_key(r, group, "step%u", relay);
+}
+
+static void next_step(struct asker *x, struct relays *relays)
+{
+    uint32_t group = rows_group(x);
+    bool across = x->of->c->o.across && x->number;
+
+    if (asker_below(x, 3))
+        asker_call(x, group, across ? OPERATION_ANY_GROUP : 0,
+                   "set %s %" PRIu64, relay_key(x->of, group, x->number).data,
+                   ++relays->begun[x->number][group]);
+    else
+        asker_ask(x, group,
+                  &(struct operation){
+                      .op = OP_GET, .key = relay_key(x->of, group, 0)});
+}
+
+/* Makes the changes that have special images: deadlines of large records, and
+ * trees that change their slot. */
+static void next_special(struct asker *x)
+{
+    static const uint8_t large[9000];
+    const char *tag = x->of->clients->keys[0];
+    const char *other = x->of->clients->keys[asker_below(x, NAMES)];
+    struct operation o = {.op = OP_SET, .key = rows_key(x->of, 1, "bulky"),
+                          .value = slice_of(large, sizeof large)};
+    unsigned n = (unsigned)asker_below(x, 20);
+
+    if (n == 0)
+        asker_ask(x, 1, &o);
+    else if (n < 6)
+        asker_call(x, 1, 0, "pexpire %s %u", o.key.data, 2000 * n);
+    else if (n < 8)
+        asker_call(x, 1, 0, "rename {%s}tree {%s}renamed", tag, other);
+    else
+        asker_call(x, 1, 0, "hset {%s}tree %u %0400u", tag, n, n);
+}
+
+static void next(struct asker *x)
+{
+    struct archive_row *s = x->row;
+
+    if (x->number < RELAYS)
+        next_step(x, &s->relays);
+    else
+        next_special(x);
+}
+
+static void on_reply(struct asker *x, const struct reply *r)
+{
+    struct relays *relays = &((struct archive_row *)x->row)->relays;
+
+    note_moments(x->of);
+    if (x->number < RELAYS && x->o.op != OP_GET && r->status == STATUS_OK)
+        relays->acknowledged[x->number][x->group] =
+            relays->begun[x->number][x->group];
+}
+
+/* ---- the truth ---- */
+
+static struct true_cut *cut_of(struct archive_row *s, uint64_t id)
+{
+    struct true_cut *cut = s->cuts;
+
+    while (cut && cut->id != id)
+        cut = cut->older;
+    if (cut)
+        return cut;
+    cut = xmalloc(sizeof *cut);
+    *cut = (struct true_cut){.older = s->cuts, .id = id};
+    return s->cuts = cut;
+}
+
+void rows_saw(struct rows *r, struct slice key, uint64_t version,
+              const char *how)
+{
+    struct archive_row *s = r->row[ROW_archive];
+    struct slot_seen seen, *known;
+
+    if (!s)
+        return;
+    note_moments(r);
+    seen = (struct slot_seen){slot_of(key), version, how};
+    known = (void *)s->sightings.data;
+    for (size_t i = 0; i < s->sightings.size / sizeof seen; i++) {
+        if (known[i].slot != seen.slot)
+            continue;
+        if (known[i].version < version)
+            known[i] = seen;
+        return;
+    }
+    buf_append(&s->sightings, &seen, sizeof seen);
+}
+
+static uint64_t on_part(struct rows *r, void *row UNUSED,
+                        struct sim_node *n UNUSED, const struct effect *e)
+{
+    struct watch_event event;
+    struct watch_part part;
+
+    must(r, watch_part_decode(e->watch.part, &part));
+    while (watch_part_event(&part, &event))
+        if (!watch_is_mark(event.kind))
+            rows_saw(r, event.key, event.version, "a watch");
+    return 0;
+}
+
+void rows_stepped(struct rows *r, const struct sim_loop *l)
+{
+    struct archive_row *s = r->row[ROW_archive];
+    struct true_cut *cut;
+
+    if (!s || l->shard->jobs->cuts.phase < CUT_CONFIRMING)
+        return;
+    cut = cut_of(s, l->shard->jobs->cuts.id);
+    if (cut->moment)
+        return;
+    cut->moment = r->c->now;
+    cut->relays = s->relays;
+    buf_append(&cut->sightings, s->sightings.data, s->sightings.size);
+}
+
+static struct images state_of(const struct rows *r, const struct mem_table *t)
+{
+    const struct mem_row *row = mem_table_get(t, image_state_key());
+    struct images state = {0};
+
+    if (row)
+        must(r, image_state_decode(mem_row_value(row), &state));
+    return state;
+}
+
+static bool find_seal(const struct rows *r, const struct mem_table *t,
+                      uint64_t number, struct image_seal *seal)
+{
+    uint8_t key[IMAGE_CUT_KEY_BYTES];
+    const struct mem_row *row =
+        mem_table_get(t, image_cut_key(key, HISTORY_SEAL, number));
+
+    if (row)
+        must(r, image_seal_decode(mem_row_value(row), seal));
+    return row;
+}
+
+/* A CUT ends its step, so the first store with its seal is at that entry. */
+static void on_applied(struct rows *r, void *row, struct sim_replica *x)
+{
+    struct archive_row *s = row;
+    const struct mem_table *t = &x->open->live;
+    uint64_t number = state_of(r, t).cut;
+    struct image_seal seal;
+
+    if (number <= s->numbers[x->group] || !find_seal(r, t, number, &seal))
+        return;
+    s->numbers[x->group] = number;
+    mem_table_copy(&cut_of(s, seal.id)->stores[x->group], t);
+}
+
+/* ---- checking a cut ---- */
+
+/* A frozen slot counts as its source's until another group owns it. */
+static void add_store(const struct rows *r, struct group_stores *stores,
+                      uint8_t group, const struct mem_table *t,
+                      const struct image_seal *seal)
+{
+    struct slot_set owned;
+
+    stores->tables[group] = t;
+    must(r, machine_load_slots(owned.bits, mem_table_single(t, LAYOUT_SLOTS)));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(stores->owner[slot] ? &owned : &seal->slots, slot))
+            stores->owner[slot] = group;
+    for (unsigned i = 0; i < t->n; i++)
+        if (mem_row_key(&t->v[i]).data[0] == LAYOUT_LOCK)
+            must(r, locks_load(&stores->locks[group], mem_row_key(&t->v[i]),
+                               mem_row_value(&t->v[i])));
+}
+
+static void check_stores(const struct rows *r, const struct true_cut *cut,
+                         const struct replayed *x)
+{
+    const struct slot_seen *seen = (const void *)cut->sightings.data;
+    struct group_stores stores = {.name = "the primary"};
+    uint64_t versions[GROUPS] = {0};
+    struct image_seal seal;
+
+    for (unsigned g = 1; g < GROUPS; g++) {
+        if (!find_seal(r, &cut->stores[g], x->log.number, &seal))
+            continue;
+        add_store(r, &stores, (uint8_t)g, &cut->stores[g], &seal);
+        versions[g] = seal.version;
+    }
+    if (!cut->moment || memchr(stores.owner, 0, sizeof stores.owner))
+        cluster_fail(r->c, "cut %" PRIu64 " is incomplete", x->log.sequence);
+    for (size_t i = 0; i < cut->sightings.size / sizeof *seen; i++)
+        if (seen[i].version > versions[stores.owner[seen[i].slot]])
+            cluster_fail(r->c, "cut %" PRIu64 " lacks version %" PRIu64
+                         ", which %s showed by %" PRIu64, x->log.sequence,
+                         seen[i].version, seen[i].how, cut->moment);
+    replayed_compare(x, &stores);
+    for (unsigned g = 1; g < GROUPS; g++)
+        locks_release(&stores.locks[g]);
+}
+
+static int64_t number_in(const struct rows *r, const struct replayed *x,
+                         struct slice name)
+{
+    uint8_t key[LAYOUT_KEY_BYTES_MAX];
+    const struct mem_row *row = mem_table_get(
+        &x->records, slice_of(key, layout_data_key(key, 0, name)));
+    struct layout_value v = {0};
+
+    if (row)
+        must(r, layout_value_parse(mem_row_value(row), &v));
+    return rows_number(r, v.bytes);
+}
+
+static void check_numbers(const struct rows *r, const struct true_cut *cut,
+                          const struct replayed *x, uint32_t group)
+{
+    int64_t sum = 0;
+
+    for (unsigned i = 0; i < BANK_ACCOUNTS; i++)
+        sum += number_in(r, x, rows_account(r, group, i));
+    if (sum)
+        cluster_fail(r->c, "cut %" PRIu64 ": the accounts add up to %" PRId64,
+                     x->log.sequence, sum);
+    for (unsigned i = 0; i < RELAYS; i++) {
+        uint64_t step = (uint64_t)number_in(r, x, relay_key(r, group, i));
+        uint64_t least = cut->relays.acknowledged[i][group];
+        if (step < least || step > cut->relays.begun[i][group])
+            cluster_fail(r->c, "cut %" PRIu64 " has step %" PRIu64 " of relay "
+                         "%u in group %u, which was at %" PRIu64 " at %" PRIu64,
+                         x->log.sequence, step, i, group, least, cut->moment);
+    }
+}
+
+/* Checks the base's new cuts up to `last`, and perhaps restores that one. */
+static void check_base(struct rows *r, struct archive_row *s,
+                       struct sim_base *b, uint64_t last, bool restore)
+{
+    const struct sim_timeline *t = b->timeline;
+    struct replayed x;
+
+    replayed_init(&x, r->c, buf_slice(&b->backup.items),
+                  buf_slice(&b->catalog));
+    for (uint64_t n = b->plan.first; n <= last; n++) {
+        const struct true_cut *cut;
+        replayed_apply(&x, archiver_file(t, n));
+        if (n < b->plan.exact || n <= b->checked)
+            continue;
+        cut = cut_of(s, x.log.id);
+        check_stores(r, cut, &x);
+        for (uint32_t g = 1; g <= r->c->o.groups; g++)
+            check_numbers(r, cut, &x, g);
+        b->checked = n;
+    }
+    cluster_say(r->c, "archive: checked cuts %" PRIu64 " to %" PRIu64,
+                b->plan.exact, last);
+    if (restore)
+        restored_check_archive(&x, buf_slice(&b->backup.items),
+                               &t->files[b->plan.first - t->start.sequence - 1],
+                               last - b->plan.first + 1);
+    replayed_release(&x);
+}
+
+/* Each base serves until the next one is exact. */
+static void check_archive(struct rows *r, struct archive_row *s)
+{
+    struct sim_base *newer = NULL, *chosen = NULL;
+    uint64_t cuts = 0;
+
+    for (struct sim_base *b = s->archiver.base; b; newer = b, b = b->older) {
+        uint64_t last = b->timeline->complete.sequence;
+        if (newer && newer->timeline == b->timeline)
+            last = MIN_OF(last, newer->plan.exact);
+        if (last < b->plan.exact || last <= b->checked)
+            continue;
+        check_base(r, s, b, last, false);
+        chosen = b; /* the oldest, whose log spans the storm */
+        cuts = b->timeline->complete.sequence - b->plan.exact;
+    }
+    if (chosen)
+        check_base(r, s, chosen,
+                   chosen->plan.exact + cluster_random(r->c, cuts), true);
+}
+
+/* ---- after a storm ---- */
+
+/* Returns the size of the images or seals of the cuts below `number`. */
+static uint64_t bytes_below(const struct mem_table *t, enum layout_history kind,
+                            uint64_t number)
+{
+    uint8_t key[IMAGE_CUT_KEY_BYTES];
+    unsigned at = mem_table_lower(t, image_cut_key(key, kind, 0));
+    unsigned end = mem_table_lower(t, image_cut_key(key, kind, number));
+    uint64_t bytes = 0;
+
+    for (; at < end; at++)
+        bytes += t->v[at].bytes->size;
+    return bytes;
+}
+
+/* The agents return after the storm, once no node exceeds its limit. */
+static void end_absence(struct cluster *c, struct sim_loop *none UNUSED,
+                        void *arg, bool dropped)
+{
+    struct archiver *x = arg;
+
+    if (dropped)
+        return;
+    x->absent = x->rows->running;
+    for (struct sim_node *n = c->nodes; n < c->nodes + c->o.nodes; n++) {
+        uint64_t bytes = 0;
+        for (unsigned i = 0; n->up && i < n->n_replicas; i++)
+            if (n->replicas[i].open)
+                bytes += bytes_below(&n->replicas[i].open->live, HISTORY_IMAGE,
+                                     UINT64_MAX);
+        x->absent |= bytes > HISTORY_BYTES;
+    }
+    if (x->absent)
+        cluster_later(c, NULL, POLL_MS, end_absence, x);
+}
+
+static const char *waits(struct rows *r, void *row)
+{
+    const struct group_ids groups = homes_groups(r->homes);
+    struct archive_row *s = row;
+    const struct sim_timeline *t = s->archiver.timeline;
+
+    if (!s->healed_number)
+        for (unsigned g = 1; g < GROUPS; g++)
+            s->healed_number = MAX_OF(s->healed_number, s->numbers[g]);
+    if (s->archiver.absent)
+        return "unarchived images within their limit";
+    for (unsigned i = 0; i < groups.n; i++) {
+        const struct mem_table *store = homes_table(r->c, groups.v[i]);
+        if (bytes_below(store, HISTORY_IMAGE, s->healed_number) ||
+            bytes_below(store, HISTORY_SEAL, s->healed_number))
+            return "stores without the storm's images";
+    }
+    for (const struct sim_base *b = s->archiver.base; b; b = b->older)
+        if (b->timeline == t && b->plan.exact <= t->complete.sequence)
+            return NULL;
+    return "a restorable archive";
+}
+
+static void quiet(struct rows *r, void *row)
+{
+    struct archive_row *s = row;
+
+    check_archive(r, s);
+    s->healed_number = 0;
+    if (s->limited && ++s->storms == 1)
+        cluster_later(r->c, NULL, POLL_MS, end_absence, &s->archiver);
+}
+
+/* ---- life ---- */
+
+static void init(struct rows *r, void *row)
+{
+    struct archive_row *s = row;
+    uint64_t kind = cluster_random(r->c, 3);
+
+    s->limited = kind == 0;
+    s->archiver.restarts = kind == 1;
+    s->archiver.may_fork = s->limited || s->archiver.restarts;
+    s->archiver.interval_ms = UINT64_C(125) << cluster_random(r->c, 3);
+    for (unsigned i = 0; s->limited && i < r->c->o.nodes; i++)
+        r->c->nodes[i].history_bytes = HISTORY_BYTES;
+    archiver_start(&s->archiver, r);
+}
+
+static bool on_replied(struct rows *r, void *row, struct sim_node *n UNUSED,
+                       const struct effect *e)
+{
+    const struct history *h = &r->clients->h;
+    const struct origin to = e->reply.to;
+
+    if (to.id < h->n && h->v[to.id].conn == to.conn &&
+        h->v[to.id].mode != READ_STALE && e->reply.reply.status == STATUS_OK)
+        rows_saw(r, slice_str(r->clients->keys[h->v[to.id].key]),
+                 e->reply.reply.version, "a plain client's reply");
+    return archiver_replied(&((struct archive_row *)row)->archiver, e);
+}
+
+static void release(void *row)
+{
+    struct archive_row *s = row;
+
+    for (struct true_cut *cut; (cut = s->cuts); free(cut)) {
+        s->cuts = cut->older;
+        for (unsigned g = 0; g < GROUPS; g++)
+            mem_table_release(&cut->stores[g]);
+        buf_release(&cut->sightings);
+    }
+    buf_release(&s->sightings);
+    archiver_release(&s->archiver);
+}
+
+const struct row_kind row_archive = {
+    .asker = {next, on_reply}, .bytes = sizeof(struct archive_row),
+    .init = init, .quiet = quiet, .release = release, .replied = on_replied,
+    .applied = on_applied, .part = on_part, .waits = waits,
+};
