@@ -375,6 +375,7 @@ void coat_watch_resume(struct coat_watch *watch);
 void coat_watch_stop(struct coat_watch *watch);
 
 /* The position after the last event delivered, as text: a version per group.
+ * If the cluster's data is rolled back, it ends a watch with COAT_COMPACTED.
  * Free it with free(). */
 char *coat_watch_cursor(const struct coat_watch *watch);
 

@@ -271,8 +271,31 @@ static void open_new_group(struct coat_watch *w, uint32_t group)
     const struct cluster_map *map = w->flow.client->routes.map;
 
     if (!w->one && has_stream(w) && !strand_in(w, group) &&
-        (group >= map->next_group || map_group_find(map, group)))
+        map_group_find(map, group))
         strand_add(w, place_at(group, 0))->place.anew = true;
+}
+
+/* Returns true if the watch knows too little of a mark's other group. */
+static bool is_early(const struct coat_watch *w, const struct watch_mark *m)
+{
+    const struct cluster_map *map = w->flow.client->routes.map;
+
+    if (w->one || strand_in(w, m->other))
+        return false;
+    /* A map that lacks the group may also lack the keyspace's stream. */
+    if (m->other >= map->next_group)
+        return true;
+    /* The group got these slots at a mark that another strand has yet to read.
+     * Its changes must come first. */
+    return m->kind == CHANGE_TAKEN && map_group_find(map, m->other);
+}
+
+static void read_again_later(struct strand *x, const struct watch_mark *m)
+{
+    x->place.version = MAX_OF(x->place.version, m->at - 1);
+    strand_stop(x);
+    strand_later(x);
+    map_fetch_want(x->watch->flow.client);
 }
 
 void strand_on_mark(struct strand *x, const struct watch_event *e)
@@ -286,6 +309,10 @@ void strand_on_mark(struct strand *x, const struct watch_event *e)
     x->in_progress = x->count = 0;
     if (st == STATUS_OK) {
         open_new_group(w, m.other);
+        if (is_early(w, &m)) {
+            read_again_later(x, &m);
+            return;
+        }
         st = watch_moves_mark(w->places, w->n_strands, w->one, &x->place, &m,
                               &opened);
     }

@@ -30,7 +30,7 @@
 #include "tests/sim/unit_row.h"
 
 /* The rarest bugs show in one of some hundred seeds. */
-enum { SEARCH_SEEDS = 5000, ROWS_MAX = 256, ROW_NAME_MAX = 64 };
+enum { SEARCH_SEEDS = 5000, ROWS_MAX = 512, ROW_NAME_MAX = 64 };
 
 /* SEARCHING -> CHECKING (the seed that fails, without the bug) -> FOUND or
  * WRONG; or NOT_FOUND. */

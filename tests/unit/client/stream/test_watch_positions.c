@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/rng.h"
+#include "proto/slot.h"
 
 enum { KEYS = 4, ROUNDS = 200 };
 
@@ -274,6 +275,44 @@ static void a_group_that_is_younger_than_the_map_is_not_let_go(void **state)
     stop(t);
 }
 
+/* A key passes through a new group while its consumer is away. Breaks if the
+ * last group's changes overtake those of the other two. */
+static void pass_through_a_new_group(uint64_t stream_ms)
+{
+    struct fixture *t = begin(1);
+    struct cluster_map *map = t->f.map;
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+    char *cursor;
+
+    empty_the_last_group(t);
+    map->owner[slot_of(slice_str("k0"))] = 2;
+    map->next_group = --map->n_groups;
+    watch(t, &o, &m);
+    o.cursor = cursor = coat_watch_cursor(m.watch);
+    coat_watch_stop(m.watch);
+    map->next_group = ++map->n_groups;
+    map->keyspaces[0].stream_ms = stream_ms; /* unknown to the client so far */
+    for (unsigned i = 0; i < 2; i++) {
+        change(t, 0, last);
+        fake_take(&t->f, "k0", i ? 1 : map->n_groups - 1);
+        fake_give(&t->f);
+    }
+    change(t, 0, last);
+    watch(t, &o, &m);
+    run_to(t, &m, 0, 3);
+    coat_watch_stop(m.watch);
+    free(cursor);
+    stop(t);
+}
+
+static void a_new_group_is_read_in_order(void **state UNUSED)
+{
+    pass_through_a_new_group(0);
+    pass_through_a_new_group(1000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +322,7 @@ int main(void)
         cmocka_unit_test(a_group_that_went_before_it_began_is_not_waited_for),
         cmocka_unit_test(a_group_without_slots_may_go),
         cmocka_unit_test(a_group_that_is_younger_than_the_map_is_not_let_go),
+        cmocka_unit_test(a_new_group_is_read_in_order),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
