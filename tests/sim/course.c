@@ -287,9 +287,21 @@ static struct course draw_archive(uint64_t seed)
         x = draw(seed, WANDER_ACROSS);
     x.askers[ROW_archive] = x.askers[ROW_bank] = ASKERS_OF_ROW_MAX;
     x.askers[ROW_caches] = seed % 3 == 1 ? ASKERS_OF_ROW_MAX : 0;
+    x.askers[ROW_tenants] = seed % 5 == 4 ? 2 : 0;
     if (x.askers[ROW_caches])
         x.askers[ROW_backups] = 0;
     x.o.view_bytes = x.askers[ROW_large] = 0; /* too small for this row */
+    /* Few cuts succeed in a heavy storm, so prefer many light trials. */
+    if (seed % 8) {
+        x.rounds = x.depth = 1;
+        x.callers = x.writers = x.lull_ms = 0;
+        x.askers[ROW_scans] = x.askers[ROW_conditions] = 0;
+        x.askers[ROW_counters] = x.askers[ROW_moments] = 0;
+        x.storm_ms = MIN_OF(x.storm_ms, 10000u);
+        x.every_ms = MAX_OF(x.every_ms, 400u);
+        x.o.groups = MIN_OF(MAX_OF(x.o.groups, 2u), 4u);
+        x.o.contiguous = true;
+    }
     return x;
 }
 

@@ -99,6 +99,10 @@ static const struct mem_table *store_of(const struct replayed *x,
 
     if (layout_user_key_parse(key, &kind, &keyspace, &name) != STATUS_OK)
         return NULL;
+    if (keyspace != EVAL_STORE_KEYSPACE && !keyspace_is_together(keyspace) &&
+        keyspace >= m->next_keyspace)
+        cluster_fail(x->c, "cut %" PRIu64 ": keyspace %x is newer than the "
+                     "catalog", x->log.sequence, keyspace);
     if (keyspace == EVAL_STORE_KEYSPACE
             ? !slice_equal(name, slice_str(EVAL_SCRIPTS_KEY))
             : !SORTED_FIND(m->keyspaces, m->n_keyspaces, id, keyspace))

@@ -14,8 +14,10 @@ enum {
     CONTROL_MS = 150,
     BASE_MS = 6000,    /* between bases, at most */
     TROUBLE_MS = 4000, /* between an agent's crashes and pauses, on average */
+    CALM_INTERVAL_MS = 700, /* lets all replicas become equal between cuts */
     CALL_CONTROL = SHIPPER_REQUESTS_MAX,
     CALL_BASE,
+    CALL_INTERVAL,
     CALLS,
 };
 
@@ -35,6 +37,7 @@ struct sim_agent {
     enum step step;
     struct archive_status status;
     uint64_t dead_end_id;
+    uint64_t interval_ms; /* as last set; 0: unknown */
 
     struct sim_timeline *timeline;
     struct shipper *shipper;
@@ -202,6 +205,7 @@ static void reset(struct sim_agent *a)
     for (unsigned i = 0; i < ARCHIVE_UPLOADS_MAX; i++)
         buf_release(&a->uploads[i]);
     memset(a->calls, 0, sizeof a->calls);
+    a->interval_ms = 0;
     a->step = STEP_STATUS;
 }
 
@@ -273,7 +277,7 @@ static void ask_control(struct sim_agent *a)
         [STEP_RESUME] = ARCHIVE_CUTS,   [STEP_FORK] = ARCHIVE_CUTS,
         [STEP_SHIP] = ARCHIVE_REPORT};
     struct archive_request q = {.kind = kinds[a->step], .agent = a->number + 1,
-                                .interval_ms = a->of->interval_ms};
+                                .interval_ms = CALM_INTERVAL_MS};
 
     if (a->step == STEP_RESUME) {
         q.sequence = MAX_OF(a->status.archived, a->timeline->start.sequence);
@@ -285,7 +289,20 @@ static void ask_control(struct sim_agent *a)
         q.id = shipper_durable(a->shipper).id;
     }
     a->control_at = world(a)->now + below(a, CONTROL_MS);
+    if (a->shipper && !a->of->rows->running)
+        a->control_at += CALM_INTERVAL_MS;
     ask(a, CALL_CONTROL, q);
+}
+
+static void set_interval(struct sim_agent *a)
+{
+    uint64_t ms = a->of->rows->running ? a->of->interval_ms : CALM_INTERVAL_MS;
+
+    if (!a->shipper || a->interval_ms == ms || a->calls[CALL_INTERVAL].id)
+        return;
+    a->interval_ms = ms;
+    ask(a, CALL_INTERVAL,
+        (struct archive_request){.kind = ARCHIVE_START, .interval_ms = ms});
 }
 
 static void add_timeline(struct sim_agent *a, struct archive_point start)
@@ -318,7 +335,7 @@ static void start_shipping(struct sim_agent *a, struct slice cuts)
         a->step = STEP_FORK;
         return;
     }
-    a->shipper = shipper_new("timeline", start, MS(a->of->interval_ms / 4));
+    a->shipper = shipper_new("timeline", start, MS(below(a, 2) ? 10 : 100));
     a->step = STEP_SHIP;
 }
 
@@ -368,6 +385,8 @@ static void finish(struct sim_agent *a, unsigned call, enum status st,
     a->calls[call].id = 0;
     if (call == CALL_CONTROL)
         on_control(a, st, value);
+    else if (call == CALL_INTERVAL)
+        a->interval_ms *= st == STATUS_OK;
     else if (call == CALL_BASE)
         on_base(a, st, value);
     else if (st != STATUS_OK && is_removed(a, a->calls[call].group))
@@ -394,7 +413,7 @@ bool archiver_replied(struct archiver *x, const struct effect *e)
 /* Crashes or pauses the agent, or stops archiving. */
 static void disturb(struct sim_agent *a)
 {
-    uint64_t pause_ms = below(a, below(a, 8) ? CALL_MS : 2 * ARCHIVE_LEASE_MS);
+    uint64_t pause_ms = below(a, below(a, 16) ? CALL_MS : 2 * ARCHIVE_LEASE_MS);
 
     if (a->of->restarts && !below(a, 3)) {
         reset(a);
@@ -427,8 +446,10 @@ static void tick(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
             finish(a, i, STATUS_TIMEOUT, slice_str(""));
         }
     }
-    if (!a->calls[CALL_CONTROL].id && c->now >= a->control_at)
+    if (!a->calls[CALL_CONTROL].id && c->now >= a->control_at) {
+        set_interval(a);
         ask_control(a);
+    }
     if (!a->shipper)
         return;
     ship(a);
@@ -444,7 +465,7 @@ void archiver_start(struct archiver *x, struct rows *rows)
     for (unsigned i = 0; i < AGENTS; i++) {
         struct sim_agent *a = &x->agents[i];
         *a = (struct sim_agent){.of = x, .number = i};
-        cluster_later(rows->c, NULL, below(a, TROUBLE_MS), tick, a);
+        cluster_later(rows->c, NULL, below(a, TROUBLE_MS / 2), tick, a);
     }
 }
 

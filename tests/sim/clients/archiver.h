@@ -30,7 +30,7 @@ struct sim_base {
 
 struct archiver {
     /* Set by the owner. */
-    uint64_t interval_ms;
+    uint64_t interval_ms; /* during storms */
     bool restarts; /* archiving is sometimes stopped during storms */
     bool may_fork; /* otherwise a second timeline fails the trial */
     bool absent;   /* no agent runs */

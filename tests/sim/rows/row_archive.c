@@ -4,12 +4,12 @@
  * log files up to a cut must:
  *
  *   - equal the groups' stores at their CUT entries (replayed.h);
- *   - have balanced bank accounts;
+ *   - have balanced bank accounts, and both keys of each MSET;
  *   - include whatever a reply, watch or wake-up showed before the moment;
  *   - include no step of a relay that began after the moment.
  *
  * The last two rule out an effect without its cause, however clients pass it
- * on. After each storm, one cut is also restored into a second cluster.
+ * on. Two cuts of each trial are also restored into a second cluster.
  *
  * A quarter of the trials stop and restart archiving. Another quarter limit its
  * space, and have no agent in their second storm. Only these may fork. */
@@ -27,6 +27,7 @@ enum {
     RELAYS = ASKERS_OF_ROW_MAX - 1,
     HISTORY_BYTES = 100 << 10,
     POLL_MS = 500,
+    LAG_MS = 80,
     NAMES = 3, /* of the third client's keys, each in another slot */
 };
 
@@ -59,6 +60,8 @@ struct archive_row {
     struct buf sightings;
     struct relays relays;
     bool limited;
+    unsigned driver;           /* the place of the meta leader */
+    unsigned lag_from, lag_to; /* the places of a slow link */
     unsigned storms;
     uint64_t healed_number; /* the latest cut after a storm; 0 during one */
 };
@@ -85,19 +88,30 @@ static struct slice relay_key(const struct rows *r, uint32_t group,
     return rows_key(r, group, "step%u", relay);
 }
 
+/* Written together with the second relay's key, but in another group. */
+static struct slice twin_key(const struct rows *r, uint32_t group)
+{
+    return rows_key(r, rows_group_after(r, group, 1), "twin");
+}
+
 static void next_step(struct asker *x, struct relays *relays)
 {
     uint32_t group = rows_group(x);
-    bool across = x->of->c->o.across && x->number;
+    const uint8_t *key = relay_key(x->of, group, x->number).data;
+    uint64_t *step = &relays->begun[x->number][group];
 
-    if (asker_below(x, 3))
-        asker_call(x, group, across ? OPERATION_ANY_GROUP : 0,
-                   "set %s %" PRIu64, relay_key(x->of, group, x->number).data,
-                   ++relays->begun[x->number][group]);
-    else
+    if (x->number && x->of->c->o.across) {
+        ++*step;
+        asker_call(x, group, OPERATION_ANY_GROUP,
+                   "mset %s %" PRIu64 " %s %" PRIu64, key, *step,
+                   twin_key(x->of, group).data, *step);
+    } else if (!x->number) {
+        asker_call(x, group, 0, "set %s %" PRIu64, key, ++*step);
+    } else {
         asker_ask(x, group,
                   &(struct operation){
                       .op = OP_GET, .key = relay_key(x->of, group, 0)});
+    }
 }
 
 /* Makes the changes that have special images: deadlines of large records, and
@@ -136,6 +150,8 @@ static void on_reply(struct asker *x, const struct reply *r)
     struct relays *relays = &((struct archive_row *)x->row)->relays;
 
     note_moments(x->of);
+    if (x->number < RELAYS)
+        x->rest = 1 + asker_below(x, 10);
     if (x->number < RELAYS && x->o.op != OP_GET && r->status == STATUS_OK)
         relays->acknowledged[x->number][x->group] =
             relays->begun[x->number][x->group];
@@ -200,6 +216,7 @@ void rows_stepped(struct rows *r, const struct sim_loop *l)
     cut = cut_of(s, l->shard->jobs->cuts.id);
     if (cut->moment)
         return;
+    s->driver = l->node->place;
     cut->moment = r->c->now;
     cut->relays = s->relays;
     buf_append(&cut->sightings, s->sightings.data, s->sightings.size);
@@ -225,6 +242,25 @@ static bool find_seal(const struct rows *r, const struct mem_table *t,
     if (row)
         must(r, image_seal_decode(mem_row_value(row), seal));
     return row;
+}
+
+/* Checks that a step adds no image to a cut that its store had sealed. */
+static void on_applying(struct rows *r, void *row UNUSED, struct sim_node *n,
+                        struct sim_replica *x)
+{
+    struct replica *replica = shard_find(loop_of(n, x->group)->shard, x->group);
+    uint64_t sealed = state_of(r, &x->open->live).sealed;
+    struct write_record w;
+    struct image_key image;
+    size_t at = 0;
+
+    if (!replica || !replica->raft || replica->apply.cancelled ||
+        replica->apply.state != APPLY_WRITING)
+        return;
+    while (write_set_next(&applying_step(&replica->apply)->set, &at, &w))
+        if (w.op == WRITE_PUT && image_key_parse(w.key, &image) == STATUS_OK &&
+            image.cut < sealed)
+            cluster_fail(r->c, "group %u changes a sealed cut", x->group);
 }
 
 /* A CUT ends its step, so the first store with its seal is at that entry. */
@@ -310,6 +346,9 @@ static void check_numbers(const struct rows *r, const struct true_cut *cut,
     if (sum)
         cluster_fail(r->c, "cut %" PRIu64 ": the accounts add up to %" PRId64,
                      x->log.sequence, sum);
+    if (number_in(r, x, relay_key(r, group, 1)) !=
+        number_in(r, x, twin_key(r, group)))
+        cluster_fail(r->c, "cut %" PRIu64 " has half an MSET", x->log.sequence);
     for (unsigned i = 0; i < RELAYS; i++) {
         uint64_t step = (uint64_t)number_in(r, x, relay_key(r, group, i));
         uint64_t least = cut->relays.acknowledged[i][group];
@@ -365,7 +404,7 @@ static void check_archive(struct rows *r, struct archive_row *s)
         chosen = b; /* the oldest, whose log spans the storm */
         cuts = b->timeline->complete.sequence - b->plan.exact;
     }
-    if (chosen)
+    if (chosen && s->storms < 2)
         check_base(r, s, chosen,
                    chosen->plan.exact + cluster_random(r->c, cuts), true);
 }
@@ -436,11 +475,28 @@ static void quiet(struct rows *r, void *row)
 
     check_archive(r, s);
     s->healed_number = 0;
-    if (s->limited && ++s->storms == 1)
+    if (++s->storms == 1 && s->limited)
         cluster_later(r->c, NULL, POLL_MS, end_absence, &s->archiver);
 }
 
 /* ---- life ---- */
+
+/* Delays one of the meta leader's links, so that groups cut far apart. */
+static void vary_lag(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
+                     bool dropped)
+{
+    struct archive_row *s = arg;
+
+    if (dropped)
+        return;
+    network_lag(c, s->lag_from, s->lag_to, 0);
+    s->lag_from = s->driver;
+    s->lag_to = (unsigned)cluster_random(c, c->o.nodes - 1);
+    if (s->archiver.rows->running && !s->archiver.rows->deadline_ms)
+        network_lag(c, s->lag_from, s->lag_to,
+                    (unsigned)cluster_random(c, LAG_MS));
+    cluster_later(c, NULL, POLL_MS, vary_lag, s);
+}
 
 static void init(struct rows *r, void *row)
 {
@@ -450,10 +506,12 @@ static void init(struct rows *r, void *row)
     s->limited = kind == 0;
     s->archiver.restarts = kind == 1;
     s->archiver.may_fork = s->limited || s->archiver.restarts;
-    s->archiver.interval_ms = UINT64_C(125) << cluster_random(r->c, 3);
+    s->archiver.interval_ms = cluster_random(r->c, 3) ? 50 : 1500;
     for (unsigned i = 0; s->limited && i < r->c->o.nodes; i++)
         r->c->nodes[i].history_bytes = HISTORY_BYTES;
     archiver_start(&s->archiver, r);
+    if (cluster_random(r->c, 2))
+        cluster_later(r->c, NULL, POLL_MS, vary_lag, s);
 }
 
 static bool on_replied(struct rows *r, void *row, struct sim_node *n UNUSED,
@@ -486,5 +544,6 @@ static void release(void *row)
 const struct row_kind row_archive = {
     .asker = {next, on_reply}, .bytes = sizeof(struct archive_row),
     .init = init, .quiet = quiet, .release = release, .replied = on_replied,
-    .applied = on_applied, .part = on_part, .waits = waits,
+    .applying = on_applying, .applied = on_applied, .part = on_part,
+    .waits = waits,
 };
