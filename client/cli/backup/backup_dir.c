@@ -509,6 +509,7 @@ enum backup_read backup_reader_next(struct backup_reader *r)
         return damaged(r, BACKUP_READ_DAMAGED, "is damaged");
     if (memcmp(c.id, r->dir->m.id, ID_BYTES) != 0 ||
         c.group != r->group->group || c.number != r->next - 1 ||
+        (r->split && last && r->at != r->group->bytes) ||
         (c.flags & BACKUP_CHUNK_LAST) != (last ? BACKUP_CHUNK_LAST : 0))
         return damaged(r, BACKUP_READ_DAMAGED,
                        "belongs to another backup, group or position");

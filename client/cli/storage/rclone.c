@@ -18,7 +18,12 @@
 #include "client/cli/storage/backend.h"
 #include "proto/text/base64.h"
 
-enum { START_SECONDS = 30, NOT_INSTALLED = 127, LOG_LINES = 8 };
+enum {
+    START_SECONDS = 30,
+    EXIT_SECONDS = 2,
+    NOT_INSTALLED = 127,
+    LOG_LINES = 8,
+};
 
 static struct child {
     pthread_mutex_t lock;
@@ -26,7 +31,7 @@ static struct child {
     bool supervised;             /* a supervisor thread is running */
     struct rclone_server server; /* the port is 0 until it listens */
     unsigned idle_ms;
-    bool not_installed;
+    int exit_code;               /* of the last child, or 0 */
     struct storage_error log[LOG_LINES]; /* the newest line first */
 } child;
 
@@ -180,8 +185,7 @@ static void *supervise(void *unused UNUSED)
         kill(child.server.pid, SIGKILL);
         waitpid(child.server.pid, &status, 0);
     }
-    child.not_installed =
-        WIFEXITED(status) && WEXITSTATUS(status) == NOT_INSTALLED;
+    child.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
     child.server = (struct rclone_server){0};
     child.supervised = false;
     pthread_cond_broadcast(&child.changed);
@@ -196,7 +200,7 @@ static void start_supervisor(unsigned idle_ms)
     int failure;
 
     child.idle_ms = idle_ms;
-    child.not_installed = false;
+    child.exit_code = 0;
     failure = pthread_create(&thread, NULL, supervise, NULL);
     storage_fail(&child.log[0], "%s",
                  failure ? strerror(failure) : "it printed no reason");
@@ -220,7 +224,7 @@ enum storage_result rclone_server(struct rclone_server *out, unsigned idle_ms,
         if (pthread_cond_timedwait(&child.changed, &child.lock, &deadline))
             break;
     *out = child.server;
-    if (child.not_installed) {
+    if (child.exit_code == NOT_INSTALLED) {
         storage_fail(error, "there is no such directory, and a remote needs "
                             "rclone, which is not installed");
         result = STORAGE_MISSING;
@@ -239,6 +243,20 @@ void rclone_kill(const struct rclone_server *server)
     pthread_mutex_lock(&child.lock);
     if (server->pid && server->pid == child.server.pid)
         kill(server->pid, SIGKILL);
+    pthread_mutex_unlock(&child.lock);
+}
+
+void rclone_exit_error(const struct rclone_server *server,
+                       struct storage_error *error)
+{
+    const struct timespec deadline = {.tv_sec = time(NULL) + EXIT_SECONDS};
+
+    pthread_mutex_lock(&child.lock);
+    while (child.server.pid == server->pid)
+        if (pthread_cond_timedwait(&child.changed, &child.lock, &deadline))
+            break;
+    if (child.exit_code)
+        storage_fail(error, "rclone exited: %s", child.log[0].text);
     pthread_mutex_unlock(&child.lock);
 }
 

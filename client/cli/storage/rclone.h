@@ -26,6 +26,11 @@ MUST_CHECK enum storage_result rclone_server(struct rclone_server *out,
 /* Kills a server that hangs, unless it has already ended. */
 void rclone_kill(const struct rclone_server *server);
 
+/* Call after a lost connection. If the server has exited by itself, as it does
+ * with an unreadable configuration, stores its last message in `error`. */
+void rclone_exit_error(const struct rclone_server *server,
+                       struct storage_error *error);
+
 /* If rclone has recently logged a line about the file `path`, stores its
  * message in `error`. The cause of a failed download is only in the log. */
 void rclone_logged_error(const char *path, struct storage_error *error);

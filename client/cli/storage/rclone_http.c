@@ -43,7 +43,7 @@ static void format_request(const struct rclone_server *server,
     append(out, r->json ? r->json : "");
 }
 
-/* These two set errno on failure. */
+/* These functions set errno on failure. */
 
 static bool send_request(int fd, const struct rclone_server *server,
                          const struct rclone_request *r)
@@ -75,6 +75,33 @@ static bool receive_all(int fd, size_t size_max, struct buf *out)
     }
     errno = EMSGSIZE;
     return false;
+}
+
+static bool answers_ping(const struct rclone_server *server, unsigned idle_ms)
+{
+    const struct rclone_request ping = {.path = "rc/noop", .json = "{}",
+                                        .idle_ms = idle_ms};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct buf reply = {0};
+    bool good = fd >= 0 && send_request(fd, server, &ping) &&
+                receive_all(fd, READ_BYTES, &reply);
+
+    if (fd >= 0)
+        close(fd);
+    buf_release(&reply);
+    return good;
+}
+
+static bool receive_reply(int fd, const struct rclone_server *server,
+                          const struct rclone_request *r, struct buf *out)
+{
+    for (size_t extra_ms = 0;; extra_ms += r->idle_ms) {
+        if (receive_all(fd, r->size + READ_BYTES, out))
+            return true;
+        if (errno != EAGAIN || extra_ms >= r->extra_ms ||
+            !answers_ping(server, r->idle_ms / 2))
+            return false;
+    }
 }
 
 static uint64_t number_in(struct slice text)
@@ -119,7 +146,7 @@ bool rclone_exchange(const struct rclone_server *server,
     *reply = (struct rclone_reply){.bytes = reply->bytes,
                                    .file_size = UINT64_MAX};
     received = fd >= 0 && send_request(fd, server, request) &&
-               receive_all(fd, request->size + READ_BYTES, &reply->bytes);
+               receive_reply(fd, server, request, &reply->bytes);
     cause = errno;
     if (fd >= 0)
         close(fd);
@@ -130,9 +157,11 @@ bool rclone_exchange(const struct rclone_server *server,
     } else if (cause == EAGAIN || cause == EINPROGRESS) {
         /* This also keeps the abandoned request from taking effect later. */
         rclone_kill(server);
-        storage_fail(error, "no reply within %u ms", request->idle_ms);
+        storage_fail(error, "rclone did not reply in time");
     } else {
         storage_fail(error, "rclone: %s", strerror(cause));
     }
+    if (!reply->bytes.size)
+        rclone_exit_error(server, error);
     return false;
 }

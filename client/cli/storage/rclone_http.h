@@ -13,6 +13,7 @@ struct rclone_request {
     uint64_t offset;  /* GET only */
     size_t size;      /* the most that the body may have; above 0 */
     unsigned idle_ms; /* rclone is killed if it is silent for longer */
+    size_t extra_ms;  /* added to idle_ms while rclone answers pings */
 };
 
 struct rclone_reply {

@@ -105,7 +105,7 @@ static enum storage_result call(const struct storage *s, const char *method,
     char *text = json_dumps(input, JSON_COMPACT);
     const struct rclone_request request = {
         .path = method, .json = text, .size = JSON_BYTES_MAX,
-        .idle_ms = s->timeout_ms / 2 + (unsigned)extra_ms};
+        .idle_ms = s->timeout_ms / 2, .extra_ms = extra_ms};
     struct rclone_reply reply = {0};
     enum storage_result result =
         text ? exchange(s, &request, &reply, error)
