@@ -47,6 +47,35 @@ static bool take_advertised(const char *name, const char *text,
     return true;
 }
 
+/* Leaves both addresses empty. The cluster map needs advertised ones anyway. */
+static bool take_no_listeners(const struct settings *f, struct node_options *o)
+{
+    if (!f->admin_socket)
+        return bad("listen", "off requires admin-socket to be set");
+    if (f->peer_listen || f->advertise_peer || f->advertise_client || f->join ||
+        f->founders)
+        return bad("listen", "off is for a single node: remove peer-listen, "
+                             "join, founders and the advertised addresses");
+    snprintf(o->client_advertise, sizeof o->client_advertise, "off.invalid:1");
+    snprintf(o->peer_advertise, sizeof o->peer_advertise, "off.invalid:2");
+    return true;
+}
+
+static bool take_listeners(const struct settings *f, struct node_options *o)
+{
+    if (f->listen && !strcmp(f->listen, "off"))
+        return take_no_listeners(f, o);
+    return take_address("listen", f->listen ? f->listen : "127.0.0.1:7410",
+                        &o->client_listen) &&
+           take_address("peer-listen",
+                        f->peer_listen ? f->peer_listen : "127.0.0.1:7411",
+                        &o->peer_listen) &&
+           take_advertised("advertise-client", f->advertise_client,
+                           &o->client_listen, o->client_advertise) &&
+           take_advertised("advertise-peer", f->advertise_peer, &o->peer_listen,
+                           o->peer_advertise);
+}
+
 static bool take_redis(const struct settings *f, struct node_options *o)
 {
     if (!f->redis_listen)
@@ -487,20 +516,12 @@ static bool take(const struct settings *f, struct config *c)
     snprintf(o->data, sizeof o->data, "%s", f->data);
     if (!take_socket(f->admin_socket, o))
         return false;
-    if (!take_address("listen", f->listen ? f->listen : "127.0.0.1:7410",
-                      &o->client_listen) ||
-        !take_address("peer-listen",
-                      f->peer_listen ? f->peer_listen : "127.0.0.1:7411",
-                      &o->peer_listen) ||
+    if (!take_listeners(f, o) ||
         !take_redis(f, o) ||
         !take_redis_mode(f, o) ||
         !take_redis_cluster(f, o) ||
         !take_redis_sentinel(f, o) ||
         !take_http(f, o) ||
-        !take_advertised("advertise-client", f->advertise_client,
-                         &o->client_listen, o->client_advertise) ||
-        !take_advertised("advertise-peer", f->advertise_peer,
-                         &o->peer_listen, o->peer_advertise) ||
         !take_security(f, o) ||
         !take_level(f->log_level, &c->log_level) ||
         !take_format(f->log_format, &c->log_json) ||

@@ -24,7 +24,8 @@ static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "YAML file with any of the settings below", 0},
     {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
     {"listen", OPT_LISTEN, "HOST:PORT", 0,
-     "address for clients (default: 127.0.0.1:7410)", 0},
+     "address for clients, or off for a single node with only its admin "
+     "socket (default: 127.0.0.1:7410)", 0},
     {"peer-listen", OPT_PEER_LISTEN, "HOST:PORT", 0,
      "address for other nodes (default: 127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,

@@ -42,7 +42,7 @@ static const struct command commands[] = {
     {"dump", "export keys as JSON lines", cmd_dump},
     {"backup", "back up the cluster into a directory", cmd_backup},
     {"archive", "back up the cluster continuously", cmd_archive},
-    {"restore", "restore a backup into a new cluster", cmd_restore},
+    {"restore", "restore a cluster or one keyspace", cmd_restore},
     {"user", "add, change, remove and list users", cmd_user,
      .heading = "Users and security"},
     {"role", "define what users may do", cmd_role},

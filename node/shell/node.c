@@ -284,7 +284,7 @@ static void loop_thread(void *arg)
 static bool listen_all(struct node *n)
 {
     char error[LISTENER_ERROR_SIZE];
-    bool ok = links_listen(n, error);
+    bool ok = !n->o.peer_listen.host[0] || links_listen(n, error);
 
     for (unsigned i = 0; ok && i < n->n_loops; i++)
         ok = frontends_listen(&n->loops[i], error);

@@ -3,10 +3,18 @@
 #include <inttypes.h>
 
 #include "client/cli/archive/moment.h"
-#include "client/cli/backup/restore_run.h"
 #include "client/cli/report.h"
+#include "client/cli/rescue/rescue.h"
+#include "proto/codec/codec.h"
 
-enum { KEY_SKIP_UNLISTED = 300, KEY_AT, KEY_TIMELINE };
+enum {
+    KEY_SKIP_UNLISTED = 300,
+    KEY_AT,
+    KEY_TIMELINE,
+    KEY_ONLY,
+    KEY_INTO,
+    KEY_OVERWRITE,
+};
 
 static const struct argp_option options[] = {
     {"at", KEY_AT, "TIME", 0,
@@ -19,12 +27,33 @@ static const struct argp_option options[] = {
      "Restore a backup whose manifest lacks some keyspaces, and skip their "
      "keys",
      0},
+    {"only", KEY_ONLY, "KEYSPACE", 0,
+     "Restore only this keyspace, into a running cluster. The Redis databases "
+     "are default and db1 to db15",
+     1},
+    {"into", KEY_INTO, "NAME", 0,
+     "The keyspace that --only writes to. If it is missing, it is created with "
+     "the source's settings",
+     1},
+    {"overwrite", KEY_OVERWRITE, NULL, 0,
+     "Allow --into a keyspace that has keys: replace those with the same "
+     "names, and keep the others",
+     1},
     {0},
 };
 
+static const char *keyspace_name(const char *arg, struct argp_state *state)
+{
+    if (!*arg || keyspace_check(slice_str(arg)))
+        argp_error(state, "a keyspace name must be 1 to 64 characters from A-Z "
+                          "a-z 0-9 . _ -, not '%.80s'", arg);
+    return arg;
+}
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
-    struct restore_options *a = state->input;
+    struct rescue_options *all = state->input;
+    struct restore_options *a = &all->source;
 
     switch (key) {
     case KEY_AT:
@@ -36,6 +65,18 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_SKIP_UNLISTED:
         a->skip_unlisted = true;
         return 0;
+    case KEY_ONLY:
+        if (a->only)
+            argp_error(state, "--only takes one keyspace: run the command "
+                              "once for each");
+        a->only = keyspace_name(arg, state);
+        return 0;
+    case KEY_INTO:
+        all->into = keyspace_name(arg, state);
+        return 0;
+    case KEY_OVERWRITE:
+        all->overwrite = true;
+        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
             argp_error(state, "expected only one directory%s",
@@ -45,6 +86,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_END:
         if (!a->location)
             argp_error(state, "missing backup directory");
+        if (a->only && !all->into)
+            argp_error(state, "--only requires --into NAME");
+        if (!a->only && (all->into || all->overwrite))
+            argp_error(state, "--into and --overwrite require --only KEYSPACE");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -56,7 +101,10 @@ static const struct argp argp = {
     "Restore the backup or archive in DIR, a directory or an rclone remote, "
     "into a new cluster created with `coatcheck cluster init --for-restore`. "
     "The cluster can have any number of nodes and groups. It serves no clients "
-    "until the restore is complete.\v"
+    "until the restore is complete.\n\n"
+    "With --only and --into, restore one keyspace into a running cluster "
+    "instead. This needs coatcheckd on this machine, and space for two copies "
+    "of the keyspace in $TMPDIR (default: /var/tmp).\v"
     "TIME can be 14:03, 'yesterday 14:03', '10m ago', '2027-01-31 14:02:59', "
     "2027-01-31T13:02:59Z, a Unix time or latest. Without a zone, it is local "
     "time.\n\n"
@@ -64,6 +112,16 @@ static const struct argp argp = {
     "damaged, it is named and nothing is restored. Run the same command again "
     "to continue an interrupted restore; it keeps the moment that it chose.",
     cli_common, NULL, NULL};
+
+static void set_moment(json_t *j, const struct restore_result *r)
+{
+    if (!r->sequence)
+        return;
+    json_object_set_new(j, "time", json_string(moment_format(r->time_ms).text));
+    json_object_set_new(j, "time_ms", json_u64(r->time_ms));
+    json_object_set_new(j, "timeline", json_string(r->timeline.text));
+    json_object_set_new(j, "sequence", json_u64(r->sequence));
+}
 
 static void print_json(struct cli *cli, const struct restore_result *r)
 {
@@ -80,13 +138,7 @@ static void print_json(struct cli *cli, const struct restore_result *r)
         json_object_set_new(j, "keyspaces", json_integer(r->keyspaces));
         json_object_set_new(j, "resumed", json_boolean(r->resumed));
     }
-    if (r->sequence) {
-        json_object_set_new(j, "time",
-                            json_string(moment_format(r->time_ms).text));
-        json_object_set_new(j, "time_ms", json_u64(r->time_ms));
-        json_object_set_new(j, "timeline", json_string(r->timeline.text));
-        json_object_set_new(j, "sequence", json_u64(r->sequence));
-    }
+    set_moment(j, r);
     json_print(j, cli->out);
 }
 
@@ -107,9 +159,31 @@ static void print_text(struct cli *cli, const struct restore_result *r)
                 r->groups, r->groups == 1 ? "" : "s");
 }
 
+static int restore_keyspace(struct cli *cli, const struct rescue_options *a)
+{
+    struct rescue_result r;
+    int code = rescue_run(cli, a, &r);
+
+    if (code)
+        return code;
+    if (cli->output == OUTPUT_JSON) {
+        json_t *j = json_pack("{s:s, s:o, s:b, s:b}", "keyspace", a->into,
+                              "keys", json_u64(r.keys), "created", r.created,
+                              "resumed", r.resumed);
+        set_moment(j, &r.source);
+        json_print(j, cli->out);
+        return 0;
+    }
+    fprintf(cli->out, "%" PRIu64 " key%s restored into the %skeyspace %s%s%s\n",
+            r.keys, r.keys == 1 ? "" : "s", r.created ? "new " : "", a->into,
+            r.source.sequence ? ", as of " : "",
+            r.source.sequence ? moment_format(r.source.time_ms).text : "");
+    return 0;
+}
+
 int cmd_restore(struct cli *cli, int argc, char **argv)
 {
-    struct restore_options a = {0};
+    struct rescue_options a = {0};
     struct restore_result result;
     int code;
 
@@ -117,9 +191,11 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     if (cli->keyspace)
         return cli_error(cli, EXIT_USAGE, "restore: -k does not apply: a "
-                         "backup contains all keyspaces; use load to import "
-                         "one");
-    code = restore_run(cli, &a, &result);
+                         "backup contains all keyspaces; use --only and "
+                         "--into to restore one");
+    if (a.into)
+        return restore_keyspace(cli, &a);
+    code = restore_run(cli, &a.source, &result);
     if (!code && cli->output == OUTPUT_JSON)
         print_json(cli, &result);
     else if (!code)

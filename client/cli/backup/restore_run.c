@@ -79,6 +79,20 @@ static void warn_of_clocks(struct cli *cli, const struct backup_manifest *m,
                     (unsigned long)((m->groups[i].clock - now_ms) / 1000));
 }
 
+static int refuse_keyspace(struct cli *cli, const struct backup_manifest *m,
+                           const char *name)
+{
+    char names[400] = "";
+    size_t size = 0;
+
+    for (unsigned i = 0; i < m->n_keyspaces && size < sizeof names; i++)
+        size += (size_t)snprintf(names + size, sizeof names - size, "%s%s",
+                                 i ? ", " : "", m->keyspaces[i].name);
+    return cli_error(cli, EXIT_REFUSED, "restore: there was no keyspace '%s' "
+                     "at that time, only %s%s", name, names,
+                     size < sizeof names ? "" : "...");
+}
+
 /* Removes the users and all keyspaces but one. */
 static int keep_only(struct cli *cli, struct backup_manifest *m,
                      const char *name)
@@ -92,8 +106,7 @@ static int keep_only(struct cli *cli, struct backup_manifest *m,
         buf_clear(&m->access);
         return 0;
     }
-    return cli_error(cli, EXIT_REFUSED, "restore: there was no keyspace '%s' "
-                     "at that time", name);
+    return refuse_keyspace(cli, m, name);
 }
 
 static int prepare_catalog(struct cli *cli, const struct cluster_map *map,
@@ -124,7 +137,8 @@ static int refuse_in_use(struct cli *cli)
 {
     return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is in "
                      "use; restore into a new one, created with `coatcheck "
-                     "cluster init --for-restore`");
+                     "cluster init --for-restore`, or restore one keyspace "
+                     "with --only and --into");
 }
 
 static int check(struct cli *cli, struct backup_chain *chain)

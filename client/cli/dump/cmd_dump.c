@@ -22,6 +22,7 @@
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/dump/keyspace_rows.h"
 #include "client/cli/dump/library_rows.h"
+#include "client/cli/dump/transfer.h"
 #include "client/cli/file/atomic_file.h"
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
@@ -542,6 +543,20 @@ static int file_end(struct dump *d, int code)
         fprintf(d->cli->err, "coatcheck: dump: %s is unchanged; continue with "
                 "--resume\n", d->args->path);
     atomic_file_leave(&d->file);
+    return code;
+}
+
+int dump_keyspace(struct cli *cli, uint64_t *keys)
+{
+    const struct dump_args a = {.path = "-"};
+    struct dump d = {.cli = cli, .args = &a};
+    int code;
+
+    if (!keys_open_lasting(&d.keys, cli))
+        return EXIT_USAGE;
+    code = file_end(&d, one_dump(&d));
+    keys_close(&d.keys);
+    *keys = d.count;
     return code;
 }
 

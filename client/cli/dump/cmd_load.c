@@ -24,6 +24,7 @@
 #include "client/cli/dump/load_partial.h"
 #include "client/cli/dump/loader.h"
 #include "client/cli/dump/rdb/rdb_load.h"
+#include "client/cli/dump/transfer.h"
 #include "client/cli/file/columns.h"
 #include "client/cli/file/rows.h"
 #include "client/cli/words.h"
@@ -449,6 +450,8 @@ static bool await_input(void *arg, int fd)
 
 static const char *partly_loaded(const struct load *l)
 {
+    if (l->args->is_step)
+        return "some keys were written";
     return strcmp(l->args->path, "-") != 0
                ? "some rows were written: continue with --resume"
                : "some rows were written: load the input again";
@@ -559,8 +562,10 @@ static int finish(struct load *l, int code)
                                        l->over + l->made + l->further));
     if (l->over)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
-                "and were not written (with --past, such rows delete their "
-                "keys)\n", l->over);
+                "and were not written%s\n", l->over,
+                l->args->is_step
+                    ? ""
+                    : " (with --past, such rows delete their keys)");
     if (!code && !l->out->failed) {
         state_drop(l);
         return EXIT_DONE;
@@ -577,15 +582,12 @@ static int finish(struct load *l, int code)
     return code;
 }
 
-int cmd_load(struct cli *cli, int argc, char **argv)
+static int load_file(struct cli *cli, struct load_args a)
 {
-    struct load_args a;
     struct loader out = {.cli = cli, .args = &a};
-    struct load l = {.cli = cli, .args = &a, .out = &out};
+    struct load l = {.cli = cli, .args = &a, .out = &out, .fades = a.has_ttl};
     int code;
 
-    if (!load_args_parse(cli, argc, argv, &a))
-        return EXIT_USAGE;
     l.columns.key = a.key;
     l.columns.value = a.value;
     l.columns.one_keyspace = cli->keyspace != NULL;
@@ -602,4 +604,21 @@ int cmd_load(struct cli *cli, int argc, char **argv)
     load_close(&l);
     load_release_signals();
     return code;
+}
+
+int load_keyspace(struct cli *cli, const char *path, bool has_ttl)
+{
+    const struct load_args a = {.path = path, .resume = true, .is_step = true,
+                                .has_ttl = has_ttl,
+                                .window = LOAD_WINDOW_DEFAULT};
+
+    return load_file(cli, a);
+}
+
+int cmd_load(struct cli *cli, int argc, char **argv)
+{
+    struct load_args a;
+
+    return load_args_parse(cli, argc, argv, &a) ? load_file(cli, a)
+                                                : EXIT_USAGE;
 }

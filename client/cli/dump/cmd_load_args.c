@@ -6,7 +6,7 @@
 #include "client/cli/operands.h"
 #include "client/cli/parse.h"
 
-enum { WINDOW_DEFAULT = 2048, RDB_WINDOW_DEFAULT = 8192, WINDOW_MAX = 65536 };
+enum { RDB_WINDOW_DEFAULT = 8192, WINDOW_MAX = 65536 };
 enum {
     KEY_WINDOW = 300,
     KEY_RESUME,
@@ -109,7 +109,7 @@ static const struct argp argp = {
 bool load_args_parse(struct cli *cli, int argc, char **argv,
                      struct load_args *a)
 {
-    *a = (struct load_args){.window = WINDOW_DEFAULT,
+    *a = (struct load_args){.window = LOAD_WINDOW_DEFAULT,
                             .rdb_window = RDB_WINDOW_DEFAULT};
     return !cli_parse(cli, &argp, argc, argv, a);
 }

@@ -4,6 +4,8 @@
 
 #include "client/cli/cli.h"
 
+enum { LOAD_WINDOW_DEFAULT = 2048 };
+
 /* The strings point into `argv`, and are NULL for absent options. */
 struct load_args {
     const char *path, *key, *value, *encoding;
@@ -13,6 +15,8 @@ struct load_args {
     /* Only for RDB files. */
     bool dry_run, skip_unsupported, one_database;
     uint64_t database;
+    /* Only for load_keyspace(). */
+    bool is_step, has_ttl;
 };
 
 /* Prints an error and returns false if the arguments are invalid. */

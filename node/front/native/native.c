@@ -529,7 +529,7 @@ static bool start_listening(struct loop *l, char *error)
 
     native_format_limit(native_of(l));
     o.refusal = buf_slice(&native_of(l)->refusal);
-    if (threads_accepts_clients(n->n_loops, l->index)) {
+    if (o.address.host[0] && threads_accepts_clients(n->n_loops, l->index)) {
         native_of(l)->listener =
             listener_new(l->uv, &o, on_accept, native_of(l), error);
         if (!native_of(l)->listener)

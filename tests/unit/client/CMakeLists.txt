@@ -70,7 +70,7 @@ coat_unit_tests(
   LIBS coat_daemon_test coat_cli)
 coat_unit_tests(
   cli/archive/archive_index cli/archive/archive_plan cli/archive/archive_reader
-  cli/archive/moment
+  cli/archive/inspect cli/archive/moment
   cli/archive/agent/location cli/archive/agent/prune
   cli/backup/backup_chain cli/backup/backup_dir cli/backup/backup_series
   cli/backup/backup_chunks cli/storage/storage

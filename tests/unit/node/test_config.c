@@ -305,6 +305,18 @@ static void entries_to_skip_are_named_by_group_and_index(void **state)
 }
 
 /* Would break: a misspelt word would let an older copy vote. */
+static void listen_off_is_for_one_node_with_a_socket(void **state)
+{
+    struct config c = read_good("", "--data", *state, "--listen=off",
+                                "--admin-socket=/s", NULL);
+
+    assert_string_equal(c.node.client_listen.host, "");
+    assert_string_equal(c.node.peer_listen.host, "");
+    read_bad("listen", "admin-socket", "--data", *state, "--listen=off", NULL);
+    read_bad("listen", "single node", "--data", *state, "--listen=off",
+             "--admin-socket=/s", "--join=a:1", NULL);
+}
+
 static void refused_data_stays_out_unless_the_word_is_known(void **state)
 {
     struct config c = read_good("", "--data", *state, NULL);
@@ -620,6 +632,7 @@ int main(void)
         T(numbers_at_their_limits_are_good),
         T(flags_are_true_or_false_and_nothing_else),
         T(refused_data_stays_out_unless_the_word_is_known),
+        T(listen_off_is_for_one_node_with_a_socket),
         T(entries_to_skip_are_named_by_group_and_index),
         T(bad_addresses_and_levels_are_named),
         T(http_is_off_unless_it_is_given_an_address),

@@ -1,0 +1,246 @@
+/* rescue.c - see rescue.h. */
+#include "client/cli/rescue/rescue.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/cli/archive/moment.h"
+#include "client/cli/dump/transfer.h"
+#include "client/cli/file/temp_file.h"
+#include "client/cli/rescue/target.h"
+#include "client/cli/rescue/temp_node.h"
+
+#define DUMP "keys.jsonl"
+#define RESUME_ADVICE "run the same command within a day to continue, or delete"
+
+/* Saved in the workspace, which only this release on this machine reads. */
+struct state {
+    enum { STEP_EXTRACT, STEP_PREPARE, STEP_LOAD } step;
+    /* From STEP_PREPARE on. */
+    struct rescue_result result;
+    struct map_keyspace source;
+    /* In STEP_LOAD. */
+    uint32_t target_id;
+};
+
+struct rescue {
+    struct cli *cli; /* its keyspace is the target */
+    const struct rescue_options *options;
+    struct workspace workspace;
+    struct target target;
+    struct state state;
+};
+
+/* ---- the workspace ---- */
+
+static char interrupt_message[PATH_MAX];
+
+static void on_interrupt(int number)
+{
+    ssize_t ignored UNUSED =
+        write(STDERR_FILENO, interrupt_message, strlen(interrupt_message));
+
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+static void handle_interrupts(sighandler_t handler)
+{
+    static const int signals[] = {SIGINT, SIGTERM};
+
+    for (size_t i = 0; i < ARRAY_LEN(signals); i++)
+        if (signal(signals[i], handler) == SIG_IGN)
+            signal(signals[i], SIG_IGN);
+}
+
+static int open_workspace(struct rescue *r)
+{
+    const struct restore_options *o = &r->options->source;
+    char *path = realpath(o->location, NULL);
+    const char *words[] = {COAT_VERSION, path ? path : o->location, o->at,
+                           o->timeline, o->only, r->options->into};
+    struct buf command = {0};
+    int code;
+
+    buf_append(&command, r->target.cluster, ID_BYTES);
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        const char *word = words[i] ? words[i] : "";
+        buf_append(&command, word, strlen(word) + 1);
+    }
+    code = workspace_open(&r->workspace, r->cli, buf_slice(&command));
+    buf_release(&command);
+    free(path);
+    return code;
+}
+
+static int report_unwritten(struct rescue *r)
+{
+    return cli_error(r->cli, EXIT_REFUSED, "restore: cannot write to %s (%s): "
+                     "set TMPDIR to a larger disk", temp_file_folder(),
+                     strerror(errno));
+}
+
+static int save(struct rescue *r)
+{
+    return workspace_save(&r->workspace, &r->state, sizeof r->state)
+               ? 0
+               : report_unwritten(r);
+}
+
+/* ---- from the source to a dump ---- */
+
+static int write_dump(struct rescue *r, struct cli node)
+{
+    struct target source;
+    int code;
+
+    node.keyspace = r->options->source.only;
+    code = target_inspect(&node, &source);
+    if (code)
+        return code;
+    if (!source.has_keys)
+        return cli_error(r->cli, EXIT_NOT_FOUND, "restore: keyspace %s was "
+                         "empty at that time, or its keys have expired: choose "
+                         "another time or backup", node.keyspace);
+    r->state.source = source.keyspace;
+    fputs("step 2 of 3: exporting its keys\n", r->cli->err);
+    node.out = fopen(workspace_path(&r->workspace, DUMP).text, "we");
+    if (!node.out)
+        return report_unwritten(r);
+    code = dump_keyspace(&node, &r->state.result.keys);
+    errno = ENOSPC; /* ferror() does not keep the cause */
+    if (fflush(node.out) || ferror(node.out) || fsync(fileno(node.out)))
+        code = report_unwritten(r);
+    fclose(node.out);
+    return code;
+}
+
+static int extract(struct rescue *r)
+{
+    struct rescue_result *result = &r->state.result;
+    struct temp_node node;
+    int code;
+
+    fprintf(r->cli->err, "step 1 of 3: restoring keyspace %s into a temporary "
+            "node in %s\n", r->options->source.only, r->workspace.path);
+    code = temp_node_start(&node, r->cli, &r->workspace);
+    if (!code)
+        code = restore_run(&node.cli, &r->options->source, &result->source);
+    if (!code)
+        code = write_dump(r, node.cli);
+    temp_node_stop(&node, code != 0);
+    if (code)
+        return code;
+    result->resumed = result->source.resumed || result->source.unchanged;
+    r->state.step = STEP_PREPARE;
+    return save(r);
+}
+
+/* ---- from the dump to the cluster ---- */
+
+static int check_target(struct rescue *r)
+{
+    if (!r->target.has_keys || r->options->overwrite)
+        return 0;
+    return cli_error(r->cli, EXIT_REFUSED, "restore: keyspace %s has keys: "
+                     "choose a new name for --into, or add --overwrite to "
+                     "replace the keys that have the same names",
+                     r->options->into);
+}
+
+/* Checks the target again, because the extraction may have taken long. */
+static int prepare(struct rescue *r)
+{
+    int code = target_inspect(r->cli, &r->target);
+
+    if (!code && !r->target.exists) {
+        r->state.result.created = true;
+        code = save(r);
+        if (!code)
+            code = target_create(r->cli, &r->target, &r->state.source);
+    }
+    if (!code)
+        code = check_target(r);
+    if (code)
+        return code;
+    workspace_delete(&r->workspace, DUMP ".loaded");
+    r->state.target_id = r->target.keyspace.id;
+    r->state.step = STEP_LOAD;
+    return save(r);
+}
+
+static int load(struct rescue *r)
+{
+    const struct rescue_result *result = &r->state.result;
+    const uint64_t ms = result->source.time_ms;
+    int code;
+
+    fprintf(r->cli->err, "step 3 of 3: writing %" PRIu64 " keys%s%s to "
+            "keyspace %s\n", result->keys, ms ? " of " : "",
+            ms ? moment_format(ms).text : "", r->options->into);
+    code = load_keyspace(r->cli, workspace_path(&r->workspace, DUMP).text,
+                         r->target.keyspace.default_ttl_ms != 0);
+    return code || !result->created
+               ? code
+               : target_configure(r->cli, &r->target, &r->state.source);
+}
+
+/* Repeats the load if the target was emptied or replaced since the last run. */
+static void resume(struct rescue *r)
+{
+    struct state *s = &r->state;
+    const bool same = r->target.exists && r->target.keyspace.id == s->target_id;
+
+    fputs("resuming an earlier run of this command\n", r->cli->err);
+    s->result.resumed = true;
+    if (s->step == STEP_LOAD && !(same && r->target.has_keys)) {
+        s->step = STEP_PREPARE;
+        s->result.created &= same;
+    }
+}
+
+static int run_steps(struct rescue *r)
+{
+    int code = 0;
+
+    workspace_load(&r->workspace, &r->state, sizeof r->state);
+    if (r->state.step != STEP_EXTRACT)
+        resume(r);
+    else if (!(code = check_target(r)))
+        code = extract(r);
+    workspace_delete(&r->workspace, TEMP_NODE_DATA);
+    if (!code && r->state.step == STEP_PREPARE)
+        code = prepare(r);
+    return code ? code : load(r);
+}
+
+int rescue_run(struct cli *cli, const struct rescue_options *o,
+               struct rescue_result *out)
+{
+    struct rescue r = {.cli = cli, .options = o};
+    int code;
+
+    cli->keyspace = o->into;
+    code = target_inspect(cli, &r.target);
+    if (!code)
+        code = open_workspace(&r);
+    if (code)
+        return code;
+    snprintf(interrupt_message, sizeof interrupt_message,
+             "\ncoatcheck: restore: interrupted: " RESUME_ADVICE " %s\n",
+             r.workspace.path);
+    handle_interrupts(on_interrupt);
+    code = run_steps(&r);
+    handle_interrupts(SIG_DFL);
+    if (code && r.state.step == STEP_EXTRACT)
+        (void)cli_error(cli, code, "restore: the cluster was not changed");
+    else if (code)
+        (void)cli_error(cli, code, "restore: not finished: " RESUME_ADVICE
+                        " %s", r.workspace.path);
+    workspace_close(&r.workspace, code && r.state.step != STEP_EXTRACT);
+    *out = r.state.result;
+    return code;
+}

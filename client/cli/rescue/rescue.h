@@ -1,0 +1,28 @@
+/* rescue.h - `restore --only`: restores one keyspace into a running cluster.
+ *
+ * A temporary node restores the keyspace, and its keys are dumped to a file.
+ * That file is then loaded with ordinary writes, so rights, quotas and watches
+ * apply as usual. See decision 0154. Blocking. */
+#ifndef CLIENT_CLI_RESCUE_RESCUE_H
+#define CLIENT_CLI_RESCUE_RESCUE_H
+
+#include "client/cli/backup/restore_run.h"
+
+struct rescue_options {
+    struct restore_options source; /* `only` is set */
+    const char *into;
+    bool overwrite; /* accept a target that has keys */
+};
+
+struct rescue_result {
+    struct restore_result source;
+    uint64_t keys; /* that had not expired when they were dumped */
+    bool created, resumed;
+};
+
+/* Prints progress and errors, and returns an exit code. A call with the same
+ * options resumes. SIGINT and SIGTERM may end the process. */
+MUST_CHECK int rescue_run(struct cli *cli, const struct rescue_options *o,
+                          struct rescue_result *out);
+
+#endif

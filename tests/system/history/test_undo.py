@@ -1,0 +1,219 @@
+"""test_undo.py - `restore --only` brings a keyspace back into a running
+cluster."""
+import glob
+import json
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+
+from backups.test_backup import ask, everything, fill, is_as
+from cluster import Cluster, die_with_parent, expect, program, wait_until
+from harness import test
+from history.agents import Agent
+from history.test_replay import run_all
+from resp import Resp
+from security.test_users import add, done
+
+GUIDE = os.path.join(os.path.dirname(__file__),
+                     "../../../docs/how-to/undo-a-mistake.md")
+
+
+def use_scratch(c):
+    """Sets a TMPDIR that is too long for a socket address, and returns it."""
+    path = os.path.join(c.folder, "t" * 110)
+    os.mkdir(path)
+    c.prefix = [*c.prefix, "env", "-C", c.folder, f"TMPDIR={path}"]
+    return path
+
+
+def only(source, target, *more):
+    return ("restore", "backup", "--only", source, "--into", target, *more)
+
+
+def keys(c, keyspace):
+    return ask(c, "-k", keyspace, "dump", "-")
+
+
+def write_all_types(r):
+    many = [f"{i:040}" for i in range(5000)]
+    run_all(r, *[("SET", f"k{i}", f"{i}") for i in range(500)],
+            ("SET", b"\xff\0", b"\xfe", "EX", "9000"),
+            ("RPUSH", "list", *many), ("EXPIRE", "list", "9000"),
+            ("SADD", "set", *many), ("ZADD", "zset", *many),
+            ("HSET", "hash", *many),
+            ("HEXPIRE", "hash", "9000", "FIELDS", "1", many[0]),
+            ("SETBIT", "bits", "999999", "1"), ("PFADD", "hll", *many),
+            ("XADD", "log", "1-1", "a", "b"),
+            ("XGROUP", "CREATE", "log", "g", "0"),
+            ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "log", ">"))
+
+
+def contents(c):
+    """The dump, regardless of the order within hashes and sets."""
+    found = set()
+    for row in map(json.loads, everything(c).splitlines()):
+        if row.get("type") in ("hash", "set"):
+            found |= {(row.get("keyspace"), row["key"], str(element))
+                      for element in row.pop("elements")}
+        found.add(str(row))
+    return found
+
+
+def follow_guide(c, archive):
+    with open(GUIDE) as page:
+        script = "".join(re.findall(r"```sh\n(.*?)```", page.read(), re.S))
+    ours = {"/mnt/backup/prod": archive, "14:03": "1s ago"}
+    for line in script.splitlines():
+        said = ask(c, *[ours.get(w, w) for w in shlex.split(line)[1:]])
+        if hint := re.search("--at '(.*)'", said):
+            ours[re.search("--at '(.*)'", script)[1]] = hint[1]
+
+
+@test(full=True)
+def the_guide_undoes_a_flushall():
+    """Breaks if a command of the guide fails, if the suggested time is within
+    the FLUSHALL, or if a value or deadline does not come back."""
+    with Cluster(3, 3) as c:
+        scratch = use_scratch(c)
+        r, db1 = Resp(c.nodes[1].redis_port), Resp(c.nodes[2].redis_port)
+        run_all(db1, ("SELECT", "1"))
+        write_all_types(db1)
+        ask(c, "archive", "start", "--every", "100ms")
+        with Agent(c) as agent:
+            agent.wait_restorable()
+            write_all_types(r)
+            before = contents(c)
+            agent.wait_shipped()
+            run_all(r, ("FLUSHALL",))
+            run_all(r, ("SET", "newer", "1"), ("RPUSH", "list", "newer"))
+            agent.wait_shipped()
+            done(c, "restore", agent.path, "--only", "db1", "--into", "x",
+                 code=1, words="was empty at that time")
+            follow_guide(c, agent.path)
+            expect(r.ask("DEL", "newer") == 1, "other keys are left alone")
+            expect(contents(c) == before, "everything is back")
+            report = ask(c, "-o", "json", "archive", "verify", agent.path)
+            expect(json.loads(report)["ok"], report)
+        expect(not os.listdir(scratch), "no files are left")
+
+
+def settings(c):
+    listed = json.loads(ask(c, "-o", "json", "keyspace", "list"))
+    return sorted(json.dumps(k | {"id": 0}) for k in listed)
+
+
+@test(full=True)
+def dropped_keyspaces_come_back_from_an_incremental_backup():
+    """Breaks if a setting is lost, if a limit or default TTL affects the
+    restored keys, or if TLS and the login are applied to the temporary node."""
+    with Cluster(1, 2, secure=True) as c:
+        add(c, "root", "admin")
+        c.prefix += ["COATCHECK_USER=root", "COATCHECK_PASSWORD=sesame",
+                     "COATCHECKD_CONFIG=/missing"]
+        use_scratch(c)
+        fill(c)
+        ask(c, "backup", "full")
+        ask(c, "-k", "carts", "persist", "carts-1")
+        ask(c, "keyspace", "alter", "limited", "--keys-max=10", "--stream=1h")
+        ask(c, "keyspace", "alter", "carts", "--bytes-max=9M", "--evict=ttl")
+        ask(c, "backup", "backup", "--base", "full")
+        wait_until(lambda: len(settings(c)) == 4, 30, "the drop has finished")
+        before, configured = everything(c), settings(c)
+        for name in ("carts", "limited", "one"):
+            ask(c, "keyspace", "drop", name)
+            done(c, *only(name, name), words="300 keys restored into the new")
+        is_as(c, before)
+        wait_until(lambda: settings(c) == configured, 30, f"{configured}")
+        ask(c, "keyspace", "create", "brief", "--default-ttl=1h")
+        ask(c, *only("one", "brief"))
+        expect("-1" in ask(c, "-k", "brief", "run", "TTL", "one-1"), "no TTL")
+
+
+@test
+def a_keyspace_is_restored_unless_that_is_refused():
+    """Breaks if keys are replaced without --overwrite, or if a refusal is
+    unclear or leaves something behind."""
+    with Cluster(1, 1) as c:
+        scratch = use_scratch(c)
+        c.set("k", b"old")
+        ask(c, "backup", "backup")
+        c.set("k", b"new")
+        before = everything(c)
+        done(c, *only("default", "default"), code=4, words="--overwrite")
+        done(c, *only("db0", "x"), code=4, words="only default")
+        done(c, *only("default", "a b"), code=2, words="keyspace name")
+        done(c, "restore", "backup", "--into=x", code=2, words="--only")
+        alone = subprocess.run(
+            [*c.prefix, "PATH=", shutil.copy(program("coatcheck"), c.folder),
+             "-e", c.endpoints, *only("default", "x")], capture_output=True)
+        expect(b"needs the program coatcheckd" in alone.stderr, f"{alone}")
+        is_as(c, before)
+        ask(c, *only("default", "default", "--overwrite"))
+        expect(c.get("k") == b"old", "it is replaced")
+        expect(not os.listdir(scratch), "no files are left")
+
+
+def read(path):
+    try:
+        with open(path) as file:
+            return file.read()
+    except (FileNotFoundError, ProcessLookupError):
+        return ""
+
+
+def check_private(pid, workspace):
+    expect(os.stat(workspace).st_mode & 0o777 == 0o700, "a private directory")
+    held = "".join(map(os.path.realpath, glob.glob(f"/proc/{pid}/fd/*")))
+    tcp = (read("/proc/net/tcp") + read("/proc/net/tcp6")).splitlines()
+    expect("socket:" in held and
+           not any(f"socket:[{row.split()[9]}]" in held for row in tcp),
+           "the node has no TCP socket")
+
+
+def kill_during_export(c, scratch, command):
+    with subprocess.Popen(
+            [*c.prefix, program("coatcheck"), "-e", c.endpoints, *command],
+            stderr=subprocess.PIPE, preexec_fn=die_with_parent) as run:
+        try:
+            expect(any(b"step 2" in line for line in run.stderr), "it exports")
+            run.send_signal(signal.SIGSTOP)
+            node = int(read(f"/proc/{run.pid}/task/{run.pid}/children"))
+            check_private(node, glob.glob(scratch + "/*")[0])
+            done(c, *command, code=4, words="already running")
+        finally:
+            run.kill()
+    wait_until(lambda: not read(f"/proc/{node}/cmdline"), 30, "the node dies")
+
+
+@test(full=True)
+def an_interrupted_restore_of_a_keyspace_resumes():
+    """Breaks if the temporary node is exposed or outlives the command, or if a
+    repeated command starts over or skips keys that the target lacks."""
+    with Cluster(1, 2) as c:
+        scratch = use_scratch(c)
+        run_all(Resp(c.nodes[1].redis_port),
+                *[("SADD", f"k{i}", "x") for i in range(8000)])
+        ask(c, "backup", "backup")
+        kill_during_export(c, scratch, only("default", "a"))
+        used = c.folder + "/backup/group-1"
+        os.rename(used, used + ".hidden")
+        done(c, *only("default", "a"), words="8000 keys restored")
+        os.rename(used + ".hidden", used)
+        for name in "bcd":
+            ask(c, "keyspace", "create", name, "--keys-max=3000")
+            done(c, *only("default", name), code=4, words="same command")
+            ask(c, "keyspace", "alter", name, "--keys-max=0")
+        ask(c, "-k", "b", "del", "k0")
+        done(c, *only("default", "b"), words="resuming")
+        expect("1" in ask(c, "-k", "b", "run", "SADD", "k0", "x"),
+               "the first key was not written again")
+        ask(c, "keyspace", "drop", "c")
+        done(c, *only("default", "c"), words="resuming")
+        for name in "abc":
+            expect(keys(c, name) == keys(c, "default"), f"{name} is complete")
+        os.utime(*glob.glob(scratch + "/*"), (0, 0))
+        done(c, *only("default", "a"), code=4, words="has keys")
+        expect(not os.listdir(scratch), "an abandoned directory is deleted")

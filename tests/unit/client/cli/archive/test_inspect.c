@@ -1,0 +1,141 @@
+/* test_inspect.c - `archive list` and `archive verify`. */
+#include "client/cli/archive/delete_burst.h"
+#include "client/cli/archive/inspect.h"
+#include "tests/unit/client/cli/archive/sample_archive.h"
+
+#define AT "2023-11-14 22:13:" /* cut N is at second 20 + N */
+
+static char printed[16384];
+static struct cli cli;
+
+static struct cli *begin(void)
+{
+    sample_load();
+    memset(printed, 0, sizeof printed);
+    cli.out = cli.err = fmemopen(printed, sizeof printed - 1, "w");
+    return &cli;
+}
+
+static void must_end(int code, int expected, const char *text)
+{
+    fclose(cli.out);
+    must_say(printed, text);
+    assert_int_equal(code, expected);
+}
+
+static void must_verify(int expected, const char *text)
+{
+    must_end(inspect_verify(begin(), &sample.index), expected, text);
+}
+
+static int two_bases(void **state)
+{
+    const uint8_t cluster[ID_BYTES] = {1};
+    struct buf file = {0};
+    int failed = sample_begin(state);
+
+    archive_label_encode(cluster, &file);
+    sample_put((struct archive_name){ARCHIVE_LABEL_NAME}, &file);
+    archive_point_encode(&(struct archive_point){0}, &file);
+    sample_put(archive_name_in(sample.timeline.text, "timeline"), &file);
+    sample.parts = 2;
+    sample_cuts(1, 20);
+    sample_base(1);
+    sample_base(10);
+    sample_head(20);
+    return failed;
+}
+
+static void verify_names_every_bad_file_once(void **state UNUSED)
+{
+    must_verify(0, "intact: 2 bases and 20 log files");
+    unlink(sample_log_path(6));
+    file_put(sample_log_path(7), slice_str("junk"));
+    for (unsigned part = 0; part < 2; part++)
+        unlink(sample_path(archive_part_name(sample.timeline.text, 17, part)));
+    unlink(sample_log_path(20));
+    must_verify(EXIT_REFUSED, "found 5 problems");
+    must_say(printed, "006 is missing");
+    must_say(printed, "007 is damaged");
+    must_say(printed, "017.1 is missing");
+    must_say(printed, "020 is missing");
+    must_say(printed, "from " AT "23.000 UTC to " AT "25.000");
+    must_say(printed, "from " AT "32.000 UTC to " AT "36.000");
+    must_say(printed, "--at '" AT "36.000 UTC'");
+}
+
+static void a_base_needs_its_files_and_its_log(void **state UNUSED)
+{
+    unlink(sample_log_path(11));
+    must_verify(EXIT_REFUSED, "--at '" AT "30.000 UTC'");
+    unlink(path_of(sample_base_path(1), "group-1"));
+    must_verify(EXIT_REFUSED, "no moment can be restored");
+    must_say(printed, "group-1");
+    sample_cut(11);
+    must_verify(EXIT_REFUSED, "from " AT "32.000 UTC to " AT "40.000");
+}
+
+static void concurrent_pruning_is_not_damage(void **state UNUSED)
+{
+    begin();
+    unlink(sample_path(archive_base_record_name(sample.timeline.text, 1, 0)));
+    unlink(path_of(sample_base_path(1), "group-1"));
+    unlink(sample_log_path(5));
+    must_end(inspect_verify(&cli, &sample.index), 0, "from " AT "32.000");
+}
+
+static void list_shows_the_cuts_near_a_time(void **state UNUSED)
+{
+    struct archive_index *x = &sample.index;
+
+    must_end(inspect_timelines(begin(), x), 0, AT "32.000 UTC  2 keys");
+    unlink(sample_log_path(8));
+    must_end(inspect_cuts(begin(), x, SAMPLE_TIME(8), 2000), 0, "8 is missing");
+    must_say(printed, AT "26");
+    must_say(printed, AT "30");
+    assert_null(strstr(printed, AT "25"));
+    assert_null(strstr(printed, AT "31"));
+    must_end(inspect_cuts(begin(), x, SAMPLE_TIME(30), 2000), EXIT_NOT_FOUND,
+             "no restore point near");
+}
+
+/* Each digit is the square root of the deletes in one second. */
+static void must_find(const char *digits, size_t first, size_t end)
+{
+    struct archive_log cuts[16] = {0};
+    struct delete_burst burst;
+
+    for (size_t i = 0; digits[i]; i++) {
+        uint64_t root = (uint64_t)digits[i] - '0';
+        cuts[i].time_ms = i * 1000;
+        cuts[i].deletes = root * root;
+    }
+    burst = delete_burst_find(cuts, strlen(digits));
+    assert_int_equal(burst.first, first);
+    assert_int_equal(burst.end, end);
+}
+
+static void a_burst_includes_its_first_deletes(void **state UNUSED)
+{
+    must_find("", 0, 0);
+    must_find("0000", 0, 0);
+    must_find("33435333", 0, 0);
+    must_find("0200109300020", 4, 8);
+    must_find("22229922", 3, 6);
+    must_find("99000", 0, 2);
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, two_bases, sample_end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(verify_names_every_bad_file_once),
+        TEST(a_base_needs_its_files_and_its_log),
+        TEST(concurrent_pruning_is_not_damage),
+        TEST(list_shows_the_cuts_near_a_time),
+        cmocka_unit_test(a_burst_includes_its_first_deletes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
