@@ -24,6 +24,7 @@ struct header {
 };
 _Static_assert(sizeof(struct header) == ARCHIVE_HEADER_BYTES, "no padding");
 /* These are stored as they are in memory. */
+_Static_assert(sizeof(struct archive_label) == 24, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
 _Static_assert(sizeof(struct archive_base) == 72, "format");
 _Static_assert(sizeof(struct archive_log) == 104, "format");
@@ -131,14 +132,14 @@ static enum status decode(struct slice file, enum kind kind, void *fields,
     return STATUS_OK;
 }
 
-void archive_label_encode(const uint8_t cluster[ID_BYTES], struct buf *out)
+void archive_label_encode(const struct archive_label *l, struct buf *out)
 {
-    encode(KIND_LABEL, slice_of(cluster, ID_BYTES), slice_str(""), out);
+    encode(KIND_LABEL, slice_of(l, sizeof *l), slice_str(""), out);
 }
 
-enum status archive_label_decode(struct slice file, uint8_t cluster[ID_BYTES])
+enum status archive_label_decode(struct slice file, struct archive_label *out)
 {
-    return decode(file, KIND_LABEL, cluster, ID_BYTES, NULL);
+    return decode(file, KIND_LABEL, out, sizeof *out, NULL);
 }
 
 void archive_point_encode(const struct archive_point *p, struct buf *out)

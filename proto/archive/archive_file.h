@@ -1,6 +1,6 @@
 /* archive_file.h - the names and formats of the files in an archive.
  *
- *   archive                            identifies the archive and its cluster
+ *   archive                            the label: its cluster and retention
  *   000001-5f3a9c01/                   a timeline: an unbroken series of cuts
  *     timeline                         the cut after which its log starts
  *     head                             a cut up to which its log is complete
@@ -77,9 +77,13 @@ bool archive_parse_part(const char *entry, uint64_t *sequence, uint64_t *part);
 
 /* ---- the files `archive`, `timeline` and `head` ---- */
 
-void archive_label_encode(const uint8_t cluster[ID_BYTES], struct buf *out);
+struct archive_label {
+    uint8_t cluster[ID_BYTES];
+    uint64_t keep_ms; /* 0: unknown, so nothing expires */
+};
+void archive_label_encode(const struct archive_label *l, struct buf *out);
 MUST_CHECK enum status archive_label_decode(struct slice file,
-                                            uint8_t cluster[ID_BYTES]);
+                                            struct archive_label *out);
 
 /* A cut, as `timeline` and `head` name it. */
 struct archive_point {

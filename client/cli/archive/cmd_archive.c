@@ -15,7 +15,7 @@ enum {
     KEY_SPAN,
 };
 enum { SPAN_MS = 60000, SPAN_MAX_MS = 12 * 3600000 };
-enum { DAY_MS = 86400000, KEEP_MS = 14 * DAY_MS, PERIOD_MIN_MS = 1000 };
+enum { PERIOD_MIN_MS = 1000 };
 
 #define OPTION_BIT(key) (1U << ((key) - KEY_EVERY))
 
@@ -91,8 +91,6 @@ static int run(struct cli *cli, const struct archive_args *a)
         .location = a->location, .keep_ms = a->keep_ms,
         .base_every_ms = a->base_every_ms, .rate = a->rate};
 
-    if (!options.base_every_ms)
-        options.base_every_ms = MIN_OF(a->keep_ms, (uint64_t)DAY_MS);
     return agent_run(cli, &options);
 }
 
@@ -135,7 +133,8 @@ static const struct argp_option options[] = {
      "start: The time between restore points, 50ms to 1h (default: 1s per 100 "
      "groups)", 0},
     {"keep", KEY_KEEP, "TIME", 0,
-     "run: Keep every restore point for at least this long (default: 14d)", 0},
+     "run: Keep every restore point for at least this long (default: as "
+     "before, or 14d for a new archive)", 0},
     {"base-every", KEY_BASE_EVERY, "TIME", 0,
      "run: Take a full backup at least this often (default: 1d, or --keep if "
      "that is shorter)", 0},
@@ -254,8 +253,7 @@ static const struct argp argp = {
 
 int cmd_archive(struct cli *cli, int argc, char **argv)
 {
-    struct archive_args a = {
-        .cli = cli, .keep_ms = KEEP_MS, .span_ms = SPAN_MS};
+    struct archive_args a = {.cli = cli, .span_ms = SPAN_MS};
 
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;

@@ -216,13 +216,13 @@ static uint64_t verify_run(struct verification *v, uint64_t first)
 static void verify_marker(struct verification *v, const char *name)
 {
     struct archive_index *x = v->index;
-    uint8_t cluster[ID_BYTES];
+    struct archive_label label;
     struct archive_point start;
     struct buf file = {0};
     enum storage_result fetched =
         storage_get(x->storage, name, ARCHIVE_FILE_BYTES_MAX, &file, &x->error);
     enum status decoded = !strcmp(name, ARCHIVE_LABEL_NAME)
-                              ? archive_label_decode(buf_slice(&file), cluster)
+                              ? archive_label_decode(buf_slice(&file), &label)
                               : archive_point_decode(buf_slice(&file), &start);
 
     note_result(v, archive_index_result(x, name, fetched, decoded));

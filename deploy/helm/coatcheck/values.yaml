@@ -114,8 +114,8 @@ backup:
 # Continuous backup, for restores to a point in time.
 archive:
   enabled: false
-  # How far back a restore can go.
-  keep: 14d
+  # How far back a restore can go. Empty: as before, or 14d for a new archive.
+  keep: ""
   # The time between restore points, if not the default of `archive start`.
   every: ""
   # As for `backup`.

@@ -165,9 +165,11 @@ def a_full_archive_disk_loses_nothing():
                     agent.kill()
                     agent.start()
                     agent.wait_said("No space left", 2)
+                agent.wait_said("lease_offered")  # and nobody takes it
                 os.remove(disk + "/filler")
                 agent.check_restore()
                 has_timelines(agent, 1)
+                expect("lease_lost" not in agent.said(), agent.said())
         finally:
             subprocess.run(["umount", "-l", disk], check=True)
 
@@ -280,4 +282,64 @@ def a_huge_interval_is_shipped_in_bounded_memory():
             expect(agent.files("*/log/*/*.40"), "one cut has many parts")
             expect(agent.peak_mib() < 150, f"{agent.peak_mib()} MiB")
             r.ask("DEL", *[f"k{i}" for i in range(20, 400)])
+        agent.check_restore()
+
+
+@test(full=True)
+def the_archive_remembers_its_retention():
+    """Breaks if a run without --keep falls back to the default."""
+    with archiving() as c:
+        with Agent(c, "--keep", "90d") as agent:
+            agent.wait_restorable()
+        with Agent(c) as agent:
+            agent.wait_shipped()
+        with Agent(c, "--keep", "1s") as agent:
+            agent.wait_said("keep_changed from=90d to=1s")
+        with Agent(c, name="last") as agent:
+            agent.wait_said("pruned", 3)
+            os.remove(agent.path + "/archive")
+            agent.wait_said("keep_unknown")
+
+
+@test(full=True)
+def a_spare_takes_over_from_an_agent_that_cannot_upload():
+    """Breaks if the lease stays, or a second location goes unnoticed."""
+    with archiving() as c, Agent(c) as first:
+        first.wait_restorable()
+        with Agent(c, name="spare", path=c.folder + "/other") as spare:
+            spare.wait_said("other_location")
+            folder = first.files("*/log/*")[0]
+            for cut in range(1000):  # a file cannot replace a folder
+                with contextlib.suppress(FileExistsError):
+                    os.mkdir(f"{folder}/{cut:012}")
+            first.wait_said("lease_offered")
+            spare.wait_restorable()
+            first.wait_said("lease_lost")
+            first.stop()
+            spare.check_restore()
+
+
+@test(full=True)
+def a_base_with_writes_that_were_rolled_back_is_discarded():
+    """Breaks if a rollback between two cuts leaves lost writes in a base."""
+    with archiving() as c, Agent(c) as agent:
+        node = c.nodes[1]
+        agent.wait_said("base_finished")
+        ask(c, "archive", "start", "--every", "1h")
+        time.sleep(2)  # for a cut that is under way
+        node.pause()
+        subprocess.run(["cp", "-a", node.data, node.data + ".old"], check=True)
+        node.resume()
+        c.set("abandoned", b"1")
+        os.remove(agent.files("*/*.ok")[0])
+        agent.wait_said("base_started", 2)
+        name = agent.said().split("base_started base=")[-1].split()[0]
+        agent.wait(lambda: agent.files(name + "/manifest"), "the backup ends")
+        node.kill()
+        shutil.rmtree(node.data)
+        os.rename(node.data + ".old", node.data)
+        node.start().wait_ready()
+        c.set("new", b"1")
+        ask(c, "archive", "start", "--every", "100ms")
+        agent.wait_said("base_finished", 2)
         agent.check_restore()

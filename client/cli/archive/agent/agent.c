@@ -20,6 +20,8 @@ enum {
     CALL_MS = 4000,
     RETRY_MIN_MS = 100,
     RETRY_MAX_MS = 2000,
+    OFFER_MS = RETRY_MAX_MS + 1000,
+    COMPARE_MS = 60000,
     STOP_SECONDS = 5,
 };
 
@@ -118,9 +120,32 @@ static void resign(struct agent *a)
     const struct archive_request request = {.kind = ARCHIVE_RESIGN,
                                             .agent = a->id};
 
-    if (agent_has_lease(a))
-        agent_call(&a->calls, &request);
+    if (!agent_has_lease(a))
+        return;
     a->shared->lease_end_ms = 0;
+    agent_call(&a->calls, &request);
+}
+
+static void sleep_for(struct agent *a, duration time)
+{
+    instant end = instant_add(agent_now(), time);
+
+    while (!stopping && !instant_reached(agent_now(), end))
+        session_sleep(a->calls.session, RETRY_MIN_MS);
+}
+
+void agent_offer_lease(struct agent *a)
+{
+    uint64_t reported_ms;
+
+    if (agent_call_status(&a->calls, &a->status) != STATUS_OK)
+        return;
+    reported_ms = a->status.reported_ms;
+    resign(a);
+    sleep_for(a, MS(OFFER_MS));
+    if (agent_call_status(&a->calls, &a->status) == STATUS_OK &&
+        a->status.reported_ms == reported_ms)
+        agent_report(a, (struct archive_point){0});
 }
 
 static bool waits(struct agent *a, const char *event, const char *why)
@@ -140,6 +165,24 @@ static bool storage_failed(struct agent *a)
     return waits(a, "storage_failed", a->location.error.text);
 }
 
+/* Warns if the other agent's files do not arrive in this location. */
+static bool stand_by(struct agent *a)
+{
+    if (a->status.newest_ms && instant_reached(agent_now(), a->compare_at)) {
+        struct location_tail tail;
+        enum storage_result rv = location_find_tail(&a->location, &tail);
+
+        a->is_elsewhere = rv == STORAGE_MISSING ||
+                          (!rv && tail.last.time_ms < a->status.newest_ms);
+        a->compare_at = instant_add(agent_now(), MS(COMPARE_MS));
+    }
+    if (a->is_elsewhere)
+        return waits(a, "other_location", "another agent has the lease, and "
+                     "its files do not arrive here; a cluster has one archive, "
+                     "so give all agents the same location");
+    return waits(a, "standing_by", "another agent has the lease");
+}
+
 static bool take_lease(struct agent *a)
 {
     const struct archive_status *s = &a->status;
@@ -155,7 +198,7 @@ static bool take_lease(struct agent *a)
     if (!s->agent || s->agent == a->id)
         rv = agent_report(a, (struct archive_point){0});
     if (rv == STATUS_NOT_MET)
-        return waits(a, "standing_by", "another agent has the lease");
+        return stand_by(a);
     return rv == STATUS_OK || cluster_failed(a);
 }
 
@@ -277,15 +320,14 @@ static int run(struct agent *a)
     int code = 0;
 
     while (!code && !stopping) {
-        instant began = agent_now(), again;
+        instant began = agent_now();
 
         code = attempt(a, &checked);
         if (instant_since(agent_now(), began).ms > RETRY_MAX_MS)
             retry_ms = RETRY_MIN_MS;
-        again = instant_add(agent_now(), MS(retry_ms));
+        if (!code)
+            sleep_for(a, MS(retry_ms));
         retry_ms = MIN_OF(retry_ms * 5 / 4, (uint64_t)RETRY_MAX_MS);
-        while (!code && !stopping && !instant_reached(agent_now(), again))
-            session_sleep(a->calls.session, RETRY_MIN_MS);
     }
     resign(a);
     return code;
@@ -293,7 +335,8 @@ static int run(struct agent *a)
 
 int agent_run(struct cli *cli, const struct agent_options *options)
 {
-    struct agent a = {.cli = cli, .options = *options};
+    struct agent a = {.cli = cli, .options = *options,
+                      .location.keep_ms = options->keep_ms};
     struct location *l = &a.location;
     int code = agent_calls_open(&a.calls, cli, CALL_MS);
 

@@ -18,7 +18,7 @@
 
 struct agent_options {
     const char *location;
-    uint64_t keep_ms, base_every_ms;
+    uint64_t keep_ms, base_every_ms; /* 0: not given */
     uint64_t rate; /* of bases, in bytes per second; 0: no limit */
 };
 
@@ -53,6 +53,10 @@ struct agent {
     struct archive_point start; /* shipping begins after this cut */
     uint64_t dead_end_id;       /* a cut after which shipping broke */
     char fork_reason[512];
+    instant compare_at; /* see stand_by() */
+    bool is_elsewhere;
+    instant offered_at; /* see offer_lease() */
+    duration patience;
 };
 
 bool agent_is_stopping(void);
@@ -60,6 +64,9 @@ uint64_t agent_random(void);
 bool agent_has_lease(const struct agent *a);
 /* Takes or renews the lease, and reports `durable` unless it is zeroed. */
 enum status agent_report(struct agent *a, struct archive_point durable);
+/* Frees the lease for a few seconds, and takes it back unless another agent has
+ * had it meanwhile. */
+void agent_offer_lease(struct agent *a);
 
 /* Ships until the agent stops, the lease or the timeline ends, or the child
  * exits. */

@@ -107,7 +107,8 @@ static enum location_claim compare_owner(struct location *l,
 {
     if (!memcmp(owner, cluster, ID_BYTES))
         return LOCATION_OURS;
-    missing(l, "it", "holds the archive of another cluster");
+    missing(l, "it", "holds the archive of another cluster (a restored "
+                     "cluster cannot continue its source's archive)");
     return LOCATION_FOREIGN;
 }
 
@@ -132,6 +133,24 @@ static enum location_claim check_timeline(struct location *l,
     return rv == STORAGE_FAILED ? LOCATION_FAILED : claim;
 }
 
+enum storage_result location_put_label(struct location *l,
+                                       const uint8_t cluster[ID_BYTES],
+                                       uint64_t keep_ms)
+{
+    struct archive_label label = {.keep_ms = keep_ms};
+    struct buf file = {0};
+    enum storage_result rv;
+
+    memcpy(label.cluster, cluster, ID_BYTES);
+    archive_label_encode(&label, &file);
+    rv = storage_put(l->storage, ARCHIVE_LABEL_NAME, buf_slice(&file),
+                     &l->error);
+    buf_release(&file);
+    if (!rv)
+        l->keep_ms = keep_ms;
+    return rv;
+}
+
 /* Labels a location that is empty or has our timelines. */
 static enum location_claim write_label(struct location *l,
                                        const struct storage_list *top,
@@ -140,7 +159,7 @@ static enum location_claim write_label(struct location *l,
     enum location_claim claim = LOCATION_OURS;
     const char *other = NULL;
     bool has_timeline = false;
-    struct buf file = {0};
+    uint64_t keep_ms = l->keep_ms ? l->keep_ms : LOCATION_KEEP_DEFAULT_MS;
     uint32_t generation;
 
     for (size_t i = 0; claim == LOCATION_OURS && i < top->count; i++) {
@@ -157,27 +176,28 @@ static enum location_claim write_label(struct location *l,
                  "it is not an archive, and contains '%.100s'", other);
         return LOCATION_FOREIGN;
     }
-    archive_label_encode(cluster, &file);
-    if (claim == LOCATION_OURS && storage_put(l->storage, ARCHIVE_LABEL_NAME,
-                                              buf_slice(&file), &l->error))
+    /* A lost label may have had any retention. */
+    if (claim == LOCATION_OURS &&
+        location_put_label(l, cluster, has_timeline ? 0 : keep_ms))
         claim = LOCATION_FAILED;
-    buf_release(&file);
     return claim;
 }
 
-static enum storage_result
-read_label(struct location *l, const struct storage_list *top, uint8_t *owner)
+static enum storage_result read_label(struct location *l,
+                                      const struct storage_list *top,
+                                      struct archive_label *out)
 {
-    enum storage_result rv = STORAGE_MISSING;
+    enum storage_result rv;
     struct buf file = {0};
 
     for (size_t i = 0; i < top->count; i++)
-        if (!top->entries[i].is_folder &&
+        if (top->entries[i].is_folder &&
             !strcmp(top->entries[i].name, ARCHIVE_LABEL_NAME))
-            rv = get_header(l, ARCHIVE_LABEL_NAME, &file);
+            return STORAGE_MISSING;
+    rv = get_header(l, ARCHIVE_LABEL_NAME, &file);
     if (!rv)
         rv = decoded(l, "the archive",
-                     archive_label_decode(buf_slice(&file), owner));
+                     archive_label_decode(buf_slice(&file), out));
     buf_release(&file);
     return rv;
 }
@@ -186,17 +206,19 @@ enum location_claim location_claim(struct location *l,
                                    const uint8_t cluster[ID_BYTES])
 {
     enum location_claim claim = LOCATION_FAILED;
-    uint8_t owner[ID_BYTES];
+    struct archive_label label;
     struct storage_list top;
     enum storage_result rv;
 
     if (storage_list(l->storage, "", &top, &l->error))
         return LOCATION_FAILED;
-    rv = read_label(l, &top, owner);
-    if (rv == STORAGE_OK)
-        claim = compare_owner(l, owner, cluster);
-    else if (rv == STORAGE_MISSING)
+    rv = read_label(l, &top, &label);
+    if (rv == STORAGE_OK) {
+        claim = compare_owner(l, label.cluster, cluster);
+        l->keep_ms = label.keep_ms;
+    } else if (rv == STORAGE_MISSING) {
         claim = write_label(l, &top, cluster);
+    }
     storage_list_release(&top);
     return claim;
 }

@@ -12,7 +12,12 @@
 struct location {
     struct storage *storage;
     struct storage_error error;
+    /* The retention in the label, as of the last claim. A new archive gets this
+     * one, or else the default. */
+    uint64_t keep_ms;
 };
+
+enum { LOCATION_KEEP_DEFAULT_MS = 14 * 86400000 };
 
 enum location_claim {
     LOCATION_OURS,
@@ -23,6 +28,10 @@ enum location_claim {
  * empty or has lost its label. */
 enum location_claim location_claim(struct location *l,
                                    const uint8_t cluster[ID_BYTES]);
+/* Replaces the label. The location must be ours. */
+MUST_CHECK enum storage_result
+location_put_label(struct location *l, const uint8_t cluster[ID_BYTES],
+                   uint64_t keep_ms);
 
 /* The end of the newest timeline. */
 struct location_tail {

@@ -12,7 +12,10 @@
 #include "client/cli/archive/agent/agent.h"
 #include "client/cli/archive/agent/prune.h"
 #include "client/cli/backup/backup_dir.h"
+#include "client/cli/backup/backup_proof.h"
+#include "client/cli/backup/backup_session.h"
 #include "client/cli/backup/cmd_backup.h"
+#include "client/cli/report.h"
 #include "client/session.h"
 #include "proto/archive/base_plan.h"
 #include "proto/base/log.h"
@@ -22,6 +25,8 @@ enum {
     CHECK_MS = 5000,
     CHECK_REMOTE_MS = 60000,
     TICK_MS = 50,
+    BASE_EVERY_MS = 86400000,
+    PROOF_ATTEMPTS = 3,
     BASE_RETRY_MIN_MS = 1000,
     BASE_RETRY_MAX_MS = 600000,
     VERIFY_RETRY_MS = 3600000,
@@ -30,7 +35,7 @@ enum {
 struct maintenance {
     struct agent *agent; /* with this process's own session and storage */
     struct prune prune;
-    struct trouble trouble, prune_trouble;
+    struct trouble trouble, prune_trouble, keep_trouble;
     /* The log since the newest base, `base`, before the cut `measured`. */
     struct archive_name base;
     uint64_t measured, log_bytes;
@@ -47,6 +52,46 @@ struct maintenance {
 static void pause_briefly(struct agent *a)
 {
     session_sleep(a->calls.session, TICK_MS);
+}
+
+/* ---- retention ---- */
+
+/* Returns UINT64_MAX if it is unknown. The option applies even if it cannot be
+ * saved, so that it can make room on a full storage. */
+static uint64_t keep_ms(const struct agent *a)
+{
+    if (a->options.keep_ms)
+        return a->options.keep_ms;
+    return a->location.keep_ms ? a->location.keep_ms : UINT64_MAX;
+}
+
+static uint64_t base_every_ms(const struct agent *a)
+{
+    if (a->options.base_every_ms)
+        return a->options.base_every_ms;
+    return MIN_OF(keep_ms(a), (uint64_t)BASE_EVERY_MS);
+}
+
+static void save_retention(struct maintenance *m)
+{
+    struct agent *a = m->agent;
+    struct location *l = &a->location;
+    char from[32] = "unknown", to[32];
+
+    if (keep_ms(a) == l->keep_ms || !agent_has_lease(a))
+        return;
+    if (l->keep_ms)
+        duration_format(l->keep_ms, from);
+    if (!a->options.keep_ms) {
+        trouble_report(&m->keep_trouble, "keep_unknown", "the archive lost its "
+                       "label; nothing expires until you run with --keep");
+    } else if (location_put_label(l, a->cluster, a->options.keep_ms)) {
+        trouble_report(&m->keep_trouble, "storage_failed", l->error.text);
+    } else {
+        trouble_clear(&m->keep_trouble);
+        duration_format(l->keep_ms, to);
+        log_warn("keep_changed", "from=%s to=%s", from, to);
+    }
 }
 
 /* ---- bases ---- */
@@ -75,8 +120,34 @@ static bool write_backup(struct agent *a, const char *name,
     return ok && base->exact > base->first;
 }
 
-/* Writes the record once the log has passed the backup, which also proves that
- * the backup belongs to this timeline. Returns an error message or NULL. */
+/* A rollback to a point after the last shipped cut does not end the timeline,
+ * but can undo writes that are in the backup. It then undoes its marks too. */
+static bool cluster_has_marks(struct agent *a, struct archive_name name)
+{
+    char *path = storage_path(a->location.storage, name.text);
+    struct backup_dir dir;
+    bool ok = backup_dir_open(&dir, path);
+    unsigned found = 0;
+    int code;
+
+    /* Each attempt needs the current map, because marks move with slots. */
+    for (int i = 0; ok && found < dir.m.n_groups && i < PROOF_ATTEMPTS; i++) {
+        struct coat_session *session = backup_session(a->cli, "backup", &code);
+        while (session && found < dir.m.n_groups &&
+               backup_proof_find(session, &dir.m, &dir.m.groups[found]))
+            found++;
+        coat_disconnect(session);
+        if (found < dir.m.n_groups)
+            session_sleep(a->calls.session, BASE_RETRY_MIN_MS);
+    }
+    ok = ok && found == dir.m.n_groups;
+    backup_dir_close(&dir);
+    free(path);
+    return ok;
+}
+
+/* Writes the record once the log has passed the backup. Returns an error
+ * message or NULL. */
 static const char *publish(struct agent *a, struct archive_base *base,
                            uint32_t tag, struct slice catalog)
 {
@@ -98,6 +169,9 @@ static const char *publish(struct agent *a, struct archive_base *base,
     }
     if (location_read_cut(l, a->timeline.text, base->exact, &exact))
         return l->error.text;
+    if (!cluster_has_marks(
+            a, archive_base_name(a->timeline.text, base->first, tag)))
+        return "a group was rolled back or refused writes during the backup";
     if (!agent_has_lease(a))
         return "the lease has ended";
     base->exact_id = exact.id;
@@ -191,7 +265,7 @@ static bool maintain_base(struct maintenance *m)
     if (!instant_reached(agent_now(), m->base_retry_at))
         return false;
     if (!rv &&
-        !base_plan_is_due(&base, a->status.now_ms, a->options.base_every_ms,
+        !base_plan_is_due(&base, a->status.now_ms, base_every_ms(a),
                           m->measured - base.first, m->log_bytes))
         return false;
     error = take_base(m, rv ? a->location.error.text : "the last base is old");
@@ -239,7 +313,7 @@ static void prune(struct maintenance *m)
     /* One clock that is ahead must not empty the archive. */
     uint64_t now_ms = MIN_OF(a->status.now_ms, (uint64_t)time(NULL) * 1000);
 
-    m->prune.cutoff_ms = now_ms - MIN_OF(now_ms, a->options.keep_ms);
+    m->prune.cutoff_ms = now_ms - MIN_OF(now_ms, keep_ms(a));
     if (prune_run(&m->prune))
         trouble_clear(&m->prune_trouble);
     else
@@ -269,12 +343,13 @@ static void maintain(struct agent *a)
     uint64_t period_ms =
         storage_is_remote(a->location.storage) ? CHECK_REMOTE_MS : CHECK_MS;
 
-    period_ms = MIN_OF(period_ms, a->options.base_every_ms / 2);
+    period_ms = MIN_OF(period_ms, base_every_ms(a) / 2);
     while (!timeline_is_lost(a)) {
         bool had_log = a->shared->shipped;
         instant next;
 
         if (agent_call_status(&a->calls, &a->status) == STATUS_OK) {
+            save_retention(&m);
             prune(&m);
             if (had_log && maintain_base(&m))
                 continue;

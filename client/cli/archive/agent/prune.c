@@ -88,6 +88,21 @@ static bool keeps_record(const struct timeline *t, size_t at, uint64_t first,
     return false;
 }
 
+/* Asks for the record by name, in case the listing has omitted it. */
+static bool delete_unrecorded(struct location *l, const char *timeline,
+                              uint64_t first, uint32_t tag)
+{
+    struct buf byte = {0};
+    enum storage_result rv = storage_get_range(
+        l->storage, archive_base_record_name(timeline, first, tag).text, 0, 1,
+        &byte, &l->error);
+
+    buf_release(&byte);
+    if (rv != STORAGE_MISSING)
+        return rv == STORAGE_OK;
+    return delete_folder(l, archive_base_name(timeline, first, tag).text);
+}
+
 static bool delete_bases(struct location *l, const struct timeline *t)
 {
     uint64_t first;
@@ -96,7 +111,7 @@ static bool delete_bases(struct location *l, const struct timeline *t)
     for (size_t i = 0; i < t->list.count; i++)
         if (archive_parse_base(t->list.entries[i].name, &first, &tag) &&
             !keeps_record(t, i, first, tag) &&
-            !delete_folder(l, archive_base_name(t->name, first, tag).text))
+            !delete_unrecorded(l, t->name, first, tag))
             return false;
     return true;
 }
@@ -136,8 +151,10 @@ static bool prune_timeline(struct prune *p, struct timeline *t, bool expired)
         t->keep_from = t->list.count;
         return delete_records(l, t) && delete_folder(l, t->name);
     }
-    return find_anchor(p, t) && delete_records(l, t) && delete_bases(l, t) &&
-           delete_log(l, t);
+    if (!find_anchor(p, t) || !delete_records(l, t) || !delete_bases(l, t))
+        return false;
+    /* A log within the retention stays, even if no base is listed for it. */
+    return !t->oldest_ms || t->oldest_ms > p->cutoff_ms || delete_log(l, t);
 }
 
 static bool is_timeline(const struct storage_entry *entry)

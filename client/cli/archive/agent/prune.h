@@ -2,7 +2,7 @@
  *
  * The anchor is the newest base that is restorable at the cutoff. Once it has
  * been verified, all earlier bases and timelines are deleted. So are unfinished
- * bases, and log folders that precede their timeline's oldest base.
+ * bases, and expired log folders that precede their timeline's oldest base.
  *
  * A base loses its record before anything that it needs, so an interrupted run
  * leaves a valid archive, and the next run completes it. Blocking. */

@@ -19,6 +19,8 @@ enum {
     HEAD_REMOTE_MS = 10000, /* each upload is billed */
     UPLOAD_RETRY_MS = 1000,
     STALL_MS = 5000,
+    PATIENCE_MIN_MS = 15000,
+    PATIENCE_RESET_MS = 86400000,
     BUSY_TICK_MS = 5,
     IDLE_TICK_MS = 25,
 };
@@ -47,6 +49,7 @@ struct shipping {
     unsigned pending; /* of `files` */
     uint64_t head_sequence, reported_sequence;
     instant head_at, reported_at, file_at;
+    instant stored_at; /* when a file was last stored, or none was pending */
     char refusal[512]; /* the latest failed request since `file_at` */
     struct trouble storage_trouble, stall;
 };
@@ -156,6 +159,8 @@ static void upload_files(struct shipping *s, instant now)
     struct agent_shared *shared = s->agent->shared;
     struct shipper_file file;
 
+    if (!s->pending)
+        s->stored_at = now;
     while (shipper_next_file(s->shipper, &file)) {
         s->files[file.ticket] =
             (struct upload){.name = file.name, .bytes = file.bytes};
@@ -170,6 +175,7 @@ static void upload_files(struct shipping *s, instant now)
         if (shared->timeline_exists && advance_upload(s, &s->files[i], now)) {
             shipper_stored(s->shipper, i);
             s->pending--;
+            s->stored_at = now;
         }
     }
 }
@@ -240,6 +246,23 @@ static void report(struct shipping *s, instant now)
         explain_stall(s, now);
     }
     s->reported_at = agent_now();
+}
+
+/* Lets a spare try if no upload succeeds. Offers get rarer, because a takeover
+ * interrupts the pruning that a full storage needs. */
+static void offer_lease(struct shipping *s, instant now)
+{
+    struct agent *a = s->agent;
+
+    if (!a->patience.ms ||
+        instant_since(now, a->offered_at).ms > PATIENCE_RESET_MS)
+        a->patience = MS(PATIENCE_MIN_MS);
+    if (instant_since(now, s->stored_at).ms < a->patience.ms)
+        return;
+    log_info("lease_offered", "why=\"no upload has succeeded\"");
+    agent_offer_lease(a);
+    a->patience.ms *= 2;
+    a->offered_at = s->stored_at = agent_now();
 }
 
 /* ---- the loop ---- */
@@ -321,6 +344,9 @@ void agent_ship(struct agent *a)
     s.shipper = shipper_new(a->timeline.text, a->start, MS(poll_ms));
     while (may_continue(&s)) {
         upload_files(&s, agent_now());
+        offer_lease(&s, agent_now());
+        if (!agent_has_lease(a))
+            continue;
         note_progress(&s);
         upload_head(&s, agent_now());
         send_requests(&s, agent_now());

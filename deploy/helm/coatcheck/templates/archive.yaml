@@ -26,10 +26,10 @@ spec:
             - -ec
             - |
               coatcheck --timeout=30000 archive start ${3:+--every="$3"}
-              exec coatcheck archive run "$1" --keep="$2"
+              exec coatcheck archive run "$1" ${2:+--keep="$2"}
             - archive
             - {{ .Values.archive.remote | default (print "/mnt/" $name) | quote }}
-            - {{ .Values.archive.keep | default "14d" | quote }}
+            - {{ .Values.archive.keep | default "" | quote }}
             - {{ .Values.archive.every | default "" | quote }}
           {{- include "coatcheck.container" . | nindent 10 }}
             - {name: storage, mountPath: /mnt}

@@ -71,6 +71,23 @@ static void a_pruned_folder_is_not_a_hole(void **state UNUSED)
     must_say(location.error.text, "000000001004 is missing");
 }
 
+static uint64_t keep_after_restart(void)
+{
+    location.keep_ms = 0;
+    assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
+    return location.keep_ms;
+}
+
+static void only_a_new_archive_gets_the_default_retention(void **state UNUSED)
+{
+    assert_int_equal(keep_after_restart(), LOCATION_KEEP_DEFAULT_MS);
+    assert_false(location_put_label(&location, ours, 90));
+    assert_int_equal(keep_after_restart(), 90);
+    put_timeline(NEW, 1);
+    file_flip(path_of(root, "archive"), 40);
+    assert_int_equal(keep_after_restart(), 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -80,6 +97,7 @@ int main(void)
         TEST(a_foreign_file_is_not_replaced_by_a_label),
         TEST(the_log_ends_at_an_interrupted_upload),
         TEST(a_pruned_folder_is_not_a_hole),
+        TEST(only_a_new_archive_gets_the_default_retention),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -111,6 +111,23 @@ static void an_interrupted_run_harms_no_listed_base(void **state UNUSED)
     assert_false(file_exists(path_of(root, OLD)));
 }
 
+/* Runs between the listing and the deletions. */
+static bool add_unlisted_record(struct prune *p UNUSED)
+{
+    put_base(NEW, 500);
+    return true;
+}
+
+static void a_base_that_the_listing_omits_stays_whole(void **state UNUSED)
+{
+    put_unfinished_base(NEW, 500);
+    put_base(NEW, 3000);
+    job.has_lease = add_unlisted_record;
+    prune(2000);
+    job.has_lease = has_lease;
+    assert_int_equal(pieces(NEW, 500), 3);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -121,6 +138,7 @@ int main(void)
         TEST(a_timeline_stays_until_a_later_one_covers),
         TEST(unfinished_bases_go_only_under_the_lease),
         TEST(an_interrupted_run_harms_no_listed_base),
+        TEST(a_base_that_the_listing_omits_stays_whole),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
