@@ -13,7 +13,7 @@
 #include "tests/sim/rows/stored_calls.h"
 
 enum { AHEAD_MAX = 150, BATCH_MAX = 8 };
-enum step { CREATE, ADD, READ, HISTORY, CLAIM, ACK };
+enum step { CREATE, ADD, READ, HISTORY /* reread */, CLAIM, ACK };
 
 /* What is known about a stream entry. The masks have one bit per consumer. */
 struct entry {

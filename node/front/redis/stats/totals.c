@@ -232,7 +232,7 @@ static void on_histograms(struct redis_cmd *cmd, const struct redis_totals *t)
     redis_end(cmd);
 }
 
-/* Replies to LATENCY HISTORY, LATEST and RESET with no events, as Redis does
+/* Replies to LATENCY LATEST, HISTORY and RESET with no events, as Redis does
  * with its latency monitor off. */
 static void no_events(struct redis_client *c UNUSED, const struct redis_args *a,
                       struct buf *out)
