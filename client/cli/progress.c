@@ -21,7 +21,24 @@ static uint64_t now_ms(void)
 void progress_begin(struct progress *p, FILE *out, bool shown,
                     const char *what)
 {
-    *p = (struct progress){out, shown, what, now_ms(), 0, ""};
+    *p = (struct progress){out, shown, what, now_ms(), 0, "", NULL};
+}
+
+void progress_log_as(struct progress *p, const char *command)
+{
+    p->command = command;
+}
+
+static void log_count(struct progress *p, uint64_t count, uint64_t part,
+                      uint64_t whole)
+{
+    char text[sizeof p->told], percent[16] = "";
+
+    if (whole)
+        snprintf(percent, sizeof percent, " (%u%%)",
+                 (unsigned)(part * 100 / whole));
+    snprintf(text, sizeof text, "%" PRIu64 " %s%s", count, p->what, percent);
+    progress_text(p, p->command, text);
 }
 
 static double per_second(const struct progress *p, uint64_t count,
@@ -35,6 +52,8 @@ void progress_at(struct progress *p, uint64_t count, uint64_t part,
 {
     uint64_t now = now_ms();
 
+    if (!p->shown && p->command)
+        log_count(p, count, part, whole);
     if (!p->shown || now - p->last < PROGRESS_EVERY_MS)
         return;
     p->last = now;

@@ -19,10 +19,13 @@ struct progress {
     const char *what;     /* "keys" */
     uint64_t began, last; /* ms, monotonic */
     char told[160];       /* the last line that stays */
+    const char *command;  /* see progress_log_as() */
 };
 
 void progress_begin(struct progress *p, FILE *out, bool shown,
                     const char *what);
+/* Without a terminal, makes progress_at() log lines as progress_text() does. */
+void progress_log_as(struct progress *p, const char *command);
 /* `count` are done; `part` of `whole` says how far that is (whole 0: nobody
  * knows). Writes at most once in PROGRESS_EVERY_MS. */
 void progress_at(struct progress *p, uint64_t count, uint64_t part,

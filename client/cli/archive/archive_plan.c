@@ -221,6 +221,7 @@ static int verify_log(struct archive_plan *p, const struct archive_base *b,
     p->changes = 0;
     progress_begin(&progress, p->cli->err, p->cli->err_is_terminal,
                    "log files verified");
+    progress_log_as(&progress, "restore");
     while (archive_reader_next(r)) {
         if (r->part < r->log.parts)
             continue;

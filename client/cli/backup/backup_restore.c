@@ -305,9 +305,17 @@ static void send_page(void *user, unsigned target, struct restore_page content)
 
 static void fail_input(struct restore_job *x, const char *why)
 {
-    if (!x->failed)
-        x->code = cli_error(x->g->cli, EXIT_REFUSED, "restore: %s", why);
+    struct cli *cli = x->g->cli;
+
+    if (x->failed)
+        return;
     x->failed = true;
+    x->code = cli_error(cli, EXIT_REFUSED, "restore: %s", why);
+    fputs("  the restore is incomplete: repeat the command once the file can "
+          "be read\n", cli->err);
+    if (x->g->plan)
+        fputs("  if the agent has pruned it, raise the agent's --keep, and "
+              "start over with a later moment\n", cli->err);
 }
 
 static void send_backup(struct restore_job *x)
@@ -322,6 +330,7 @@ static void send_backup(struct restore_job *x)
     for (unsigned i = 0; i < m->n_groups; i++)
         total += m->groups[i].keys;
     progress_begin(&x->progress, cli->err, cli->err_is_terminal, "keys");
+    progress_log_as(&x->progress, "restore");
     while (!x->failed && backup_walk_next(w, &item, &at)) {
         restore_split_backup(
             &x->split, &item,
@@ -348,6 +357,7 @@ static void send_log(struct restore_job *x, uint64_t first)
 
     progress_begin(&x->progress, p->cli->err, p->cli->err_is_terminal,
                    "changes replayed");
+    progress_log_as(&x->progress, "restore");
     while (!x->failed && archive_reader_next(r)) {
         if (restore_split_log(&x->split, r->log.sequence, (uint32_t)r->part,
                               r->items) != STATUS_OK)
@@ -401,6 +411,7 @@ unsigned backup_restore_check(struct cli *cli, struct backup_chain *chain)
     unsigned damaged;
 
     progress_begin(&c.progress, cli->err, cli->err_is_terminal, "chunks read");
+    progress_log_as(&c.progress, "restore");
     damaged = backup_chain_check(chain, on_progress, &c);
     progress_clear(&c.progress);
     return damaged;

@@ -44,10 +44,30 @@ static void only_whom_it_is_for_sees_a_bar(void **state)
     }
 }
 
+/* Breaks if a long restore in a job is silent, or floods its log. */
+static void a_log_gets_occasional_lines(void **state)
+{
+    struct progress p;
+    char text[200] = "";
+    FILE *f = fmemopen(text, sizeof text, "w");
+
+    (void)state;
+    progress_begin(&p, f, false, "keys");
+    progress_log_as(&p, "restore");
+    progress_at(&p, 10, 1, 4);
+    p.began -= PROGRESS_PLAIN_MS;
+    progress_at(&p, 20, 2, 4);
+    progress_at(&p, 30, 3, 4);
+    progress_clear(&p);
+    fclose(f);
+    assert_string_equal(text, "coatcheck: restore: 20 keys (50%)\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_whom_it_is_for_sees_a_bar),
+        cmocka_unit_test(a_log_gets_occasional_lines),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

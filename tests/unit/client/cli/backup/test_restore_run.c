@@ -5,6 +5,7 @@
 #include "tests/unit/client/cli/backup_rig.h"
 
 static uint64_t failing_cut, lowest_cut;
+static char printed[4096];
 
 __typeof__(restore_split_log) __real_restore_split_log,
     __wrap_restore_split_log;
@@ -23,11 +24,14 @@ static int restore(struct daemon *d, const char *location, const char *only,
     const struct restore_options o = {.location = location, .only = only};
     char endpoint[32];
     struct cli cli = {.endpoints = endpoint, .timeout = 30000, .out = stdout,
-                      .err = stderr};
+                      .err = fmemopen(printed, sizeof printed - 1, "w")};
+    int code;
 
     snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", d->port);
     lowest_cut = UINT64_MAX;
-    return restore_run(&cli, &o, out);
+    code = restore_run(&cli, &o, out);
+    fclose(cli.err);
+    return code;
 }
 
 static uint64_t version_of_a_write(struct daemon *d)
@@ -56,6 +60,8 @@ static void an_interrupted_replay_resumes(void **state UNUSED)
     failing_cut = 50;
     assert_int_equal(restore(d, sample.path, NULL, &result), EXIT_REFUSED);
     assert_int_equal(lowest_cut, 1);
+    must_say(printed, "the restore is incomplete");
+    must_say(printed, "--keep");
     failing_cut = 0;
     sample_cuts(61, 62);
     SAYS(d, 4, "another moment", "restore", sample.path, "--at", "1700000061");
