@@ -38,7 +38,7 @@ CLEAN = {
     "docs/internals/rules.md": "# rules\n\n## Log\n\n## Two words\n",
     "proto/y.h": ("/* y.h - see RULES, Log; and (RULES,\n"
                   " * Two words). */\n#ifndef PROTO_Y_H\n"
-                  "#define PROTO_Y_H\n#endif\n"),
+                  "#define PROTO_Y_H\nenum { RULES, LAWS };\n#endif\n"),
     "node/front/README.md": "# front\n",
     "node/front/f.h": header("node/front/f.h", "node/shell/s.h"),
     "node/shell/README.md": "# shell\n",
