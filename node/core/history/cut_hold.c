@@ -5,7 +5,6 @@
 #include "node/core/jobs/recover.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
-#include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 
 enum { CONFIRM_MS = 10000 };
@@ -53,10 +52,7 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
 
     if (r->sealed || recover_waits(s, r))
         return BLOCKER_RECOVERING;
-    /* Any entry would invalidate a script that lists keys, so yield to one
-     * that is already holding back the group's writes. */
-    if (!s->map->archive_interval_ms || m->number <= h->number ||
-        script_queue_hold(s, r, true))
+    if (!s->map->archive_interval_ms || m->number <= h->number)
         return BLOCKER_REFUSED;
     index = propose_own_now(s, r, &o, RECEIVER_CUT_HOLD,
                             request_id(r->group, m->id), fx);

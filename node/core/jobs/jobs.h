@@ -62,6 +62,9 @@ struct group_jobs {
     struct group_verify verify;
     struct group_mover mover;
     struct cut_hold cut;
+    struct {
+        uint64_t term, after, last;
+    } keyless; /* the latest run of entries from propose_own_now() */
     struct group_slowdown slowdown;
     struct group_log_pacing pacing;
     instant recover_again; /* earliest retry of OP_RECOVER */

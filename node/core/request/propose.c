@@ -5,6 +5,7 @@
 #include "node/core/control/admit.h"
 #include "node/core/jobs/fitness/log_pacing.h"
 #include "node/core/jobs/fitness/slowdown.h"
+#include "node/core/jobs/jobs.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
 #include "node/core/request/large_write.h"
@@ -133,6 +134,15 @@ bool propose_ahead(struct shard *s, struct replica *r,
     return st == STATUS_OK;
 }
 
+uint64_t propose_last_change(const struct replica *r)
+{
+    const uint64_t last = group_last(r->raft);
+
+    return r->jobs->keyless.term == r->term && r->jobs->keyless.last == last
+               ? r->jobs->keyless.after
+               : last;
+}
+
 uint64_t propose_own_now(struct shard *s, struct replica *r,
                          const struct operation *o, enum receiver to,
                          uint64_t id, struct effects *fx)
@@ -140,6 +150,8 @@ uint64_t propose_own_now(struct shard *s, struct replica *r,
     const struct waiter w = {.from = {.conn = ORIGIN_SELF, .id = id, .tag = to},
                              .op = o->op, .deadline = INSTANT_NEVER};
     struct entry_writer entry = {0};
+    const uint64_t index = r->raft ? group_last(r->raft) + 1 : 0;
+    const uint64_t after = r->raft ? propose_last_change(r) : 0;
     uint64_t stamp;
     bool submitted =
         !s->stopping && !s->log_full &&
@@ -147,7 +159,12 @@ uint64_t propose_own_now(struct shard *s, struct replica *r,
         propose_ahead(s, r, &entry, &w, &stamp, fx);
 
     entry_writer_release(&entry);
-    return submitted && r->raft ? group_last(r->raft) : 0;
+    if (!submitted || !r->raft)
+        return 0;
+    r->jobs->keyless.term = r->term;
+    r->jobs->keyless.after = after;
+    r->jobs->keyless.last = index;
+    return index;
 }
 
 static void note_begin(struct batch *open, const struct waiter *last,

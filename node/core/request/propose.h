@@ -41,10 +41,13 @@ bool propose_ahead(struct shard *s, struct replica *r,
                    uint64_t *stamp, struct effects *fx);
 
 /* Submits an internal command now, in an entry of its own. Its reply goes to
- * `to`, under `id`. Returns the entry's index, or 0 if nothing was kept. */
+ * `to`, under `id`. Returns the entry's index, or 0 if nothing was kept.
+ * `o` must not change any key or slot. */
 uint64_t propose_own_now(struct shard *s, struct replica *r,
                          const struct operation *o, enum receiver to,
                          uint64_t id, struct effects *fx);
+/* Returns the index of the last entry that is not from propose_own_now(). */
+uint64_t propose_last_change(const struct replica *r);
 
 /* Refuses the unsubmitted writes after a loss of leadership. */
 void propose_deposed(struct shard *s, struct replica *r, struct effects *fx);

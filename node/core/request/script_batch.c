@@ -180,9 +180,9 @@ static bool outlasts_holds(const struct shard *s,
             (x->tries >= TRIES_FIRM && batch != batch->queue->front));
 }
 
-/* Requeues a script that listed keys, and the scripts after it, if any entry
- * was appended since it read the store. Returns false if the batch has
- * ended. */
+/* Requeues a script that listed keys, and the scripts after it, if an entry
+ * that may change keys was appended since it read the store. Returns false if
+ * the batch has ended. */
 static bool dismiss_overtaken(struct shard *s, const struct replica *r,
                               struct script_batch *batch, struct effects *fx)
 {
@@ -190,7 +190,7 @@ static bool dismiss_overtaken(struct shard *s, const struct replica *r,
     unsigned i = 0;
     bool in_vain;
 
-    if (group_last(r->raft) == batch->seen)
+    if (propose_last_change(r) <= batch->seen)
         return true;
     while (i < batch->n && !batch->script_run.tasks[i].lists)
         i++;

@@ -15,7 +15,7 @@
  * later requests from its own sender wait for it.
  *
  * The checks in its EXEC make a script atomic. A script that has listed keys
- * must also be in the entry that immediately follows its view. If either
+ * must also follow its view with only cuts and trims in between. If either
  * condition fails, the script runs again. For the next second, each batch then
  * HOLDS the group's open batch of writes, from before its view is taken until
  * its own entry has been submitted. A script that lists keys for longer than a

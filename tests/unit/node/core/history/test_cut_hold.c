@@ -208,7 +208,7 @@ static void a_cancelled_hold_ends_at_once(void **state UNUSED)
 /* Would break: every run of a slow script that lists keys meets a cut. */
 static void cuts_do_not_starve_a_listing_script(void **state UNUSED)
 {
-    struct told *slow = script(leader, 0, "ksa");
+    struct told *slow = script(leader, 0, "kssssssa"); /* outlasts any hold */
 
     for (uint64_t id = 1; !slow->answered; id++) {
         drive(CUT_HOLD, id);
@@ -216,6 +216,21 @@ static void cuts_do_not_starve_a_listing_script(void **state UNUSED)
         trial_run(&t, ARCHIVE_INTERVAL_MIN_MS);
     }
     assert_int_equal(slow->status, STATUS_OK);
+}
+
+/* Would break: a cut hides an earlier write from a script that lists keys. */
+static void a_write_between_cuts_still_counts(void **state UNUSED)
+{
+    struct told *slow = script(leader, 0, "kssssssa");
+
+    for (uint64_t id = 1; !slow->answered; id++) {
+        if (id == 8)
+            number_of(plain(leader, 1, OP_INCR));
+        drive(CUT_HOLD, id);
+        drive(CUT_RELEASE, id);
+        trial_run(&t, ARCHIVE_INTERVAL_MIN_MS);
+    }
+    assert_int_equal(slow->status, STATUS_BUSY);
 }
 
 int main(void)
@@ -231,6 +246,7 @@ int main(void)
         TEST(a_cut_must_raise_the_number),
         TEST(a_cancelled_hold_ends_at_once),
         TEST(cuts_do_not_starve_a_listing_script),
+        TEST(a_write_between_cuts_still_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
