@@ -107,6 +107,7 @@ struct store_reclaim {
     struct key_ranges scanned; /* weight: tombstones; under the store's lock */
     struct key_ranges trimmed; /* history to compact; weight: bytes */
     uint64_t trim_flush;       /* the flush that includes the last trim */
+    _Atomic uint64_t urgent_until_ms; /* flushes do not rest before then */
     struct {
         struct deleted_keys deleted[STORE_RECLAIM_KINDS];
         struct key_ranges scanned;

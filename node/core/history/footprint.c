@@ -114,8 +114,8 @@ bool footprint_answer(struct shard *s, const struct footprint_query *q,
         else
             f->image_bytes += q->ranges[i].bytes;
     }
-    if (f->trimmed_bytes < GAIN_BYTES_MIN || f->trimmed_bytes < cost / share ||
-        (!tight && instant_since(now, f->compacted).ms < PAUSE_MS))
+    f->due = f->trimmed_bytes >= MAX_OF(cost / share, (uint64_t)GAIN_BYTES_MIN);
+    if (!f->due || (!tight && instant_since(now, f->compacted).ms < PAUSE_MS))
         return false;
     f->compacted = now;
     return true;

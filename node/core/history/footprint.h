@@ -37,6 +37,7 @@ struct footprint {
     bool had_history, pending;
     /* The last answer. */
     uint64_t cut, image_bytes, trimmed_bytes;
+    bool due; /* the trimmed bytes are worth a compaction */
     instant compacted;
 };
 

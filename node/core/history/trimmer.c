@@ -20,6 +20,10 @@ enum {
     AVAILABLE_SHARE = 8,
     FLOOR_SHARE = 8,    /* of `history-mib` */
     FLOOR_BYTES_MAX = 64 << 20,
+    /* A file also needs its size in reserve, for compactions. */
+    BACKLOG_WEIGHT = 2,
+    PRESSURE_LEAST = 100,
+    PRESSURE_MOST = 900,
     /* The first cut can overtake the map that turns the archive on. */
     OFF_CHECKS = 3,
 };
@@ -80,7 +84,7 @@ static void set_limit(struct shard *s, const struct event *e)
 {
     struct trimmer *t = &s->jobs->trimmer;
     uint64_t *parts = xcalloc(2 * (size_t)s->n_replicas + 1, sizeof *parts);
-    uint64_t used = 0, trimmed = 0;
+    uint64_t used = 0, trimmed = 0, due = 0;
     size_t n = 0;
 
     for (unsigned i = 0; i < s->n_replicas; i++) {
@@ -91,8 +95,11 @@ static void set_limit(struct shard *s, const struct event *e)
         used += parts[n++] = event_logs_usage(&r->machine).bytes;
         used += parts[n++] = footprint_image_bytes(r);
         trimmed += r->jobs->footprint.trimmed_bytes;
+        due += r->jobs->footprint.due ? r->jobs->footprint.trimmed_bytes : 0;
     }
     s->history_limit = 0;
+    /* Fall gradually, or a burst of writes would follow each compaction. */
+    t->backlog = t->backlog / 4 * 3;
     t->tight = s->short_of_space;
     if (used + trimmed && e->disk.history_bytes) {
         const uint64_t setting = shard_share(s, e->disk.history_bytes);
@@ -100,8 +107,21 @@ static void set_limit(struct shard *s, const struct event *e)
 
         s->history_limit = trimmer_limit(parts, n, MIN_OF(setting, disk));
         t->tight |= used + trimmed > disk || trimmed > setting;
+        if (t->tight)
+            t->backlog = MAX_OF(t->backlog, due + used - MIN_OF(used, disk));
     }
     free(parts);
+}
+
+unsigned trimmer_pressure(const struct shard *s, uint64_t spare_bytes)
+{
+    const uint64_t gain = BACKLOG_WEIGHT * s->jobs->trimmer.backlog;
+    uint64_t pressure;
+
+    if (!gain || !spare_bytes) /* on a full disk, it would only slow deletes */
+        return 0;
+    pressure = PRESSURE_MOST * gain / (gain + shard_share(s, spare_bytes));
+    return pressure < PRESSURE_LEAST ? 0 : (unsigned)pressure;
 }
 
 /* ---- leaders ---- */
@@ -160,9 +180,13 @@ static void check_group(struct shard *s, struct replica *r, struct effects *fx)
         trim.images_below = r->machine.images.cut + 1;
     else if (events.bytes <= limit.bytes && clock_ms < events.due_ms)
         return;
-    /* A TRIM is idempotent, so the next check is its retry. */
+    /* A TRIM is idempotent, so the next check is its retry. An entry of its
+     * own does not disturb scripts, but a busy log may lack room for one. */
     o = trim_operation(value, trim);
-    if (propose_own(s, r, &o, RECEIVER_NONE, fx) && image_bytes > limit.bytes)
+    if (!propose_own_now(s, r, &o, RECEIVER_NONE, 0, fx) &&
+        !propose_own(s, r, &o, RECEIVER_NONE, fx))
+        return;
+    if (image_bytes > limit.bytes)
         log_warn("archive_gap",
                  "group=%u bytes=%" PRIu64 " limit=%" PRIu64 " of_node=%u",
                  r->group, image_bytes, limit.bytes, limit.node);

@@ -10,6 +10,7 @@
  * The budget is the shard's share of `history-mib`. It shrinks with the free
  * space, well before writes would be refused, because a trim frees nothing
  * until a compaction. A floor lets an agent or consumer that keeps up continue.
+ * Writes that outrun trims and compactions are slowed down (slowdown.h).
  *
  * Leaders also trim expired events, and stop recording when the archive is off.
  * Archived images need no TRIM: the next cut deletes them (images.h). */
@@ -23,6 +24,7 @@ struct shard;
 struct trimmer {
     instant next;
     bool tight; /* the space of trimmed rows is needed urgently */
+    uint64_t backlog; /* if so, the bytes that are about to be freed */
 };
 
 struct group_trimmer {
@@ -33,6 +35,10 @@ struct group_trimmer {
 /* Handles EVENT_DISK, and checks all replicas once a second. */
 void trimmer_on_disk(struct shard *s, const struct event *e,
                      struct effects *fx);
+
+/* Returns the pressure (slowdown.h) that keeps writes from using up the node's
+ * `spare_bytes` before the backlog is freed. */
+unsigned trimmer_pressure(const struct shard *s, uint64_t spare_bytes);
 
 /* Returns the highest limit, at least 1, with which the parts fit the budget,
  * or 0 if they already fit. Sorts `parts`. */

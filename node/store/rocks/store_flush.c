@@ -142,7 +142,8 @@ unsigned store_flush_rest_us(struct store *s)
     double of_group =
         gone(atomic_load(&s->table_bytes), 0, o->group_flush_bytes);
 
-    if (atomic_load(&s->env->hurry) || atomic_load(&s->closing))
+    if (atomic_load(&s->env->hurry) || atomic_load(&s->closing) ||
+        store_now_ms() < atomic_load(&s->reclaim.urgent_until_ms))
         return 0;
     return (unsigned)(REST_US * (1 - MAX_OF(of_node, of_group)));
 }

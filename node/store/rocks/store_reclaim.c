@@ -39,6 +39,7 @@ enum {
     /* Compaction normally waits until deletes have paused for reclaim_after_ms.
      * After this many times that long, it starts anyway. */
     LONG_TIMES = 30,
+    URGENT_MS = 3000, /* an urgent request is repeated within this time */
     WAIT_US = 20000,
     SKIP = 0, /* values of RocksDB's BottommostLevelCompaction */
     FORCE = 2,
@@ -93,8 +94,10 @@ void store_reclaim_trimmed(struct store *s, struct slice begin,
 {
     struct store_reclaim *r = &s->reclaim;
 
-    if (urgent)
+    if (urgent) {
         store_compact_hurry(s->env);
+        atomic_store(&r->urgent_until_ms, store_now_ms() + URGENT_MS);
+    }
     if (!r->taken_ms && !atomic_load(&r->works))
         (void)key_ranges_add(&r->trimmed, begin, end, bytes);
 }

@@ -92,12 +92,24 @@ def a_dead_agent_and_an_unread_stream_stay_within_the_limit():
 @test(full=True)
 def stored_changes_give_way_before_the_disk_is_full():
     """The limit is useless here, so only the disk's state can cause trims."""
-    options = ("--history-mib", "100000", "--disk-quota-mib", "2000")
+    options = ("--history-mib", "100000", "--disk-quota-mib", "1200")
     with Cluster(1, 1, options=options) as c:
         set_stream(c, "1h")
         ask(c, "archive", "start", "--every", "100ms")
         overwrite(c, 800)  # stored twice; log and reserve take 700 MiB
         wait_on(c, c.nodes[1], "stream_shortened", "keyspace default")
+
+
+@test(full=True)
+def event_loops_share_the_limit():
+    """Breaks if each loop takes the whole limit, or only the first trims."""
+    with Cluster(1, 4, options=("--history-mib", "16", "--threads", "2")) as c:
+        set_stream(c, "1h")
+        overwrite(c, 60)
+        wait_until(lambda: 8 << 20 < metric(
+            c.nodes[1], "coatcheck_history_bytes", kind="streams") <= 16 << 20,
+            30, "the trims")
+        wait_stores_below(c, 32)
 
 
 @test(full=True)

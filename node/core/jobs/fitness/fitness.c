@@ -359,7 +359,8 @@ void fitness_on_disk(struct shard *s, const struct event *e)
     struct fitness_state *f = s->jobs->fitness;
     enum fitness fitness;
 
-    slowdown_on_disk(s, e->disk.pressure);
+    slowdown_on_disk(s, e->disk.pressure,
+                     trimmer_pressure(s, e->disk.spare_bytes));
     if (s->o.shard || !e->disk.sync_us)
         return;
     add_tick(f, e, f->ticked.ms ? instant_since(s->now, f->ticked).ms : 0);

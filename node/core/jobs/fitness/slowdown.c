@@ -26,17 +26,23 @@ uint32_t slowdown_rate(unsigned pressure)
     return pressure ? upper - upper / (2 * HALVING) * (pressure % HALVING) : 0;
 }
 
+static unsigned reported(const struct shard *s, const struct peer *p)
+{
+    return p && !instant_reached(s->now, p->pressure_until) ? p->pressure : 0;
+}
+
 static unsigned group_pressure(struct shard *s, const struct replica *r)
 {
     const struct members *m = group_members(r->raft);
     unsigned worst = r->jobs->pacing.pressure;
 
     for (unsigned i = 0; i < m->n; i++) {
-        const struct peer *p =
-            peers_find(s, shard_node_of(s, r->group, m->v[i].replica), 0);
-        if (p && m->v[i].role == MEMBER_VOTER &&
-            !instant_reached(s->now, p->pressure_until))
-            worst = MAX_OF(worst, p->pressure);
+        const uint32_t node = shard_node_of(s, r->group, m->v[i].replica);
+
+        if (m->v[i].role != MEMBER_VOTER)
+            continue;
+        worst = MAX_OF(worst, reported(s, peers_find(s, node, 0)));
+        worst = MAX_OF(worst, reported(s, peers_with(s, node, r->group)));
     }
     worst = MIN_OF(worst, (unsigned)FOLLOWER_PRESSURE_MAX);
     return MAX_OF(worst, s->store_pressure);
@@ -70,11 +76,12 @@ static void report(struct shard *s, unsigned pressure)
     }
 }
 
-void slowdown_on_disk(struct shard *s, unsigned pressure)
+void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard)
 {
+    const unsigned pressure = MAX_OF(of_node, of_shard);
     struct slowdown *t = &s->jobs->slowdown;
 
-    if ((pressure || s->store_pressure) && !s->o.shard &&
+    if ((s->o.shard ? of_shard > of_node : pressure || s->store_pressure) &&
         s->map->level >= SINCE_7)
         report(s, pressure);
     s->store_pressure = pressure;

@@ -8,7 +8,8 @@
  * follower under pressure (log_pacing.h).
  *
  * PRESSURE: u32 pressure. From feature level 7, a node's first shard sends it
- * to all shards on every tick while it is not 0, and once when it ends. */
+ * to all shards on every tick while it is not 0, and once when it ends. Other
+ * shards send it while they have a higher one of their own (trimmer.h). */
 #ifndef NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
 #define NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
 
@@ -43,8 +44,8 @@ enum slowdown_wait { SLOWDOWN_NEW, SLOWDOWN_QUEUED, SLOWDOWN_OVERDUE };
 /* Bytes per second for one group, from 64 MiB down to 64 KiB; 0: no limit. */
 uint32_t slowdown_rate(unsigned pressure);
 
-/* Updates the rate limits from the local pressure. Call ten times a second. */
-void slowdown_on_disk(struct shard *s, unsigned pressure);
+/* Updates the rate limits from local pressures. Call ten times a second. */
+void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard);
 /* Handles ITEM_PRESSURE. Returns false if it is malformed. */
 bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body);
 

@@ -10,17 +10,22 @@
 #include "proto/slot.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+#define SHARDED(f) \
+    cmocka_unit_test_prestate_setup_teardown(f, setup, teardown, &t)
 
 enum { KIB = 1024, VALUE_KIB = 16, HOUR = 3600000 };
 
 static struct trial t;
 static uint32_t group; /* gets all writes */
 
-static int setup(void **state UNUSED)
+/* A state asks for several shards per node. */
+static int setup(void **state)
 {
     struct cluster_options o = trial_three();
 
     o.groups = 2;
+    if (*state)
+        o.loops = 3;
     trial_start(&t, &o);
     asking_begin(&t);
     trial_run(&t, 5000);
@@ -223,6 +228,31 @@ static void history_yields_to_a_filling_disk(void **state UNUSED)
     assert_in_range(stored_kib(HISTORY_EVENT), 128, 256);
 }
 
+/* Would break: writes fill a follower's disk before its trims take effect, or
+ * stay slow afterwards. */
+static void writes_slow_down_until_space_is_freed(void **state)
+{
+    const struct replica *leader = trial_replica(trial_elect(&t, group), group);
+    struct sim_node *n = follower();
+
+    for (unsigned i = 0; *state && !(group % n->n_loops); i++) {
+        assert_true(i < t.c.o.nodes); /* some follower uses a later shard */
+        if (&t.c.nodes[i] != trial_elect(&t, group))
+            n = &t.c.nodes[i];
+    }
+    set_stream(HOUR);
+    limit_kib(4096);
+    write_kib(1024);
+    assert_int_equal(leader->jobs->slowdown.rate, 0);
+    n->capacity = UINT64_C(3072) * KIB;
+    for (unsigned i = 0; i < 200 && !leader->jobs->slowdown.rate; i++)
+        trial_run(&t, 10);
+    assert_int_not_equal(leader->jobs->slowdown.rate, 0);
+    trial_run(&t, 20000);
+    assert_int_equal(leader->jobs->slowdown.rate, 0);
+    n->capacity = 0;
+}
+
 /* Would break: images are lost before they are archived, or kept for ever. */
 static void images_stay_until_archived_or_stopped(void **state UNUSED)
 {
@@ -323,6 +353,8 @@ int main(void)
         TEST(an_idle_group_trims_expired_events),
         TEST(a_followers_limit_shortens_the_stream),
         TEST(history_yields_to_a_filling_disk),
+        TEST(writes_slow_down_until_space_is_freed),
+        SHARDED(writes_slow_down_until_space_is_freed),
         TEST(images_stay_until_archived_or_stopped),
         TEST(a_dead_agent_causes_a_reported_gap),
         TEST(a_removed_group_waits_for_the_agent),
