@@ -157,6 +157,8 @@ if(NOT COAT_SANITIZE)
     --jobs ${processors})
   add_test(NAME sim_retention COMMAND sim_run --retain --seed 23 --seeds 100
     --jobs ${processors})
+  add_test(NAME sim_archive COMMAND sim_run --archive --seed 2 --seeds 60
+    --jobs ${processors})
   # What has failed once.
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept
     $<TARGET_FILE:sim_run> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)
@@ -165,5 +167,5 @@ if(NOT COAT_SANITIZE)
     $<TARGET_FILE:sim_run>)
   # No time limit: each trial has its own, and a search may take many trials.
   set_tests_properties(sim_planted_bugs sim_kept sim_hashes sim_service
-    sim_retention PROPERTIES TIMEOUT 0 LABELS full)
+    sim_retention sim_archive PROPERTIES TIMEOUT 0 LABELS full)
 endif()
