@@ -46,6 +46,13 @@ uint32_t cursor_identity(uint32_t so_far, struct slice part)
     return crc32c(crc32c(so_far, size, sizeof size), part.data, part.size);
 }
 
+const char *cursor_keyspace_alias(const char *keyspace)
+{
+    if (!keyspace[0])
+        return "default";
+    return strcmp(keyspace, "default") == 0 ? "" : keyspace;
+}
+
 /* ---- cursors of watches ---- */
 
 void cursor_add(struct buf *rows, struct cursor_row row)

@@ -35,6 +35,10 @@ MUST_CHECK enum status cursor_parse(const char *text, enum cursor_kind kind,
 /* An identity is the crc over its parts, each with its size before it. */
 uint32_t cursor_identity(uint32_t so_far, struct slice part);
 
+/* The default keyspace has two names, "" and "default", and a cursor may have
+ * either in its identity. Returns the other one, or else `keyspace`. */
+const char *cursor_keyspace_alias(const char *keyspace);
+
 /* ---- cursors of watches ---- */
 
 /* A watch's position in one group. watch_tools.c has two more kinds of row. */

@@ -48,10 +48,10 @@ static void set_range(struct coat_scan *s, const struct coat_scan_options *o)
     buf_release(&above);
 }
 
-static void set_identity(struct coat_scan *s)
+static void set_identity(struct coat_scan *s, const char *keyspace)
 {
     uint8_t reverse = s->flags & SCAN_REVERSE ? 1 : 0;
-    uint32_t id = cursor_identity(1, slice_str(s->keyspace));
+    uint32_t id = cursor_identity(1, slice_str(keyspace));
 
     id = cursor_identity(id, buf_slice(&s->begin));
     id = cursor_identity(id, buf_slice(&s->end));
@@ -111,8 +111,13 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
     set_range(s, o);
     buf_append(&s->pattern, o->pattern.data, o->pattern.size);
     buf_append(&s->tag, o->tag.data, o->tag.size);
-    set_identity(s);
-    return o->cursor ? listing_parse_cursor(s, o->cursor) : STATUS_OK;
+    set_identity(s, s->keyspace);
+    if (!o->cursor || listing_parse_cursor(s, o->cursor) == STATUS_OK)
+        return STATUS_OK;
+    s->last_is_bound = false;
+    buf_clear(&s->last);
+    set_identity(s, cursor_keyspace_alias(s->keyspace));
+    return listing_parse_cursor(s, o->cursor);
 }
 
 /* ---- pages ---- */

@@ -64,10 +64,10 @@ static bool is_too_large(const struct coat_watch_options *o)
            o->end.size > KEY_BYTES_MAX + 1u;
 }
 
-static void set_identity(struct coat_watch *w)
+static void set_identity(struct coat_watch *w, const char *keyspace)
 {
     uint8_t kind = (uint8_t)w->kind;
-    uint32_t id = cursor_identity(2, slice_str(w->keyspace));
+    uint32_t id = cursor_identity(2, slice_str(keyspace));
 
     id = cursor_identity(id, buf_slice(&w->begin));
     id = cursor_identity(id, buf_slice(&w->end));
@@ -104,9 +104,11 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
     buf_append(&w->end, o->end.data, o->end.size);
     buf_append(&w->tag, o->tag.data, o->tag.size);
     w->after = o->after;
-    set_identity(w);
-    if (!o->cursor)
+    set_identity(w, w->keyspace);
+    if (!o->cursor ||
+        cursor_read(o->cursor, w->identity, &w->cursor) == STATUS_OK)
         return STATUS_OK;
+    set_identity(w, cursor_keyspace_alias(w->keyspace));
     return cursor_read(o->cursor, w->identity, &w->cursor);
 }
 

@@ -89,6 +89,7 @@ struct coat_watch {
     bool one;               /* what it asks for is all in one slot */
     bool whole;             /* all strands together are one moment */
     instant whole_by;       /* ... or it has to do; 0: not all were heard */
+    uint32_t next_group;    /* groups from this ID on are newer than it */
     instant open_at;        /* strands, not before this */
     instant refused_since;  /* by all nodes, all the time; 0: not */
     uint64_t last_chance;   /* the client's last failure when that had lasted

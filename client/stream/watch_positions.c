@@ -197,6 +197,8 @@ static bool open_from_cursor(struct coat_watch *w)
         struct strand *x;
         if (!group) {
             whole = true;
+            if (row.version) /* 0 in cursors of earlier releases */
+                w->next_group = (uint32_t)row.version;
             continue;
         }
         if (count == WATCH_ROW_MADE) {
@@ -222,8 +224,10 @@ void watch_open_strands(struct coat_watch *w)
 {
     const struct coat_client *c = w->flow.client;
     const struct cluster_map *map = c->routes.map;
-    bool all = open_from_cursor(w);
+    bool all;
 
+    w->next_group = map->next_group;
+    all = open_from_cursor(w);
     w->one = is_tagged(w);
     w->whole = w->one || w->n_strands || !watch_follows(w);
     if (w->one && !w->n_strands) {
@@ -265,13 +269,14 @@ void watch_look_whole(struct coat_watch *w)
 /* ---- slot moves ---- */
 
 /* Reads the change stream of a group that is newer than the watch from its
- * beginning. Otherwise the order in which the marks arrive would matter. */
+ * beginning. Otherwise the order in which the marks arrive would matter. An
+ * older group may have changes from before the watch. */
 static void open_new_group(struct coat_watch *w, uint32_t group)
 {
     const struct cluster_map *map = w->flow.client->routes.map;
 
-    if (!w->one && has_stream(w) && !strand_in(w, group) &&
-        map_group_find(map, group))
+    if (!w->one && has_stream(w) && group >= w->next_group &&
+        !strand_in(w, group) && map_group_find(map, group))
         strand_add(w, place_at(group, 0))->place.anew = true;
 }
 

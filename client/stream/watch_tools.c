@@ -76,7 +76,7 @@ static void add_rows(const struct strand *x, struct buf *rows)
 }
 
 /* Groups that have not answered yet get no row, and will start at the present.
- * If there are none, a row of group 0 says so. */
+ * If there are none, a row of group 0 says so, and holds `next_group`. */
 char *watch_cursor(const struct coat_watch *w, bool packed)
 {
     struct buf rows = {0};
@@ -92,7 +92,7 @@ char *watch_cursor(const struct coat_watch *w, bool packed)
             add_rows(x, &rows);
     }
     if (all && !w->one)
-        cursor_add(&rows, (struct cursor_row){0});
+        cursor_add(&rows, (struct cursor_row){.version = w->next_group});
     text = cursor_write(w->identity, &rows, packed);
     buf_release(&rows);
     return text;

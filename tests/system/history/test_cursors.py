@@ -79,6 +79,20 @@ def a_cursor_ends_with_its_keyspace():
         expect_compacted(Watch(c, "-k", "carts", "*", "--cursor", cursor))
 
 
+@test
+def cursors_accept_both_names_of_the_default_keyspace():
+    with Cluster(1, 1) as c:
+        done(c, "mset", "a", "1", "b", "2")
+        for one, other in ((), ("-k", "default")), (("-k", "default"), ()):
+            cursor = running_watch(c, f"watch{len(one)}", *one).interrupt()
+            c.set("k", b"")
+            done(c, *other, "watch", "*", "--cursor", cursor, "-n", "1")
+            first = c.cli(*one, "scan", "--limit", "1", "--show-cursor")
+            rest = c.cli(*other, "scan", "--keys", "--cursor",
+                         first.err.split()[-1])
+            same(rest.text.split(), ["b", "k"])
+
+
 @test(full=True)
 def cursors_gain_anchors_at_level_7():
     """Breaks if a cursor below level 7 is useless to release 3, if its cursors
@@ -138,6 +152,38 @@ def a_cursor_follows_groups_that_were_added_meanwhile():
             running.state.get(k, (0, ""))[1] == "2" for k in keys), 60,
             "the running watch has every change")
         running.interrupt()
+
+
+@test(full=True)
+def a_watch_from_before_the_stream_follows_a_refilled_group():
+    """Breaks if a group that was empty when the watch began is read from its
+    beginning, which its stream does not cover."""
+    def move(slots, to):
+        done(c, "move", "slots", slots, "--to", to, "--wait", seconds=180)
+
+    def write(value):
+        done(c, "mset", *[word for key in keys for word in (key, value)])
+
+    def values(stream):
+        return {stream.next()[1].get("value") for _ in keys}
+
+    keys = [f"key{i}" for i in range(20)]
+    with Cluster(1, 2, options=API) as c:
+        write("old")
+        move("0-16383", "1")
+        with EventStream(c.nodes[1]) as stream:
+            stream.next(skip=("progress",))
+            done(c, "keyspace", "alter", "default", "--stream", "1h")
+            write("first")
+            same(values(stream), {"first"})
+            cursor = stream.last_id
+            move("0-9000", "2")
+            write("second")
+            same(values(stream), {"second"})
+        c.nodes[1].stop()
+        c.nodes[1].start().wait_ready()
+        with EventStream(c.nodes[1], last_id=cursor) as stream:
+            same(values(stream), {"second"})
 
 
 @test(full=True)

@@ -39,9 +39,9 @@ def cursor_now(c, query=""):
         return events.last_id
 
 
-def by_cli(c, cursor, count, keyspace="default"):
+def by_cli(c, cursor, count, *options):
     """Returns the next `count` changes, and the cursor after them."""
-    done = c.cli("-o", "json", "-k", keyspace, "watch", "--cursor", cursor,
+    done = c.cli("-o", "json", *options, "watch", "--cursor", cursor,
                  "-n", str(count))
     expect(done.code == 0, done.err)
     return ([json.loads(line) for line in done.text.splitlines()],
@@ -84,7 +84,7 @@ def a_stream_outlives_a_restart():
             events, end = read(c, cursor, 3)
             same([(e.get("value"), e.get("value_omitted")) for e in events],
                  [("1", None), (None, True), (None, None)])
-        same(by_cli(c, orders, 1, "orders")[0][0]["value"], "2")
+        same(by_cli(c, orders, 1, "-k", "orders")[0][0]["value"], "2")
         set_stream(c, "off")
         c.set("missed", b"")
         set_stream(c, "1h")
