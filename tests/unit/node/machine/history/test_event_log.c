@@ -72,7 +72,7 @@ static void a_stream_that_was_off_refuses_old_cursors(void **state UNUSED)
     uint64_t again;
 
     stream_call(&a, 0, NOW, "set k 1");
-    stream_set(&a, 0, 6, 2 * HOUR);
+    stream_set(&a, 0, 6, UINT64_C(2) * HOUR);
     assert_string_equal(stream_since(&a, 0, start), "+k:1 ");
     stream_set(&a, 0, 7, 0);
     stream_call(&a, 0, NOW, "set k 22");
@@ -123,7 +123,7 @@ static void the_largest_log_is_trimmed_for_space(void **state UNUSED)
 
     stream_set(&a, 1, 6, HOUR);
     stream_call(&a, 1, NOW, "set quiet 1");
-    for (uint64_t i = 0; i < 3 * EVENT_SEGMENTS_MAX; i++)
+    for (uint64_t i = 0; i < UINT64_C(3) * EVENT_SEGMENTS_MAX; i++)
         stream_call(&a, 0, NOW + i * HOUR, "setrange k 999 x");
     side_restart(&a);
     bytes = event_logs_usage(&a.r.m).bytes;
