@@ -52,10 +52,10 @@ def write_all_types(r):
 
 
 def contents(c):
-    """The dump, regardless of the order within hashes and sets."""
+    """The dump, regardless of the order in which members are scanned."""
     found = set()
     for row in map(json.loads, everything(c).splitlines()):
-        if row.get("type") in ("hash", "set"):
+        if row.get("type") in ("hash", "set", "zset"):
             found |= {(row.get("keyspace"), row["key"], str(element))
                       for element in row.pop("elements")}
         found.add(str(row))
@@ -94,7 +94,8 @@ def the_guide_undoes_a_flushall():
                  code=1, words="was empty at that time")
             follow_guide(c, agent.path)
             expect(r.ask("DEL", "newer") == 1, "other keys are left alone")
-            expect(contents(c) == before, "everything is back")
+            differ = [str(row)[:400] for row in contents(c) ^ before]
+            expect(not differ, f"{len(differ)} rows differ: {differ[:4]}")
             report = ask(c, "-o", "json", "archive", "verify", agent.path)
             expect(json.loads(report)["ok"], report)
         expect(not os.listdir(scratch), "no files are left")
