@@ -76,7 +76,12 @@ static void fail(struct restore_job *x, const struct target *t,
     if (x->failed)
         return;
     snprintf(what, sizeof what, "restore: group %" PRIu32, t->group);
-    x->code = cli_fail(x->g->cli, what, status, detail);
+    if (x->g->temporary) /* the usual advice is about the user's cluster */
+        x->code = cli_fail_advising(
+            x->g->cli, "restore: the temporary node", status, detail,
+            status == COAT_DISK_FULL ? "set TMPDIR to a larger disk" : "");
+    else
+        x->code = cli_fail(x->g->cli, what, status, detail);
     x->failed = true;
 }
 

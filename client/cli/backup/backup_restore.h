@@ -18,6 +18,7 @@ struct backup_restore {
     /* If `chain` is the base of an archive, the log to replay after it. */
     const struct archive_plan *plan;
     uint64_t clock_ms;          /* the new cluster's approximate time, or 0 */
+    bool temporary;             /* the cluster is the node of `--only` */
     /* Results. */
     uint64_t keys;    /* user keys sent or already present */
     unsigned groups;

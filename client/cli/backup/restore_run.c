@@ -258,6 +258,7 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
         code = prepare_catalog(cli, s.map, m, o->only);
     if (!code) {
         g.clock_ms = s.clock_ms;
+        g.temporary = o->only != NULL;
         warn_of_clocks(cli, m, s.clock_ms);
         code = check(cli, chain);
     }
@@ -328,6 +329,7 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
         code = choose_cut(p, s.map);
     if (!code) {
         g.clock_ms = s.clock_ms;
+        g.temporary = p->options->only != NULL;
         out->resumed = p->ticket;
         print_choice(p, s.clock_ms);
         code = archive_plan_verify(p);

@@ -28,8 +28,7 @@ static struct node_log read_log(const struct temp_node *n)
 
     while (f && fgets(line, sizeof line, f)) {
         log.ready |= strstr(line, "node_ready") != NULL;
-        log.disk_full |=
-            strstr(line, "disk_full") || strcasestr(line, "no space left");
+        log.disk_full |= strcasestr(line, "no space left") != NULL;
         line[strcspn(line, "\n")] = '\0';
         memcpy(log.last_line, line, sizeof line);
     }
