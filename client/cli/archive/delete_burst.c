@@ -6,7 +6,9 @@
 enum {
     PEAK_FACTOR = 5,  /* times the median: a cut stands out */
     BURST_FACTOR = 2, /* times the median: a cut continues a burst */
-    PAUSE_MS = 1500,  /* a burst may pause this long, as for an election */
+    PAUSE_MS = 1500,  /* a burst may pause this long */
+    LARGE_DELETES = 100,
+    LARGE_PAUSE_MS = 10000, /* once it is large, as for a failover */
 };
 
 static int compare(const void *a, const void *b)
@@ -30,15 +32,19 @@ static uint64_t median_deletes(const struct archive_log *cuts, size_t n)
 
 struct delete_burst delete_burst_find(const struct archive_log *cuts, size_t n)
 {
-    uint64_t usual = n ? median_deletes(cuts, n) : 0, peak = 0;
+    uint64_t usual = n ? median_deletes(cuts, n) : 0, peak = 0, excess = 0;
     struct delete_burst run = {0}, best = {0};
 
     for (size_t i = 0; i < n; i++) {
+        uint64_t pause = excess < LARGE_DELETES ? PAUSE_MS : LARGE_PAUSE_MS;
         if (cuts[i].deletes <= BURST_FACTOR * usual)
             continue;
         if (!run.end ||
-            cuts[i - 1].time_ms > cuts[run.end - 1].time_ms + PAUSE_MS)
+            cuts[i - 1].time_ms > cuts[run.end - 1].time_ms + pause) {
             run.first = i;
+            excess = 0;
+        }
+        excess += cuts[i].deletes - BURST_FACTOR * usual;
         run.end = i + 1;
         if (cuts[i].deletes > peak || best.first == run.first)
             best = run;

@@ -65,7 +65,7 @@ def contents(c):
 def follow_guide(c, archive):
     with open(GUIDE) as page:
         script = "".join(re.findall(r"```sh\n(.*?)```", page.read(), re.S))
-    ours = {"/mnt/backup/prod": archive, "14:03": "1s ago"}
+    ours = {"/mnt/backup/prod": archive, "14:03": "latest"}
     for line in script.splitlines():
         said = ask(c, *[ours.get(w, w) for w in shlex.split(line)[1:]])
         if hint := re.search("--at '(.*)'", said):

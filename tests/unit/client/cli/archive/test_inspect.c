@@ -121,6 +121,7 @@ static void a_burst_includes_its_first_deletes(void **state UNUSED)
     must_find("0000", 0, 0);
     must_find("33435333", 0, 0);
     must_find("0200109300020", 4, 8);
+    must_find("08800000900", 1, 9);
     must_find("22229922", 3, 6);
     must_find("99000", 0, 2);
 }
