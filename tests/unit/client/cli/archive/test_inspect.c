@@ -30,11 +30,10 @@ static void must_verify(int expected, const char *text)
 
 static int two_bases(void **state)
 {
-    const uint8_t cluster[ID_BYTES] = {1};
     struct buf file = {0};
     int failed = sample_begin(state);
 
-    archive_label_encode(cluster, &file);
+    archive_label_encode(&(struct archive_label){0}, &file);
     sample_put((struct archive_name){ARCHIVE_LABEL_NAME}, &file);
     archive_point_encode(&(struct archive_point){0}, &file);
     sample_put(archive_name_in(sample.timeline.text, "timeline"), &file);
