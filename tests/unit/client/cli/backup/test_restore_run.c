@@ -7,15 +7,15 @@
 static uint64_t failing_cut, lowest_cut;
 static char printed[4096];
 
-__typeof__(restore_split_log) __real_restore_split_log,
-    __wrap_restore_split_log;
+__typeof__(restore_split_log) real_split __asm__("__real_restore_split_log");
+__typeof__(restore_split_log) faulty_split __asm__("__wrap_restore_split_log");
 
-enum status __wrap_restore_split_log(struct restore_split *s, uint64_t cut,
-                                     uint32_t part, struct slice items)
+enum status faulty_split(struct restore_split *s, uint64_t cut, uint32_t part,
+                         struct slice items)
 {
     lowest_cut = MIN_OF(lowest_cut, cut);
     return cut == failing_cut ? STATUS_CORRUPT
-                              : __real_restore_split_log(s, cut, part, items);
+                              : real_split(s, cut, part, items);
 }
 
 static int restore(struct daemon *d, const char *location, const char *only,
