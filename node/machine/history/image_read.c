@@ -2,7 +2,8 @@
  *
  * Rows are stored by cut and then slot, but are sent by slot and then cut. A
  * request usually spans one cut; void cuts add more, which are merged here. A
- * position is the store key of the next row. */
+ * position is the store key of the next row. A row of cached replies can exceed
+ * a frame, so a position within one ends with a u16: the replies sent. */
 #include "node/machine/history/image_read.h"
 
 #include "node/machine/history/image_row.h"
@@ -22,7 +23,10 @@ struct run {
 struct merge {
     const struct copy_source *view;
     const struct archive_request *request;
-    struct image_key start; /* request->at, or zeroed */
+    struct slice at;        /* the store key in request->at */
+    struct image_key start; /* `at` parsed, or zeroed */
+    uint16_t replies_sent;  /* of that row */
+    size_t limit;           /* of the page, in bytes */
     struct buf runs, scratch;
     struct slice key;       /* at the iterator */
     struct image_key row;   /* `key`, parsed */
@@ -71,8 +75,8 @@ static bool seek(struct merge *m, uint64_t cut, uint16_t slot)
     struct slice key =
         image_prefix(prefix, &(struct image_key){.cut = cut, .slot = slot});
 
-    if (m->request->at.size && cut == m->start.cut && slot == m->start.slot)
-        key = m->request->at;
+    if (m->at.size && cut == m->start.cut && slot == m->start.slot)
+        key = m->at;
     m->view->seek(m->view->of, key);
     return load_row(m);
 }
@@ -103,10 +107,12 @@ static struct run *next_run(const struct merge *m)
     return best;
 }
 
-/* Appends a session record (sessions.h) as the items that a slot move uses. */
-static void append_replies(struct merge *m, struct archive_image *image,
+/* Appends a session record (sessions.h) as the items that a slot move uses.
+ * Returns false, with the next position in m->scratch, if only some fit. */
+static bool append_replies(struct merge *m, struct archive_image *image,
                            struct buf *out)
 {
+    const unsigned first = slice_equal(m->key, m->at) ? m->replies_sent : 0;
     struct reader in = reader_of(image->item.value);
     uint8_t key[SESSION_KEY_BYTES + 2] = {0};
 
@@ -114,20 +120,29 @@ static void append_replies(struct merge *m, struct archive_image *image,
     image->item = (struct copy_item){COPY_CLIENT, 0, slice_of(key, sizeof key),
                                      reader_bytes(&in, 16)};
     memcpy(key, m->row.key.data, MIN_OF(m->row.key.size, sizeof key));
-    while (!in.failed) {
-        struct slice head, reply;
+    if (!first && !in.failed)
         archive_image_append(image, out);
-        if (!reader_left(&in))
-            return;
-        head = reader_bytes(&in, 16);
-        reply = reader_bytes(&in, reader_u32(&in));
+    for (unsigned i = 0; !in.failed && reader_left(&in); i++) {
+        struct slice head = reader_bytes(&in, 16);
+        struct slice reply = reader_bytes(&in, reader_u32(&in));
+
+        if (i < first || in.failed)
+            continue;
         buf_clear(&m->scratch);
+        if (i > first && out->size + reply.size > m->limit) {
+            buf_append(&m->scratch, m->key.data, m->key.size);
+            buf_u16(&m->scratch, (uint16_t)i);
+            return false;
+        }
         buf_append(&m->scratch, head.data, head.size);
         buf_append(&m->scratch, reply.data, reply.size);
         image->item.kind = COPY_RESULT;
         image->item.value = buf_slice(&m->scratch);
+        archive_image_append(image, out);
     }
-    m->status = STATUS_CORRUPT;
+    if (in.failed)
+        m->status = STATUS_CORRUPT;
+    return true;
 }
 
 /* Appends rows, and returns the next position. */
@@ -135,23 +150,21 @@ static struct slice append_rows(struct merge *m, struct buf *out)
 {
     const struct copy_source *view = m->view;
     const size_t empty = out->size;
-    const size_t limit =
-        m->request->bytes ? m->request->bytes : ARCHIVE_PAGE_BYTES;
 
     for (struct run *run, *last = NULL; (run = next_run(m)); last = run) {
         struct archive_image image;
 
         if (run != last && !seek(m, run->cut, run->slot))
             break; /* a read error, which the caller checks for */
-        if (out->size > empty && out->size + view->size(view->of) > limit)
+        if (out->size > empty && out->size + view->size(view->of) > m->limit)
             return m->key;
         image = (struct archive_image){
             m->row.slot, m->row.cut, m->row.since,
             image_item(&m->row, view->value(view->of), &m->scratch)};
-        if (m->row.key.data[0] == LAYOUT_SESSION)
-            append_replies(m, &image, out);
-        else
+        if (m->row.key.data[0] != LAYOUT_SESSION)
             archive_image_append(&image, out);
+        else if (!append_replies(m, &image, out))
+            return buf_slice(&m->scratch);
         view->next(view->of);
         run->slot =
             load_row(m) && m->row.cut == run->cut ? m->row.slot : EXHAUSTED;
@@ -163,13 +176,20 @@ static enum status read_page(const struct copy_source *view,
                              const struct archive_request *request,
                              struct buf *out)
 {
-    struct merge m = {.view = view, .request = request};
+    struct merge m = {
+        .view = view, .request = request, .at = request->at,
+        .limit = request->bytes ? request->bytes : ARCHIVE_PAGE_BYTES};
     struct image_seal seal;
 
     if (request->from > request->to)
         return STATUS_INVALID;
-    if (request->at.size &&
-        (image_key_parse(request->at, &m.start) != STATUS_OK ||
+    if (m.at.size == IMAGE_PREFIX_BYTES + SESSION_KEY_BYTES + 2 &&
+        m.at.data[IMAGE_PREFIX_BYTES] == LAYOUT_SESSION) {
+        m.at.size -= 2;
+        m.replies_sent = get_u16(m.at.data + m.at.size);
+    }
+    if (m.at.size &&
+        (image_key_parse(m.at, &m.start) != STATUS_OK ||
          m.start.cut < request->from || m.start.cut >= request->to))
         return STATUS_INVALID;
     m.status = read_seal(view, request->from, request->to, &seal);

@@ -12,7 +12,7 @@ from resp import Resp
 
 @test
 def renames_keep_their_order_while_archiving():
-    with Cluster(nodes=1, groups=1) as c:
+    with Cluster(nodes=1, groups=1, options=API) as c:
         ask(c, "archive", "start", "--every", "100ms")
         with Agent(c) as agent, closing(Resp(c.nodes[1].redis_port)) as r:
             agent.wait_said("base_finished")
@@ -27,6 +27,10 @@ def renames_keep_their_order_while_archiving():
                 ("RENAME", "bits", "moved"), ("BITCOUNT", "moved")])
             expect(replies == ["OK", 501, 1, "OK", "QUEUED", [1], 502,
                                "OK", 503, "OK", 1], replies)
+            ask(c, "run", "RENAME", "d", "e")
+            ask(c, "run", "EVAL", script, "2", "e", "f")
+            send(c.nodes[1], "k" * 20, "POST", "/redis", '["RENAME","f","g"]')
+            expect(r.ask("LLEN", "g") == 503, "native and HTTP renames")
 
 
 @test
@@ -48,3 +52,23 @@ def a_retry_after_a_restore_gets_its_cached_reply():
             expect(again == first, f"{first}, and then {again}")
             increment(new, "b")
             expect(ask(new, "get", "n").strip() == "2", "two increments")
+
+
+@test(full=True)
+def the_largest_keys_values_and_replies_are_archived():
+    largest = "v" * (16 << 20)
+    with Cluster(nodes=1, groups=1) as c:
+        ask(c, "archive", "start", "--every", "100ms")
+        with Agent(c) as agent, closing(Resp(c.nodes[1].redis_port)) as r:
+            agent.wait_restorable()
+            for letter in "ab":
+                key = "{t}".ljust(65535, letter)
+                expect(r.ask("SET", key, largest) == "OK", "the largest record")
+            r.ask("SET", "medium", "v" * 900_000)
+            r.ask("SET", "large", largest)
+            agent.wait_shipped()
+            # One entry caches both replies in one record.
+            replies = r.pipeline([("GETDEL", "medium"), ("GETDEL", "large")])
+            expect([len(x) for x in replies] == [900_000, len(largest)],
+                   "both values")
+            agent.check_restore()

@@ -97,6 +97,7 @@ static unsigned expect_rows(uint64_t from, uint64_t to, uint32_t bytes,
 
         assert_int_equal(page_at(from, to, bytes, buf_slice(&at)), STATUS_OK);
         assert_int_equal(archive_page_decode(buf_slice(&reply), &page), 0);
+        assert_in_range(reply.size, 0, FRAME_PAYLOAD_MAX);
         assert_int_equal(page.id, to + 1);
         for (struct reader in = reader_of(page.rows); reader_left(&in);) {
             assert_int_equal(archive_image_read(&in, &image), STATUS_OK);
@@ -121,6 +122,35 @@ static void pages_of_any_size_merge_the_cuts_by_slot(void **state UNUSED)
         expect_rows(30, 40, bytes, "");
     }
     assert_int_equal(expect_rows(10, 20, 1, "cdeijl"), 6);
+}
+
+/* Stores a session record under cut 30. Its client's item is 'C', and its
+ * replies are '0', '1' and '2'. */
+static void store_replies(uint8_t client, const uint32_t sizes[3])
+{
+    uint8_t key[IMAGE_PREFIX_BYTES + SESSION_KEY_BYTES] = {
+        [IMAGE_PREFIX_BYTES] = LAYOUT_SESSION, client};
+    struct buf value = {0};
+
+    image_prefix(key, &(struct image_key){30, IMAGE_SLOT_ALL});
+    memset(buf_grow(&value, 24), 'C', 24);
+    for (int i = 0; i < 3; i++) {
+        memset(buf_grow(&value, 16), '0' + i, 16);
+        buf_u32(&value, sizes[i]);
+        memset(buf_grow(&value, sizes[i]), 0, sizes[i]);
+    }
+    store_row(slice_of(key, sizeof key), &value);
+}
+
+/* Would break: one entry's replies exceed a frame, so the archive is stuck. */
+static void cached_replies_span_pages(void **state UNUSED)
+{
+    store_replies(1, (const uint32_t[]){10, 100, 10});
+    store_replies(2, (const uint32_t[]){100, 10, 10});
+    for (uint32_t bytes = 0; bytes < 1200; bytes++)
+        expect_rows(10, 50, bytes, "abcdefghijklC012C012m");
+    store_replies(1, (const uint32_t[]){10, 900000, VALUE_BYTES_MAX});
+    expect_rows(30, 40, 0, "C012C012");
 }
 
 /* Would break: an archive silently lacks rows that are gone or yet to come. */
@@ -157,6 +187,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(pages_of_any_size_merge_the_cuts_by_slot),
+        TEST(cached_replies_span_pages),
         TEST(trimmed_and_unsealed_cuts_are_refused),
         TEST(bad_positions_are_invalid),
     };

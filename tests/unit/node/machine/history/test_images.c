@@ -122,6 +122,27 @@ static void a_trim_spares_the_seal_at_its_end(void **state UNUSED)
     assert_int_equal(images->trimmed, 4);
 }
 
+/* Would break: a late chunk leaves images that no trim reaches, or a timeline
+ * starts in the middle of its round. */
+static void a_commit_may_span_a_trim_or_a_stop(void **state UNUSED)
+{
+    cut(&g, 1);
+    for (uint64_t n = 1; n <= 2; n++) {
+        add_prepare(&g, n, "a");
+        add_commit(&g, &(struct commit){{n, 1}, 1000, 0, 2, .cut = n},
+                   "incr a");
+        apply(&g);
+        trim(n == 1 ? UINT64_MAX : 0);
+        cut(&g, n + 1);
+        assert_int_equal(images->sealed, n);
+        add_commit(&g, &(struct commit){{n, 1}, 1000, 1, 2}, "incr a");
+        apply(&g);
+        assert_int_equal(images->sealed, n + 1);
+        assert_string_equal(rows(&g), n == 1 ? "2 " : "3 ");
+    }
+    assert_string_equal(rig_says(r, "incr a"), "5");
+}
+
 static void a_stop_leaves_a_visible_gap(void **state UNUSED)
 {
     cut(&g, 1);
@@ -233,6 +254,7 @@ int main(void)
         TEST(only_a_higher_number_is_a_cut),
         TEST(an_earlier_lock_delays_the_seal),
         TEST(a_trim_spares_the_seal_at_its_end),
+        TEST(a_commit_may_span_a_trim_or_a_stop),
         TEST(a_stop_leaves_a_visible_gap),
         TEST(a_recovery_leaves_a_visible_gap),
         TEST(a_new_group_records_its_first_write),
