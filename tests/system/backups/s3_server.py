@@ -68,7 +68,7 @@ def rclone(*words, check=True):
 
 def start_seaweedfs(folder):
     """Returns the process and its S3 port."""
-    weed = conda_program("seaweedfs=4", "weed")
+    weed = conda_program("seaweedfs=4.18", "weed")
     base = free_base_port(2)
     with open(f"{folder}/users.json", "w") as f:
         json.dump({"identities": [{
