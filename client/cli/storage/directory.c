@@ -163,7 +163,9 @@ static enum storage_result directory_remove(struct storage *s, const char *name,
     enum storage_result result = finish(!failed, -1, error);
 
     free(path);
-    return result;
+    /* A manifest must not come back after a crash without its files. */
+    return result == STORAGE_OK && !is_folder ? sync_parents(s, name, error)
+                                              : result;
 }
 
 enum storage_result directory_open(struct storage *s,

@@ -238,11 +238,21 @@ enum storage_result rclone_server(struct rclone_server *out, unsigned idle_ms,
     return result;
 }
 
+bool rclone_is_running(const struct rclone_server *server)
+{
+    siginfo_t info = {0};
+
+    return !waitid(P_PID, (id_t)server->pid, &info,
+                   WEXITED | WNOHANG | WNOWAIT) &&
+           !info.si_pid;
+}
+
 void rclone_kill(const struct rclone_server *server)
 {
     pthread_mutex_lock(&child.lock);
+    /* The whole group: rclone's own children would keep its log open. */
     if (server->pid && server->pid == child.server.pid)
-        kill(server->pid, SIGKILL);
+        kill(-server->pid, SIGKILL);
     pthread_mutex_unlock(&child.lock);
 }
 

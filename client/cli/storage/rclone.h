@@ -23,6 +23,9 @@ MUST_CHECK enum storage_result rclone_server(struct rclone_server *out,
                                              unsigned idle_ms,
                                              struct storage_error *error);
 
+/* Returns false once the server has ended. Its port is then free. */
+bool rclone_is_running(const struct rclone_server *server);
+
 /* Kills a server that hangs, unless it has already ended. */
 void rclone_kill(const struct rclone_server *server);
 

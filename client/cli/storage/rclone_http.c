@@ -45,12 +45,24 @@ static void format_request(const struct rclone_server *server,
 
 /* These functions set errno on failure. */
 
-static bool send_request(int fd, const struct rclone_server *server,
-                         const struct rclone_request *r)
+/* If rclone still runs after the connection is made, the port was its own. */
+static bool connect_to(int fd, const struct rclone_server *server)
 {
     const struct sockaddr_in address = {
         .sin_family = AF_INET, .sin_port = htons(server->port),
         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    bool good = !connect(fd, (const struct sockaddr *)&address, sizeof address);
+
+    if (rclone_is_running(server))
+        return good;
+    rclone_kill(server);
+    errno = ECONNREFUSED;
+    return false;
+}
+
+static bool send_request(int fd, const struct rclone_server *server,
+                         const struct rclone_request *r)
+{
     const struct timeval idle = {r->idle_ms / 1000, r->idle_ms % 1000 * 1000L};
     struct buf text = {0};
     bool good;
@@ -58,7 +70,7 @@ static bool send_request(int fd, const struct rclone_server *server,
     format_request(server, r, &text);
     good = !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &idle, sizeof idle) &&
            !setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &idle, sizeof idle) &&
-           !connect(fd, (const struct sockaddr *)&address, sizeof address) &&
+           connect_to(fd, server) &&
            send(fd, text.data, text.size, MSG_NOSIGNAL) == (ssize_t)text.size;
     buf_release(&text);
     return good;
@@ -98,9 +110,12 @@ static bool receive_reply(int fd, const struct rclone_server *server,
     for (size_t extra_ms = 0;; extra_ms += r->idle_ms) {
         if (receive_all(fd, r->size + READ_BYTES, out))
             return true;
-        if (errno != EAGAIN || extra_ms >= r->extra_ms ||
-            !answers_ping(server, r->idle_ms / 2))
+        if (errno != EAGAIN)
             return false;
+        if (extra_ms >= r->extra_ms || !answers_ping(server, r->idle_ms / 2)) {
+            errno = EAGAIN;
+            return false;
+        }
     }
 }
 

@@ -237,6 +237,20 @@ static enum storage_result add_entries(json_t *list, struct buf *out,
     return STORAGE_OK;
 }
 
+/* rclone calls a local folder that it cannot open empty or missing, but does
+ * report the error for a file in it. */
+static enum storage_result check_access(struct storage *s, const char *folder,
+                                        struct storage_error *error)
+{
+    char *name = storage_join(folder, "probe");
+    struct buf byte = {0};
+    enum storage_result result = remote_get(s, name, 0, 1, &byte, error);
+
+    buf_release(&byte);
+    free(name);
+    return result;
+}
+
 static enum storage_result remote_list(struct storage *s, const char *folder,
                                        struct buf *out,
                                        struct storage_error *error)
@@ -255,8 +269,18 @@ static enum storage_result remote_list(struct storage *s, const char *folder,
     } while (retry_next(&retry, s, result));
     if (result == STORAGE_OK)
         result = add_entries(json_object_get(output, "list"), out, error);
+    if (result != STORAGE_FAILED && !out->size && s->needs_rename)
+        result = check_access(s, folder, error);
     json_decref(output);
     return result;
+}
+
+static bool folder_is_missing(const struct storage *s, const char *folder)
+{
+    return call(s, "operations/list",
+                json_pack("{ss so}", "fs", s->remote,
+                          "remote", path_of(s, folder)),
+                0, NULL, &(struct storage_error){0}) == STORAGE_MISSING;
 }
 
 static enum storage_result remote_remove(struct storage *s, const char *name,
@@ -272,10 +296,13 @@ static enum storage_result remote_remove(struct storage *s, const char *name,
             s, is_folder ? "operations/purge" : "operations/deletefile",
             json_pack("{ss so}", "fs", s->remote, "remote", path_of(s, name)),
             extra_ms, NULL, error);
-        /* Backends on file systems pass this on from the system. */
-        if (result == STORAGE_FAILED && strstr(error->text, "no such file"))
+        /* Some backends report a missing folder like any other failure. */
+        if (result == STORAGE_FAILED && is_folder && s->needs_rename &&
+            folder_is_missing(s, name))
             result = STORAGE_MISSING;
     } while (retry_next(&retry, s, result));
+    if (result == STORAGE_MISSING && is_folder && s->needs_rename)
+        result = check_access(s, name, error);
     return result;
 }
 

@@ -66,6 +66,16 @@ static bool looks_remote(const char *location)
     return *c == ':' && c != location && *location != '-';
 }
 
+/* Returns true if the first colon is that of a time, as in "daily-03:15". */
+static bool has_time_of_day(const char *location)
+{
+    static const char digits[] = "0123456789";
+    size_t colon = strcspn(location, ":");
+
+    return colon >= 2 && strspn(location + colon - 2, digits) == 2 &&
+           strspn(location + colon + 1, digits) == 2;
+}
+
 static bool first_folder_exists(const char *location)
 {
     char first[PATH_MAX];
@@ -100,6 +110,9 @@ struct storage *storage_open(const char *location, unsigned flags,
                           .fd = -1};
     if (looks_remote(location) && !first_folder_exists(location)) {
         result = describe(remote_open(s, error), s, "open", "", error);
+        /* Such a directory must not depend on rclone's configuration. */
+        if (result == STORAGE_FAILED && has_time_of_day(location))
+            result = STORAGE_MISSING;
         /* If this fails too, the message about the remote helps more. */
         if (result == STORAGE_MISSING && flags & STORAGE_COLON_PATHS)
             result = directory_open(s, &(struct storage_error){0});

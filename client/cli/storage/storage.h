@@ -90,7 +90,7 @@ MUST_CHECK enum storage_result storage_list(struct storage *s,
 bool storage_list_has(const struct storage_list *list, const char *name);
 void storage_list_release(struct storage_list *list);
 
-/* Deletes a file. Succeeds if it is missing. */
+/* Deletes a file durably. Succeeds if it is missing. */
 MUST_CHECK enum storage_result
 storage_delete(struct storage *s, const char *name,
                struct storage_error *error);

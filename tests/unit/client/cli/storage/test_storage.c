@@ -3,6 +3,7 @@
  *
  * Given an empty location as its argument, it checks only the contract there,
  * which shows whether a kind of remote is suitable. */
+#include <linux/securebits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -11,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cli/storage/backend.h"
 #include "client/cli/storage/rclone_http.h"
 #include "tests/unit/node/shell/scratch.h"
 
@@ -214,6 +216,63 @@ static void a_killed_rclone_is_replaced(void **state UNUSED)
     storage_close(s);
 }
 
+/* Ends rclone, so that the next one gets this thread's current settings. */
+static pid_t end_rclone(void)
+{
+    struct rclone_server server = need_rclone();
+
+    rclone_kill(&server);
+    while (!kill(server.pid, 0))
+        usleep(1000);
+    return server.pid;
+}
+
+static void a_dead_rclones_port_gets_no_request(void **state UNUSED)
+{
+    const struct rclone_request request = {.path = "rc/noop", .json = "{}"};
+    pid_t dead = end_rclone();
+    struct rclone_server server = need_rclone();
+    struct rclone_reply reply = {0};
+
+    assert_true(rclone_exchange(&server, &request, &reply, &error));
+    server.pid = dead;
+    assert_false(rclone_exchange(&server, &request, &reply, &error));
+    buf_release(&reply.bytes);
+}
+
+static void a_name_with_a_time_needs_no_working_remote(void **state UNUSED)
+{
+    unsigned flags = STORAGE_CREATE | STORAGE_COLON_PATHS;
+
+    setenv("COATCHECK_STORAGE_TIMEOUT", "wrong", 1);
+    assert_null(storage_open("s3:2027", flags, &error));
+    storage_close(must_open("2027-01-01T03:15:00", flags));
+    unsetenv("COATCHECK_STORAGE_TIMEOUT");
+}
+
+/* Must run last: later programs do not get the privileges of root. */
+static void a_forbidden_folder_is_not_empty_or_missing(void **state UNUSED)
+{
+    struct storage_list list;
+    struct storage *s;
+
+    end_rclone();
+    if (!geteuid() && prctl(PR_SET_SECUREBITS, SECBIT_NOROOT))
+        skip();
+    s = must_open("disk:", 0);
+    assert_int_equal(mkdir("empty", 0700), 0);
+    must_list(s, "empty", "");
+    s->timeout_ms = 300;
+    assert_int_equal(mkdir("closed", 0), 0);
+    assert_int_equal(storage_list(s, "closed", &list, &error), STORAGE_FAILED);
+    assert_int_equal(storage_delete_folder(s, "closed/no such file", &error),
+                     STORAGE_FAILED);
+    assert_int_equal(storage_list(s, "closed/a", &list, &error),
+                     STORAGE_FAILED);
+    assert_int_equal(rmdir("closed"), 0);
+    storage_close(s);
+}
+
 /* Must run first: TSan does not support threads after a multithreaded fork. */
 static void rclone_dies_with_its_parent(void **state UNUSED)
 {
@@ -255,6 +314,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_colon_does_not_always_name_a_remote),
         cmocka_unit_test(rclone_needs_a_password_that_ps_does_not_show),
         cmocka_unit_test(a_killed_rclone_is_replaced),
+        cmocka_unit_test(a_dead_rclones_port_gets_no_request),
+        cmocka_unit_test(a_name_with_a_time_needs_no_working_remote),
+        cmocka_unit_test(a_forbidden_folder_is_not_empty_or_missing),
     };
 
     if (argc > 1)
