@@ -209,6 +209,26 @@ static void reset(struct sim_agent *a)
     a->step = STEP_STATUS;
 }
 
+/* ISA-L does not always compress equal input to equal bytes. */
+static bool same_contents(const struct sim_agent *a, struct slice one,
+                          struct slice other)
+{
+    struct buf catalog = {0}, all[2] = {{0}};
+    struct archive_log log;
+    bool same;
+
+    for (unsigned i = 0; i < 2; i++) {
+        must(a, archive_log_decode(i ? other : one, &log, &catalog, &all[i]));
+        buf_append(&all[i], catalog.data, catalog.size);
+        buf_append(&all[i], &log, sizeof log);
+    }
+    same = slice_equal(buf_slice(&all[0]), buf_slice(&all[1]));
+    buf_release(&all[0]);
+    buf_release(&all[1]);
+    buf_release(&catalog);
+    return same;
+}
+
 static void store(struct sim_agent *a, struct slice file)
 {
     struct sim_timeline *t = a->timeline;
@@ -223,7 +243,7 @@ static void store(struct sim_agent *a, struct slice file)
     }
     if (!t->files[at].size)
         buf_append(&t->files[at], file.data, file.size);
-    if (!slice_equal(buf_slice(&t->files[at]), file))
+    else if (!same_contents(a, buf_slice(&t->files[at]), file))
         cluster_fail(world(a), "two versions of log file %" PRIu64,
                      log.sequence);
     while ((file = archiver_file(t, t->complete.sequence + 1)).size) {

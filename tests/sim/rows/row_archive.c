@@ -244,7 +244,7 @@ static bool find_seal(const struct rows *r, const struct mem_table *t,
     return row;
 }
 
-/* Checks that a step adds no image to a cut that its store had sealed. */
+/* Checks that a step changes no image of a cut that its store had sealed. */
 static void on_applying(struct rows *r, void *row UNUSED, struct sim_node *n,
                         struct sim_replica *x)
 {
@@ -258,8 +258,8 @@ static void on_applying(struct rows *r, void *row UNUSED, struct sim_node *n,
         replica->apply.state != APPLY_WRITING)
         return;
     while (write_set_next(&applying_step(&replica->apply)->set, &at, &w))
-        if (w.op == WRITE_PUT && image_key_parse(w.key, &image) == STATUS_OK &&
-            image.cut < sealed)
+        if (w.op != WRITE_DELETE_RANGE &&
+            image_key_parse(w.key, &image) == STATUS_OK && image.cut < sealed)
             cluster_fail(r->c, "group %u changes a sealed cut", x->group);
 }
 
