@@ -140,7 +140,8 @@ static void written(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     if (dropped)
         return;
     if (n->slow_disk_until > c->now) {
-        cluster_later(c, l, n->slow_disk_until - c->now, written, NULL);
+        uint64_t ms = n->slow_disk_until - c->now; /* healing may cut it */
+        cluster_later(c, l, ms > 3100 ? 100 : ms, written, NULL);
         return;
     }
     d->writing = false;
