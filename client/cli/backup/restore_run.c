@@ -228,6 +228,7 @@ static int load(struct backup_restore *g, const struct backup_manifest *catalog,
         code = backup_restore_run(g);
     if (!code)
         code = start_serving(g->cli, catalog);
+    out->began = true;
     out->resumed |= g->resumed;
     out->keys = g->keys;
     out->groups = g->groups;

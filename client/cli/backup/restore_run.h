@@ -17,6 +17,7 @@ struct restore_options {
 
 struct restore_result {
     bool unchanged; /* an earlier run had finished; the counts are 0 */
+    bool began;     /* the source was verified; also set after an error */
     bool resumed;
     uint64_t keys;  /* from the backup, or from the archive's base */
     unsigned groups, keyspaces;

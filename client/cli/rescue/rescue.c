@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/archive/moment.h"
+#include "client/cli/backup/backup_dir.h"
 #include "client/cli/dump/transfer.h"
 #include "client/cli/file/temp_file.h"
 #include "client/cli/rescue/target.h"
@@ -32,6 +33,7 @@ struct rescue {
     struct workspace workspace;
     struct target target;
     struct state state;
+    bool partly_extracted; /* the temporary node's data is worth keeping */
 };
 
 /* ---- the workspace ---- */
@@ -56,6 +58,17 @@ static void handle_interrupts(sighandler_t handler)
             signal(signals[i], SIG_IGN);
 }
 
+/* Tells apart backups that had the same path. Appends nothing for an archive,
+ * or after an error, which the restore then reports. */
+static void append_backup_id(const char *location, struct buf *out)
+{
+    struct backup_dir dir = {0};
+
+    if (backup_dir_open(&dir, location))
+        buf_append(out, dir.m.id, ID_BYTES);
+    backup_dir_close(&dir);
+}
+
 static int open_workspace(struct rescue *r)
 {
     const struct restore_options *o = &r->options->source;
@@ -70,6 +83,8 @@ static int open_workspace(struct rescue *r)
         const char *word = words[i] ? words[i] : "";
         buf_append(&command, word, strlen(word) + 1);
     }
+    if (!o->at)
+        append_backup_id(o->location, &command);
     code = workspace_open(&r->workspace, r->cli, buf_slice(&command));
     buf_release(&command);
     free(path);
@@ -121,14 +136,18 @@ static int write_dump(struct rescue *r, struct cli node)
 static int extract(struct rescue *r)
 {
     struct rescue_result *result = &r->state.result;
+    const bool repeated =
+        !access(workspace_path(&r->workspace, TEMP_NODE_DATA).text, F_OK);
     struct temp_node node;
     int code;
 
     fprintf(r->cli->err, "step 1 of 3: restoring keyspace %s into a temporary "
             "node in %s\n", r->options->source.only, r->workspace.path);
     code = temp_node_start(&node, r->cli, &r->workspace);
-    if (!code)
+    if (!code) {
         code = restore_run(&node.cli, &r->options->source, &result->source);
+        r->partly_extracted = code && (repeated || result->source.began);
+    }
     if (!code)
         code = write_dump(r, node.cli);
     temp_node_stop(&node, code != 0);
@@ -189,7 +208,7 @@ static int load(struct rescue *r)
 }
 
 /* Repeats the load if the target was emptied or replaced since the last run. */
-static void resume(struct rescue *r)
+static int resume(struct rescue *r)
 {
     struct state *s = &r->state;
     const bool same = r->target.exists && r->target.keyspace.id == s->target_id;
@@ -200,6 +219,14 @@ static void resume(struct rescue *r)
         s->step = STEP_PREPARE;
         s->result.created &= same;
     }
+    /* No application uses a keyspace that was created under a new name. */
+    if (s->step != STEP_LOAD || r->options->overwrite ||
+        (s->result.created &&
+         strcmp(r->options->into, r->options->source.only) != 0))
+        return 0;
+    return cli_error(r->cli, EXIT_REFUSED, "restore: clients may have written "
+                     "to keyspace %s since then: add --overwrite to continue",
+                     r->options->into);
 }
 
 static int run_steps(struct rescue *r)
@@ -208,10 +235,11 @@ static int run_steps(struct rescue *r)
 
     workspace_load(&r->workspace, &r->state, sizeof r->state);
     if (r->state.step != STEP_EXTRACT)
-        resume(r);
+        code = resume(r);
     else if (!(code = check_target(r)))
         code = extract(r);
-    workspace_delete(&r->workspace, TEMP_NODE_DATA);
+    if (!r->partly_extracted)
+        workspace_delete(&r->workspace, TEMP_NODE_DATA);
     if (!code && r->state.step == STEP_PREPARE)
         code = prepare(r);
     return code ? code : load(r);
@@ -221,6 +249,7 @@ int rescue_run(struct cli *cli, const struct rescue_options *o,
                struct rescue_result *out)
 {
     struct rescue r = {.cli = cli, .options = o};
+    bool resumable;
     int code;
 
     cli->keyspace = o->into;
@@ -235,12 +264,13 @@ int rescue_run(struct cli *cli, const struct rescue_options *o,
     handle_interrupts(on_interrupt);
     code = run_steps(&r);
     handle_interrupts(SIG_DFL);
-    if (code && r.state.step == STEP_EXTRACT)
+    resumable = r.state.step != STEP_EXTRACT || r.partly_extracted;
+    if (code && !resumable)
         (void)cli_error(cli, code, "restore: the cluster was not changed");
     else if (code)
         (void)cli_error(cli, code, "restore: not finished: " RESUME_ADVICE
                         " %s", r.workspace.path);
-    workspace_close(&r.workspace, code && r.state.step != STEP_EXTRACT);
+    workspace_close(&r.workspace, code && resumable);
     *out = r.state.result;
     return code;
 }

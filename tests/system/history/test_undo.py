@@ -208,13 +208,35 @@ def an_interrupted_restore_of_a_keyspace_resumes():
             done(c, *only("default", name), code=4, words="same command")
             ask(c, "keyspace", "alter", name, "--keys-max=0")
         ask(c, "-k", "b", "del", "k0")
-        done(c, *only("default", "b"), words="resuming")
+        done(c, *only("default", "b"), code=4, words="--overwrite")
+        done(c, *only("default", "b", "--overwrite"), words="resuming")
         expect("1" in ask(c, "-k", "b", "run", "SADD", "k0", "x"),
                "the first key was not written again")
         ask(c, "keyspace", "drop", "c")
         done(c, *only("default", "c"), words="resuming")
         for name in "abc":
             expect(keys(c, name) == keys(c, "default"), f"{name} is complete")
+        c.set("newer", b"1")
+        shutil.rmtree(c.folder + "/backup")
+        ask(c, "backup", "backup")
+        done(c, *only("default", "d", "--overwrite"), words="8001 keys")
         os.utime(*glob.glob(scratch + "/*"), (0, 0))
         done(c, *only("default", "a"), code=4, words="has keys")
         expect(not os.listdir(scratch), "an abandoned directory is deleted")
+
+
+@test(full=True)
+def an_unreadable_source_does_not_discard_a_partial_restore():
+    """Breaks if a retry during an outage deletes the earlier run's work."""
+    with Cluster(1, 2) as c:
+        scratch = use_scratch(c)
+        run_all(Resp(c.nodes[1].redis_port),
+                *[("SADD", f"k{i}", "x") for i in range(8000)])
+        ask(c, "backup", "full")
+        ask(c, "backup", "backup", "--base", "full")
+        kill_during_export(c, scratch, only("default", "a"))
+        os.rename(c.folder + "/full", c.folder + "/hidden")
+        done(c, *only("default", "a"), code=4, words="same command")
+        os.rename(c.folder + "/hidden", c.folder + "/full")
+        os.remove(c.folder + "/full/group-1")  # a fresh start would need it
+        done(c, *only("default", "a"), words="8000 keys restored")
