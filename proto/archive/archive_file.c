@@ -26,6 +26,7 @@ _Static_assert(sizeof(struct header) == ARCHIVE_HEADER_BYTES, "no padding");
 /* These are stored as they are in memory. */
 _Static_assert(sizeof(struct archive_label) == 24, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
+_Static_assert(sizeof(struct archive_timeline) == 88, "format");
 _Static_assert(sizeof(struct archive_base) == 72, "format");
 _Static_assert(sizeof(struct archive_log) == 104, "format");
 
@@ -150,6 +151,23 @@ void archive_point_encode(const struct archive_point *p, struct buf *out)
 enum status archive_point_decode(struct slice file, struct archive_point *out)
 {
     return decode(file, KIND_POINT, out, sizeof *out, NULL);
+}
+
+void archive_timeline_encode(const struct archive_timeline *t, struct buf *out)
+{
+    encode(KIND_POINT, slice_of(t, sizeof *t), slice_str(""), out);
+}
+
+enum status archive_timeline_decode(struct slice file,
+                                    struct archive_timeline *out)
+{
+    enum status rv = decode(file, KIND_POINT, out, sizeof *out, NULL);
+    uint32_t generation;
+
+    if (rv == STATUS_OK && out->parent[0] &&
+        !archive_parse_timeline(out->parent, &generation))
+        return STATUS_CORRUPT;
+    return rv;
 }
 
 void archive_base_encode(const struct archive_base *b, struct slice catalog,

@@ -1,6 +1,7 @@
 /* archive_file.h - the names and formats of the files in an archive.
  *
  *   archive                            the label: its cluster and retention
+ *   primary/000002-CLUSTERID           a marker of a promotion (lineage.h)
  *   000001-5f3a9c01/                   a timeline: an unbroken series of cuts
  *     timeline                         the cut after which its log starts
  *     head                             a cut up to which its log is complete
@@ -44,6 +45,7 @@ enum {
 /* ---- names ---- */
 
 #define ARCHIVE_LABEL_NAME "archive"
+#define ARCHIVE_MARKER_FOLDER "primary"
 
 /* A path relative to the archive. */
 struct archive_name {
@@ -75,10 +77,18 @@ bool archive_parse_folder(const char *entry, uint64_t *sequence);
 bool archive_parse_log(const char *entry, uint64_t *sequence);
 bool archive_parse_part(const char *entry, uint64_t *sequence, uint64_t *part);
 
+/* Only a marker's name counts. Markers are never changed or deleted. */
+struct archive_marker {
+    uint64_t generation; /* of primaries; timelines count their own */
+    uint8_t cluster[ID_BYTES];
+};
+struct archive_name archive_marker_name(const struct archive_marker *m);
+bool archive_parse_marker(const char *entry, struct archive_marker *out);
+
 /* ---- the files `archive`, `timeline` and `head` ---- */
 
 struct archive_label {
-    uint8_t cluster[ID_BYTES];
+    uint8_t cluster[ID_BYTES]; /* the one that began the archive */
     uint64_t keep_ms; /* 0: unknown, so nothing expires */
 };
 void archive_label_encode(const struct archive_label *l, struct buf *out);
@@ -92,6 +102,18 @@ struct archive_point {
 void archive_point_encode(const struct archive_point *p, struct buf *out);
 MUST_CHECK enum status archive_point_decode(struct slice file,
                                             struct archive_point *out);
+
+/* The file `timeline`. archive_point_decode() reads only its `start`. */
+struct archive_timeline {
+    struct archive_point start;
+    struct archive_marker primary; /* its writer */
+    /* The cut that has the same data as `start`; zeroed if there is none. */
+    char parent[16];
+    struct archive_point parent_cut;
+};
+void archive_timeline_encode(const struct archive_timeline *t, struct buf *out);
+MUST_CHECK enum status archive_timeline_decode(struct slice file,
+                                               struct archive_timeline *out);
 
 /* ---- the record of a base ---- */
 

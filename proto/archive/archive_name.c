@@ -146,3 +146,27 @@ bool archive_parse_part(const char *entry, uint64_t *sequence, uint64_t *part)
            take_text(&entry, ".") && *entry && strlen(entry) <= PART_DIGITS &&
            take_digits(&entry, strlen(entry), 10, part);
 }
+
+struct archive_name archive_marker_name(const struct archive_marker *m)
+{
+    char id[2 * ID_BYTES + 1];
+
+    for (size_t i = 0; i < ID_BYTES; i++)
+        snprintf(id + 2 * i, 3, "%02x", m->cluster[i]);
+    return format(ARCHIVE_MARKER_FOLDER "/%06" PRIu64 "-%s", m->generation, id);
+}
+
+bool archive_parse_marker(const char *entry, struct archive_marker *out)
+{
+    uint64_t byte;
+
+    if (!take_digits(&entry, GENERATION_DIGITS, 10, &out->generation) ||
+        !take_text(&entry, "-"))
+        return false;
+    for (unsigned i = 0; i < ID_BYTES; i++) {
+        if (!take_digits(&entry, 2, 16, &byte))
+            return false;
+        out->cluster[i] = (uint8_t)byte;
+    }
+    return !*entry;
+}
