@@ -512,7 +512,7 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
     s->index = index;
     s->entry_set = counted(s);
     s->entry_out = s->out.size;
-    s->executed = 0;
+    s->executed = s->next_clock_ms = 0;
     s->assembly.needed = s->assembly.listed = 0;
     if (s->calling)
         machine_calls_entry(s->calling);
@@ -547,6 +547,7 @@ enum status machine_apply(struct machine *m, struct machine_step *s,
     history_entry_end(m, s);
     if (s->gained)
         machine_gain(m, s);
+    s->clock_ms = MAX_OF(s->clock_ms, s->next_clock_ms);
     sessions_entry_end(&m->sessions, index, s->clock_ms, &s->set);
     if (m->images.on) /* for the cached replies */
         images_record(m, s, m->images.cut);

@@ -59,6 +59,7 @@
 #include "node/machine/history/images.h"
 #include "node/machine/move/move.h"
 #include "node/machine/result.h"
+#include "node/machine/standby/gate.h"
 #include "node/machine/state/expiry.h"
 #include "node/machine/state/keyspaces.h"
 #include "node/machine/state/locks.h"
@@ -96,6 +97,7 @@ struct machine {
     struct parts parts;               /* of large commands */
     struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
+    struct gate gate;                 /* whether it is read-only */
     struct cut_log cuts;              /* only in the meta group */
     struct images images;             /* for the archive */
     struct event_logs events;         /* of change streams */
@@ -185,6 +187,7 @@ struct machine_step {
                                   their keys */
     uint64_t index;            /* of the entry being applied */
     uint64_t clock_ms;         /* of the entry being applied */
+    uint64_t next_clock_ms;    /* the clock is raised to this when it ends */
     struct entry_reader entry; /* behind its command that is being executed, */
     struct command command;
     bool waits;                /* ... which waits for records */

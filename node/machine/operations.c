@@ -75,6 +75,7 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
     [OP_CUT] = {OF_GROUP, LOG_DATA, 0, images_cut_known, NULL, images_cut},
     [OP_CUT_LOG] = {OF_GROUP, LOG_META, 0, cut_log_known, NULL, cut_log_apply},
     [OP_TRIM] = {OF_GROUP, LOG_DATA, 0, trim_known, NULL, trim_apply},
+    [OP_GATE] = {OF_GROUP, LOG_DATA, 0, gate_known, NULL, gate_apply},
     [OP_LEAVE] = {OF_GROUP, LOG_DATA, 0, machine_leave_known, NULL,
                   machine_leave},
 };

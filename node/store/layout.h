@@ -87,6 +87,7 @@ enum layout_history {
     HISTORY_KEPT = 'K',
     HISTORY_CUT = 'c',    /* the meta group's log of cuts */
     HISTORY_EVENT = 'e',  /* changes for durable watches */
+    HISTORY_GATE = 'g',   /* whether the group is read-only */
     HISTORY_IMAGE = 'i',  /* changed records for the archive */
     HISTORY_LEADER = 'l', /* IDs of leaders */
     HISTORY_SEAL = 's',   /* a group's part of a cut */

@@ -252,6 +252,14 @@
     X(DECIDE_CUT_IGNORED, "a round ignores the cut number of its DECIDE")      \
     X(TREE_RENAMED_IN_PLACE, "a tree changes slots without page images")       \
     X(SEAL_SURVIVES_RECOVER, "a recovered group keeps its seals")              \
+    /* read-only groups */                                                     \
+    X(ROLE_AT_FRONTEND, "a read-only group applies a client's write")          \
+    X(STANDBY_SWEEPS, "a read-only group sweeps expired keys")                 \
+    X(READ_DELETES_EXPIRED, "a read-only group deletes expired keys on reads") \
+    X(DEMOTED_DECIDES, "a read-only group decides a round that writes")        \
+    X(DEMOTED_DROPS_COMMIT, "a demoted group refuses a decided round")         \
+    X(PROMOTED_VERSIONS_LOW, "a promotion does not raise versions")            \
+    X(STREAM_SPANS_STANDBY, "a stream skips the changes that were imported")   \
     /* change streams */                                                       \
     X(STREAM_SEAM_SKIPS, "events are lost between the disk and the ring")      \
     X(STREAM_TRIM_UNSEEN, "a stream's reader does not check for a trim")       \

@@ -207,7 +207,9 @@ enum operation_since {
     /* from the meta group's leader: history/cut_log.h */                      \
     X(CUT_LOG, 51, SINCE_7, 0, 0, NULL)                                        \
     /* from the leader: deletes stored changes: history/trim.h */              \
-    X(TRIM, 52, SINCE_7, 0, 0, NULL)
+    X(TRIM, 52, SINCE_7, 0, 0, NULL)                                           \
+    /* sets whether a data group is read-only: standby/gate.h */               \
+    X(GATE, 53, SINCE_7, KIND_UNORDERED, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

@@ -7,6 +7,7 @@
 void history_clear(struct machine *m)
 {
     m->images = (struct images){0};
+    m->gate = (struct gate){0};
     cut_log_release(&m->cuts);
     event_logs_release(&m->events);
     leader_ids_free(m->leader_ids);
@@ -23,6 +24,8 @@ enum status history_load(struct machine *m, struct slice key,
         return event_logs_load(&m->events, key, value);
     case HISTORY_CUT:
         return cut_log_load(&m->cuts, key, value);
+    case HISTORY_GATE:
+        return gate_load(&m->gate, value);
     case HISTORY_IMAGE:
         return image_state_decode(value, &m->images);
     case HISTORY_LEADER:
