@@ -13,7 +13,7 @@ add_library(coat_cli STATIC
   admin/slot_locks.c admin/survey.c admin/wait_options.c admin/waiting.c
   archive/cmd_archive.c archive/agent/agent.c archive/agent/calls.c
   archive/agent/location.c archive/agent/maintenance.c archive/agent/prune.c
-  archive/agent/shipping.c archive/agent/trouble.c
+  archive/agent/primary.c archive/agent/shipping.c archive/agent/trouble.c
   auth/cert.c auth/cert_file.c auth/cmd_cert.c auth/cmd_cert_show.c
   auth/cmd_role.c auth/cmd_user.c auth/user_list.c auth/users.c
   backup/backup_chain.c backup/backup_create.c backup/backup_dir.c

@@ -316,6 +316,8 @@ static void *run_transfer(void *transfer)
         t->result =
             storage_put(t->storage, t->name, buf_slice(&t->bytes), &t->error);
         buf_release(&t->bytes);
+    } else if (t->list) {
+        t->result = storage_list(t->storage, t->name, t->list, &t->error);
     } else {
         t->result =
             storage_get(t->storage, t->name, t->size_max, &t->bytes, &t->error);
@@ -347,6 +349,13 @@ void storage_start_get(struct storage_transfer *t, struct storage *s,
 {
     *t = (struct storage_transfer){.storage = s, .size_max = size_max};
     start_transfer(t, name);
+}
+
+void storage_start_list(struct storage_transfer *t, struct storage *s,
+                        const char *folder, struct storage_list *out)
+{
+    *t = (struct storage_transfer){.storage = s, .list = out};
+    start_transfer(t, folder);
 }
 
 bool storage_is_done(const struct storage_transfer *t)

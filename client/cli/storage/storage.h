@@ -103,7 +103,7 @@ storage_delete_folder(struct storage *s, const char *folder,
 
 /* ---- transfers in the background ---- */
 
-/* A put or get on a thread of its own. It must not move while it is active. */
+/* A call on a thread of its own. It must not move while it is active. */
 struct storage_transfer {
     bool active; /* started, and not yet waited for */
     char *name;  /* valid while active */
@@ -113,6 +113,7 @@ struct storage_transfer {
     /* Private. */
     struct storage *storage;
     size_t size_max;
+    struct storage_list *list;
     bool is_put, has_thread;
     _Atomic bool done;
     enum storage_result result;
@@ -124,6 +125,9 @@ void storage_start_put(struct storage_transfer *t, struct storage *s,
                        const char *name, struct buf *bytes);
 void storage_start_get(struct storage_transfer *t, struct storage *s,
                        const char *name, size_t size_max);
+/* Likewise. `out` is valid after storage_wait(). */
+void storage_start_list(struct storage_transfer *t, struct storage *s,
+                        const char *folder, struct storage_list *out);
 /* Returns true if storage_wait() would not block. */
 bool storage_is_done(const struct storage_transfer *t);
 /* Ends a transfer; required before storage_close(). Returns STORAGE_OK if `t`

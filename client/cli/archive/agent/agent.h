@@ -51,6 +51,7 @@ struct agent {
     struct archive_status status; /* the latest */
     struct archive_name timeline;
     struct archive_point start; /* shipping begins after this cut */
+    struct archive_timeline origin; /* the file of a new timeline */
     uint64_t dead_end_id;       /* a cut after which shipping broke */
     char fork_reason[512];
     instant compare_at; /* see stand_by() */
@@ -64,9 +65,14 @@ uint64_t agent_random(void);
 bool agent_has_lease(const struct agent *a);
 /* Takes or renews the lease, and reports `durable` unless it is zeroed. */
 enum status agent_report(struct agent *a, struct archive_point durable);
+void agent_resign(struct agent *a);
 /* Frees the lease for a few seconds, and takes it back unless another agent has
  * had it meanwhile. */
 void agent_offer_lease(struct agent *a);
+
+/* Ships for as long as possible. Returns an exit code, or 0 to be called again.
+ * `*checked` tells whether the location was ever found to be ours. */
+int agent_primary_attempt(struct agent *a, bool *checked);
 
 /* Ships until the agent stops, the lease or the timeline ends, or the child
  * exits. */

@@ -44,18 +44,79 @@ enum storage_result location_read_cut(struct location *l, const char *timeline,
     return rv;
 }
 
-enum storage_result location_read_start(struct location *l,
-                                        const char *timeline,
-                                        struct archive_point *out)
+static enum storage_result read_timeline(struct location *l,
+                                         const char *timeline,
+                                         struct archive_timeline *out)
 {
     struct archive_name name = archive_name_in(timeline, "timeline");
     struct buf file = {0};
     enum storage_result rv = get_header(l, name.text, &file);
 
     if (!rv)
-        rv = decoded(l, name.text, archive_point_decode(buf_slice(&file), out));
+        rv = decoded(l, name.text,
+                     archive_timeline_decode(buf_slice(&file), out));
     buf_release(&file);
     return rv;
+}
+
+enum storage_result location_read_start(struct location *l,
+                                        const char *timeline,
+                                        struct archive_point *out)
+{
+    struct archive_timeline file;
+    enum storage_result rv = read_timeline(l, timeline, &file);
+
+    if (!rv)
+        *out = file.start;
+    return rv;
+}
+
+/* ---- the lineage ---- */
+
+enum storage_result location_read_markers(struct location *l,
+                                          struct lineage *lineage)
+{
+    struct storage_list list;
+    enum storage_result rv =
+        storage_list(l->storage, ARCHIVE_MARKER_FOLDER, &list, &l->error);
+
+    for (size_t i = 0; i < list.count; i++)
+        lineage_add_marker(lineage, list.entries[i].name);
+    storage_list_release(&list);
+    return rv;
+}
+
+enum storage_result location_read_lineage(struct location *l,
+                                          struct lineage *lineage)
+{
+    struct storage_list top;
+    enum storage_result rv = storage_list(l->storage, "", &top, &l->error);
+    uint32_t generation;
+
+    for (unsigned i = lineage->count; !rv && i--;)
+        if (!storage_list_has(&top, lineage->timelines[i].name.text))
+            lineage->timelines[i] = lineage->timelines[--lineage->count];
+    for (size_t i = 0; rv != STORAGE_FAILED && i < top.count; i++) {
+        const char *name = top.entries[i].name;
+        struct archive_timeline file;
+
+        if (!archive_parse_timeline(name, &generation) ||
+            lineage_find(lineage, name))
+            continue;
+        rv = read_timeline(l, name, &file);
+        if (!rv)
+            lineage_add_timeline(lineage, name, &file);
+    }
+    storage_list_release(&top);
+    return rv == STORAGE_FAILED ? rv : location_read_markers(l, lineage);
+}
+
+enum storage_result location_put_marker(struct location *l,
+                                        const struct archive_marker *marker)
+{
+    /* Some remotes cannot store an empty file. */
+    return storage_put(l->storage, archive_marker_name(marker).text,
+                       slice_str("promoted\n"), &l->error);
 }
 
 /* ---- bases ---- */

@@ -7,7 +7,7 @@
 #define CLIENT_CLI_ARCHIVE_AGENT_LOCATION_H
 
 #include "client/cli/storage/storage.h"
-#include "proto/archive/archive_file.h"
+#include "proto/archive/lineage.h"
 
 struct location {
     struct storage *storage;
@@ -32,6 +32,16 @@ enum location_claim location_claim(struct location *l,
 MUST_CHECK enum storage_result
 location_put_label(struct location *l, const uint8_t cluster[ID_BYTES],
                    uint64_t keep_ms);
+
+/* Adds the markers to `lineage`, with one listing. */
+MUST_CHECK enum storage_result location_read_markers(struct location *l,
+                                                     struct lineage *lineage);
+/* Updates the timelines, and then the markers. Reads only the timelines that
+ * are new, and omits those without an intact file `timeline`. */
+MUST_CHECK enum storage_result location_read_lineage(struct location *l,
+                                                     struct lineage *lineage);
+MUST_CHECK enum storage_result
+location_put_marker(struct location *l, const struct archive_marker *marker);
 
 /* The end of the newest timeline. */
 struct location_tail {
