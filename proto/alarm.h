@@ -103,6 +103,18 @@
     X(STREAM_SHORTENED, stream_shortened, warning,                             \
       "a change stream has lost changes within its retention",                 \
       "raise history-mib on all nodes, free disk space, or shorten --stream")  \
+    X(STANDBY_BEHIND, standby_behind, warning,                                 \
+      "this standby's data is more than 30 s overdue",                         \
+      "check `coatcheck archive run` in both clusters, and the primary")       \
+    X(STANDBY_STOPPED, standby_stopped, critical,                              \
+      "this standby cannot follow its archive",                                \
+      "see `coatcheck standby status` for the cause and the remedy")           \
+    X(NO_PRIMARY, no_primary, critical,                                        \
+      "a switch or promotion has not finished, so writes are refused",         \
+      "see `coatcheck standby status` in both clusters")                       \
+    X(DEPOSED, deposed, critical,                                              \
+      "another cluster was promoted, so this one refuses writes",              \
+      "send applications to the new primary; salvage, then recreate this one") \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \
       "see `coatcheck plan`; if nothing is planned, add nodes in other zones")

@@ -215,9 +215,37 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a change stream has lost changes within its retention"
           description: "raise history-mib on all nodes, free disk space, or shorten --stream"
+      - alert: CoatcheckStandbyBehind
+        expr: coatcheck_alarm{alarm="standby_behind"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this standby's data is more than 30 s overdue"
+          description: "check `coatcheck archive run` in both clusters, and the primary"
+      - alert: CoatcheckStandbyStopped
+        expr: coatcheck_alarm{alarm="standby_stopped"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this standby cannot follow its archive"
+          description: "see `coatcheck standby status` for the cause and the remedy"
+      - alert: CoatcheckNoPrimary
+        expr: coatcheck_alarm{alarm="no_primary"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a switch or promotion has not finished, so writes are refused"
+          description: "see `coatcheck standby status` in both clusters"
+      - alert: CoatcheckDeposed
+        expr: coatcheck_alarm{alarm="deposed"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: another cluster was promoted, so this one refuses writes"
+          description: "send applications to the new primary; salvage, then recreate this one"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|stream_shortened"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|stream_shortened|standby_behind|standby_stopped|no_primary|deposed"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -38,6 +38,10 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="archive_behind"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="archive_gap"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="stream_shortened"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="standby_behind"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="standby_stopped"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="no_primary"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="deposed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
     promql_expr_test:
@@ -82,6 +86,10 @@ tests:
           - {labels: '{alertname="CoatcheckArchiveBehind", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckArchiveGap", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckStreamShortened", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckStandbyBehind", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckStandbyStopped", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckNoPrimary", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckDeposed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 67m

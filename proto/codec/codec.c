@@ -212,6 +212,9 @@ static Coat__Wire__NodeHealth *health_fill(struct arena *a,
     to->archive_lag = from->archive.lag_ms;
     to->archive_oldest = from->archive.oldest_ms;
     to->archive_newest = from->archive.newest_ms;
+    to->has_standby_lag = to->has_standby_time = from->standby.time_ms != 0;
+    to->standby_lag = from->standby.lag_ms;
+    to->standby_time = from->standby.time_ms;
     to->n_alarms = from->n_alarms;
     to->alarms = take(a, from->n_alarms, sizeof(void *));
     for (unsigned i = 0; i < from->n_alarms; i++) {
@@ -383,7 +386,8 @@ static bool health_read(const Coat__Wire__NodeHealth *from, struct arena *arena,
                                of_text(from->not_leading),
                                of_text(from->not_leading_detail),
                                {from->has_archive_lag, from->archive_lag,
-                                from->archive_oldest, from->archive_newest}};
+                                from->archive_oldest, from->archive_newest},
+                               {from->standby_lag, from->standby_time}};
     return true;
 }
 

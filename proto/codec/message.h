@@ -191,6 +191,9 @@ struct node_health {
         bool known;
         uint64_t lag_ms, oldest_ms, newest_ms;
     } archive;
+    struct standby_health {
+        uint64_t lag_ms, time_ms; /* time 0: unknown */
+    } standby;
 };
 
 enum { STATUS_LOCKS_MAX = 256 };
