@@ -31,8 +31,7 @@ static void forget_groups(struct bare *b)
 void bare_release(struct bare *b)
 {
     b->n.hurry = true;
-    bare_close_log(b);
-    disk_stop(&b->n);
+    disk_stop(&b->n); /* joins the disk thread, then frees the log */
     free(b->n.disk);
     forget_groups(b);
     datadir_close(&b->n.dir);
