@@ -138,6 +138,13 @@ def advance(c, counts):
         w.advance(r, count)
 
 
+def check_all_steps(c, writers):
+    """`c` must equal a cluster that executes each step once, without faults."""
+    with Cluster(1, 1) as reference:
+        advance(reference, {w: len(w.steps) for w in writers})
+        check_contents(c, contents(reference))
+
+
 def restore(new, agent, writers, moment):
     """Returns each writer's step count, and the restore point's time."""
     result = json.loads(ask(new, "-o", "json", "restore", agent.path,

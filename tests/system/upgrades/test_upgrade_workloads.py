@@ -1,0 +1,67 @@
+"""test_upgrade_workloads.py - a rolling upgrade from the last release, while
+clients run transactions on all data types."""
+import random
+from urllib.parse import quote
+
+from cluster import Cluster, expect
+from harness import test
+from history.agents import Agent, ask
+from history.test_moments import (check_all_steps, check_contents, contents,
+                                  wait_steps)
+from history.test_streams import cursor_now, set_stream
+from history.writers import writing
+from http_api.event_stream import EventStream
+from http_client import API
+from upgrades.test_mixed_releases import THIRD, build_release, change
+
+
+def roll(c, daemon, writers):
+    for number in c.nodes:
+        ask(c, "node", "drain", str(number), "--wait")
+        change(c, number, daemon)
+        wait_steps(writers, 20)
+
+
+def check_replicas(c):
+    """Reads all data from each node in turn, by draining the others."""
+    want = contents(c)
+    for number in c.nodes:
+        ask(c, "node", "undrain", str(number))
+        for other in c.nodes.keys() - {number}:
+            ask(c, "node", "drain", str(other), "--wait")
+        check_contents(c, want)
+
+
+def check_stream(c, query, cursor):
+    """The stream must have a counter's next 40 values, in order."""
+    with EventStream(c.nodes[1], query, last_id=cursor) as events:
+        counts = [int(events.next()[1]["value"]) for _ in range(40)]
+    expect(counts == list(range(counts[0], counts[0] + 40)), counts)
+
+
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_third_release():
+    """Breaks if replicas of two releases differ, if a step is lost or repeated,
+    or if change streams and archives miss data that release 3 created."""
+    build_release(3)
+    with Cluster(groups=3, start=False, options=API) as c:
+        for node in c.nodes.values():
+            node.daemon = THIRD
+        c.start()
+        with writing(c, random.getrandbits(32)) as writers:
+            wait_steps(writers, 50)
+            for daemon in "coatcheckd", THIRD, "coatcheckd":
+                roll(c, daemon, writers)
+            ask(c, "upgrade")
+            set_stream(c, "1h")
+            ask(c, "archive", "start")
+            query = "prefix=" + quote(writers[0].counter)
+            cursor = cursor_now(c, query)
+            with Agent(c) as agent:
+                agent.wait_restorable()
+            roll(c, "coatcheckd", writers)
+        check_stream(c, query, cursor)
+        check_all_steps(c, writers)
+        with Agent(c) as agent:
+            agent.check_restore()
+        check_replicas(c)
