@@ -34,7 +34,7 @@ BOTH_WAYS = """alarms backup cli damage databases disk_full dump election
     exactly_once expiry failpoints groups histories kills large_values ledger
     load machines moves moves_seen nodes old_data operators_day order partitions
     recover redis redis_once redis_scan refusals replicas scan threads verify
-    watch http_idempotency http_keys http_redis""".split()
+    watch http_idempotency http_keys http_redis four_loops""".split()
 
 
 def skip(why):

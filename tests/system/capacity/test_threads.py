@@ -10,6 +10,10 @@ from recorder import Recorder
 from resp import Error, Resp
 
 MANY = 10**8
+# RocksDB is not instrumented: its reference counts would look like races. A
+# daemon exits without closing its stores, so it does not join their threads.
+TSAN_OPTIONS = ("exitcode=66 ignore_noninstrumented_modules=1 "
+                "report_thread_leaks=0")
 
 
 def stop_cleanly(c):
@@ -89,8 +93,7 @@ def rank(p):
 def threads_share_no_page_of_a_collection_unseen():
     """Breaks if loops, flushes, the workers of long replies or the threads of
     scripts touch the same pages without order."""
-    # RocksDB is not built with it: what its counters order cannot be seen.
-    os.environ["TSAN_OPTIONS"] = "exitcode=66 ignore_noninstrumented_modules=1"
+    os.environ["TSAN_OPTIONS"] = TSAN_OPTIONS
     options = ("--threads", "2", "--memory-mib", "64")
     with Cluster(groups=2, options=options) as c, ThreadPoolExecutor(5) as pool:
         slide(Patient(c.nodes[1]), 0, SIZE)
