@@ -43,7 +43,8 @@ add_library(coat_proto STATIC
   map/claims.c map/founding.c
   map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
-  map/map_zones.c
+  map/map_role.c map/map_zones.c
+  standby/standby.c standby/standby_refusal.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c

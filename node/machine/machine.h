@@ -99,6 +99,7 @@ struct machine {
     struct move move;                 /* of slots to or from another group */
     struct gate gate;                 /* whether it is read-only */
     struct cut_log cuts;              /* only in the meta group */
+    struct standby_state *standby;    /* likewise, or NULL; see role_log.h */
     struct images images;             /* for the archive */
     struct event_logs events;         /* of change streams */
     struct leader_ids *leader_ids;    /* history/leader_ids.h */

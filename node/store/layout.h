@@ -90,6 +90,7 @@ enum layout_history {
     HISTORY_GATE = 'g',   /* whether the group is read-only */
     HISTORY_IMAGE = 'i',  /* changed records for the archive */
     HISTORY_LEADER = 'l', /* IDs of leaders */
+    HISTORY_ROLE = 'r',   /* the meta group's standby_state */
     HISTORY_SEAL = 's',   /* a group's part of a cut */
 };
 /* Not a record's kind: that of a line 'x' about the fields of a hash. */

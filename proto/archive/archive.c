@@ -31,6 +31,8 @@ static bool is_valid(const struct archive_request *a)
         return false;
     if ((a->kind == ARCHIVE_REPORT || a->kind == ARCHIVE_RESIGN) && !a->agent)
         return false;
+    if (a->kind == ARCHIVE_STANDBY)
+        return !a->group && a->at.size <= ARCHIVE_STANDBY_BYTES_MAX;
     return (a->kind >= ARCHIVE_SEAL) == (a->group != 0) &&
            a->bytes <= ARCHIVE_PAGE_BYTES && a->at.size <= AT_MAX;
 }

@@ -25,6 +25,7 @@ enum {
     ARCHIVE_INTERVAL_MAX_MS = 3600000,
     ARCHIVE_LEASE_MS = 10000, /* from the agent's last REPORT */
     ARCHIVE_PAGE_BYTES = 1 << 20,
+    ARCHIVE_STANDBY_BYTES_MAX = 2 << 20, /* fits the largest catalog */
     /* So many archived cuts stay listed, unless their catalogs are large. The
      * last archived cut always does. */
     ARCHIVE_CUTS_KEPT = 64,
@@ -57,7 +58,10 @@ enum archive_kind {
 
     ARCHIVE_SEAL,   /* of the cut with the number `to` */
     ARCHIVE_IMAGES, /* between the cut numbers `from` and `to`, after `at` */
-    ARCHIVE_KIND_LAST = ARCHIVE_IMAGES,
+
+    /* To group 0. `at` has the rest of a request of proto/standby/standby.h. */
+    ARCHIVE_STANDBY,
+    ARCHIVE_KIND_LAST = ARCHIVE_STANDBY,
 };
 
 struct archive_request {

@@ -260,6 +260,10 @@
     X(DEMOTED_DROPS_COMMIT, "a demoted group refuses a decided round")         \
     X(PROMOTED_VERSIONS_LOW, "a promotion does not raise versions")            \
     X(STREAM_SPANS_STANDBY, "a stream skips the changes that were imported")   \
+    /* role changes */                                                         \
+    X(PROMOTION_WITHIN_FILE, "a standby is promoted within a log file")        \
+    X(ROLE_EPOCH_IGNORED, "a delayed request changes the role")                \
+    X(FINAL_CUT_EARLY, "the final cut does not wait for all groups")           \
     /* change streams */                                                       \
     X(STREAM_SEAM_SKIPS, "events are lost between the disk and the ring")      \
     X(STREAM_TRIM_UNSEEN, "a stream's reader does not check for a trim")       \

@@ -232,6 +232,7 @@ static void settings_fill(const struct cluster_map *from,
     to->has_last_backup = (to->last_backup = from->last_backup_ms) != 0;
     to->archive_interval = from->archive_interval_ms;
     to->has_archive_interval = to->archive_interval != 0;
+    to->has_archive_fence = (to->archive_fence = from->archive_fence_ms) != 0;
     to->has_backup = (to->backup = from->backup) != 0;
     to->has_recovered = (to->recovered = from->recovered) != 0;
     to->has_access_epoch = (to->access_epoch = from->access_epoch) != 0;
@@ -246,7 +247,7 @@ static void encode(const struct cluster_map *map, bool for_clients,
                    struct buf *out)
 {
     Coat__Wire__ClusterMap m = COAT__WIRE__CLUSTER_MAP__INIT;
-    struct buf rest = {0};
+    struct buf rest = {0}, role = {0};
     struct arena arena;
     size_t size;
 
@@ -255,12 +256,18 @@ static void encode(const struct cluster_map *map, bool for_clients,
     m.epoch = map->epoch;
     m.next_replica = map->next_replica;
     settings_fill(map, &m);
+    if (map->role.epoch) {
+        map_role_encode(&map->role, &role);
+        m.has_role = true;
+        m.role = (ProtobufCBinaryData){role.size, role.data};
+    }
     lists_fill(&arena, map, &m);
     if (for_clients)
         keyspaces_split(&m);
     size = coat__wire__cluster_map__get_packed_size(&m);
     coat__wire__cluster_map__pack(&m, buf_grow(&rest, size));
     slot_ranges_insert(buf_slice(&rest), map->owner, out);
+    buf_release(&role);
     buf_release(&rest);
     arena_release(&arena);
 }
@@ -418,6 +425,15 @@ static bool moves_read(const Coat__Wire__ClusterMap *from,
     return true;
 }
 
+static bool role_read(const Coat__Wire__ClusterMap *from, struct map_role *to)
+{
+    struct reader in = reader_of(slice_of(from->role.data, from->role.len));
+
+    if (from->has_role)
+        map_role_read(&in, to);
+    return !in.failed;
+}
+
 static bool map_read(const Coat__Wire__ClusterMap *from,
                      struct cluster_map *to)
 {
@@ -433,6 +449,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->backup = from->backup;
     to->last_backup_ms = from->last_backup;
     to->archive_interval_ms = from->archive_interval;
+    to->archive_fence_ms = from->archive_fence;
     to->recovered = from->recovered;
     to->access_epoch = from->access_epoch;
     to->replace_after_ms =
@@ -459,7 +476,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
                              ? from->next_group
                              : to->groups[to->n_groups - 1].id + 1;
     return keyspaces_read(from, to) && id_read(from->cluster, to->cluster) &&
-           moves_read(from, to);
+           moves_read(from, to) && role_read(from, &to->role);
 }
 
 enum status map_decode(struct slice bytes, struct cluster_map **out)

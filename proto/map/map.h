@@ -23,6 +23,7 @@
 #include "proto/base/status.h"
 #include "proto/codec/message.h"
 #include "proto/limits.h"
+#include "proto/map/map_role.h"
 #include "proto/slot_set.h"
 
 enum replica_state {
@@ -46,6 +47,7 @@ enum { /* limits.h */
     LEVEL_OF_READ_LEASES = 6,
     LEVEL_OF_TAKEOVER = 6, /* of another node's address: map_node_move() */
     LEVEL_OF_BACKUP_TIME = 7,
+    LEVEL_OF_STANDBY = 7,
 };
 
 struct map_node {
@@ -172,6 +174,8 @@ struct cluster_map {
     uint64_t last_backup_ms; /* Unix time at which the last completed backup
                                started; 0: none. From LEVEL_OF_BACKUP_TIME */
     uint64_t archive_interval_ms; /* between cuts; 0: not archiving. Level 7 */
+    uint64_t archive_fence_ms; /* of `archive start --fence`; 0: none */
+    struct map_role role;
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */
     uint64_t access_epoch;  /* the epoch at which users and roles last changed
@@ -260,6 +264,7 @@ struct map_plan {
     unsigned replicas;            /* 0: 3; never more than there are nodes */
     unsigned level;               /* that all nodes know; 0: FEATURE_LEVEL */
     bool restoring;               /* it gets a backup first. Level 3 or later */
+    bool standby;                 /* implies `restoring`. Level 7 or later */
 };
 
 /* The initial map of a cluster: epoch 1, the keyspace "default", group 0 with

@@ -158,6 +158,8 @@ static const char *plan_check(const struct map_plan *p)
         return "the number of replicas is out of range (1 to 7)";
     if (p->replicas > p->n_nodes)
         return "there are fewer nodes than replicas requested";
+    if (p->standby && p->level && p->level < LEVEL_OF_STANDBY)
+        return "a standby needs feature level 7 on all nodes";
     return NULL;
 }
 
@@ -183,8 +185,10 @@ static struct cluster_map *build(const struct map_plan *p)
     m->next_keyspace = 1;
     m->next_node = m->nodes[n - 1].id + 1;
     /* A restore is each group's move 1. */
-    m->restoring = p->restoring;
-    m->next_move = p->restoring ? 2 : 1;
+    m->restoring = p->restoring || p->standby;
+    m->next_move = m->restoring ? 2 : 1;
+    if (p->standby)
+        m->role = (struct map_role){.kind = CLUSTER_STANDBY, .epoch = m->epoch};
     m->level = p->level ? p->level : FEATURE_LEVEL;
     m->keyspaces[0].atomic = m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
     for (unsigned i = 0; i < n; i++)

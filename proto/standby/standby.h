@@ -1,0 +1,202 @@
+/* standby.h - the requests that change a cluster's role and a standby's
+ * position, and the status that describes both.
+ *
+ *              DEMOTE               YIELD
+ *   PRIMARY -----------> DEMOTING --------> STANDBY
+ *    ^   ^                   |                 | PROMOTE, or
+ *    |   +-------------------+                 | FORCE and DRAINED, or
+ *    |    RESUME, or the deadline              v FORCE_NOW
+ *    +------------------------------------ PROMOTING
+ *                  the first cut
+ *
+ * DEPOSE leads from any role but STANDBY to DEPOSED, for good. The map has the
+ * role (struct map_role). See docs/internals/standby.md.
+ *
+ * A request is the value of an OP_ARCHIVE to group 0 (archive.h). It fails with
+ * NOT_MET if it does not fit the cluster's state. So may the retry of one that
+ * succeeded: read the status, and ask standby_refusal() for the reason.
+ *
+ * Structs are encoded field by field, little-endian. Times are in ms since
+ * 1970. Pure. */
+#ifndef PROTO_STANDBY_STANDBY_H
+#define PROTO_STANDBY_STANDBY_H
+
+#include "proto/archive/archive_file.h"
+
+enum {
+    STANDBY_TIMELINE_BYTES = 16, /* both include the NUL */
+    STANDBY_TEXT_BYTES = 256,
+    STANDBY_TIMEOUT_MAX_MS = 3600000,
+};
+
+/* A cut in the archive. Zeroed means none. */
+struct standby_position {
+    char timeline[STANDBY_TIMELINE_BYTES];
+    struct archive_point cut;
+    uint64_t version, clock; /* as in struct archive_log */
+};
+
+/* Compares sequence numbers and IDs. */
+static inline bool standby_same_cut(struct archive_point a,
+                                    struct archive_point b)
+{
+    return a.sequence == b.sequence && a.id == b.id;
+}
+
+/* Why the agent is not following the archive. Stored: never renumber. */
+enum standby_trouble {
+    STANDBY_TROUBLE_NONE,
+    STANDBY_TROUBLE_WAITING,     /* for a base, or a new primary's timeline */
+    STANDBY_TROUBLE_UNREACHABLE, /* the archive cannot be read or written */
+    STANDBY_TROUBLE_REFUSED,     /* a group does not accept pages */
+    /* These last until an operator acts. */
+    STANDBY_TROUBLE_FORK,
+    STANDBY_TROUBLE_GAP,
+    STANDBY_TROUBLE_DAMAGE,
+    STANDBY_TROUBLE_FOREIGN,
+    STANDBY_TROUBLE_LEVEL,
+    STANDBY_TROUBLE_LAST = STANDBY_TROUBLE_LEVEL,
+};
+
+/* ---- requests ---- */
+
+/* All but STATUS need the current role epoch. Logged: never renumber. */
+enum standby_kind {
+    STANDBY_STATUS = 1, /* returns a standby_status; linearizable */
+
+    /* ---- from a standby's agent ----
+     *
+     * Each takes or renews the lease for `agent`, and is refused if another
+     * agent has it. This is the lease of ARCHIVE_REPORT and ARCHIVE_RESIGN. It
+     * outlasts role changes, so an agent must keep its number.
+     *
+     * Each also records `trouble` and `text`, raises known_generation to
+     * `generation`, and sets the cluster's lineage to `cluster` (the label's)
+     * unless that is zero. Another lineage than before is refused.
+     *
+     * A catalog may fail with CORRUPT, WRONG_VERSION or TOO_LARGE, or with BUSY
+     * until the groups have purged dropped keyspaces. */
+
+    STANDBY_REPORT,
+    /* Ends the loading at `position`, applies `catalog`, and admits clients.
+     * All groups must have taken their slots. */
+    STANDBY_OPEN,
+    /* Starts the file, or run of files, from `previous` to the later `position`
+     * on the same timeline. Applies `catalog`, unless it is empty. `previous`
+     * is the cluster's position, or the file in progress, which this ends. */
+    STANDBY_BEGIN,
+    /* All groups have applied the file in progress, `position`. */
+    STANDBY_END,
+    /* Moves from `previous` to `position`, the start of a child timeline. Its
+     * version and clock may be 0. */
+    STANDBY_JUMP,
+    /* After FORCE: the marker of `generation` is written, and the archive has
+     * nothing after `position`. Starts the promotion. */
+    STANDBY_DRAINED,
+
+    /* ---- from a primary's agent ---- */
+
+    /* The archive has the later marker of `generation` and `cluster`. */
+    STANDBY_DEPOSE,
+
+    /* ---- from the operator ---- */
+
+    /* Stops writes for at most `timeout_ms`, to hand over to `cluster`. While
+     * demoting for the same successor, sets a new deadline. */
+    STANDBY_DEMOTE,
+    STANDBY_RESUME,
+    /* Commits the switch to `cluster`, which will have `generation`. `position`
+     * is the successor's, and must be the final cut. */
+    STANDBY_YIELD,
+    /* The primary has yielded to this cluster, at the final cut `position.cut`
+     * and with `generation`. */
+    STANDBY_PROMOTE,
+    /* Sets `draining`. The role and its epoch stay until DRAINED. */
+    STANDBY_FORCE,
+    /* Promotes without the agent, also while draining, unless a file is in
+     * progress. Takes the generation after known_generation. */
+    STANDBY_FORCE_NOW,
+    STANDBY_KIND_LAST = STANDBY_FORCE_NOW,
+};
+
+static inline bool standby_kind_takes_lease(enum standby_kind kind)
+{
+    return kind >= STANDBY_REPORT && kind <= STANDBY_DRAINED;
+}
+
+struct standby_request {
+    enum standby_kind kind;
+    uint64_t epoch; /* the role epoch that the sender saw */
+    uint64_t agent;
+    uint64_t generation;
+    uint8_t cluster[ID_BYTES];
+    uint64_t timeout_ms;
+    struct archive_point previous;
+    struct standby_position position;
+    enum standby_trouble trouble;
+    char text[STANDBY_TEXT_BYTES];
+    struct slice catalog; /* borrowed */
+};
+/* Appends the whole value of the OP_ARCHIVE. */
+void standby_request_encode(const struct standby_request *r, struct buf *out);
+/* Fails with BAD_MESSAGE, or with INVALID if a field is out of range. */
+MUST_CHECK enum status standby_request_decode(struct slice value,
+                                              struct standby_request *out);
+
+/* ---- status ---- */
+
+/* What the meta group stores besides the map. */
+struct standby_state {
+    uint64_t changed_ms; /* the last role change or FORCE; 0: none */
+    /* The highest that the cluster has had, seen or yielded to. */
+    uint64_t known_generation;
+    /* The primary's archive settings, which a promotion takes over. */
+    uint64_t interval_ms, fence_ms;
+
+    /* Set by DEMOTE (without a generation), YIELD and DEPOSE. Both fields stay
+     * until the cluster resumes or is promoted. */
+    struct archive_marker successor;
+    struct archive_point final_cut; /* zeroed until it is taken */
+    uint64_t deadline_ms;           /* while demoting */
+
+    /* A standby's; zeroed in other roles. */
+    struct standby_position position; /* all groups have it; none if loading */
+    struct standby_position file;     /* in progress */
+    uint64_t advanced_ms;             /* when the position last changed */
+    bool draining;
+    enum standby_trouble trouble;
+    char text[STANDBY_TEXT_BYTES];
+
+    /* The last promotion's, until the cluster yields. The first cut has the
+     * parent's data and sequence number. The next cut has a catalog. */
+    struct standby_position parent;
+    struct archive_point first_cut; /* zeroed until it is taken */
+};
+void standby_state_encode(const struct standby_state *s, struct buf *out);
+/* Sets in->failed if the state is malformed. */
+void standby_state_read(struct reader *in, struct standby_state *out);
+
+struct standby_status {
+    uint8_t cluster[ID_BYTES];
+    struct map_role role; /* its `lineage` is map_lineage() */
+    uint32_t level;
+    bool loading; /* no clients are served yet */
+    bool moving;  /* slots are moving, or about to */
+    /* All data groups are known to have applied the role. If not, the blocker
+     * in `archive` names one. */
+    bool settled;
+    struct standby_state state;
+    /* The clock, the agent's lease and the blocker are valid in every role. */
+    struct archive_status archive;
+};
+void standby_status_encode(const struct standby_status *s, struct buf *out);
+/* Ignores bytes after the known fields. Fails with BAD_MESSAGE. */
+MUST_CHECK enum status standby_status_decode(struct slice bytes,
+                                             struct standby_status *out);
+
+/* Returns why a cluster with this status refuses `r`, as static text such as
+ * "slots are moving", or NULL if it does not. */
+const char *standby_refusal(const struct standby_status *s,
+                            const struct standby_request *r);
+
+#endif
