@@ -2,6 +2,7 @@
 #include "node/machine/history/history.h"
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_assemble.h"
+#include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
 
 #include <assert.h>
@@ -224,7 +225,9 @@ void machine_current(struct doing *d, struct slice key, struct current *out)
     if (!layout_value_expired(&out->v, s->clock_ms) ||
         PLANTED(EXPIRED_IS_THERE))
         return;
-    machine_expired(d, key, out);
+    if (gate_is_open(&d->m->gate, s->clock_ms) ||
+        PLANTED(READ_DELETES_EXPIRED) || PLANTED(STANDBY_SWEEPS))
+        machine_expired(d, key, out);
     *out = (struct current){.row = row};
 }
 
@@ -441,6 +444,10 @@ void machine_run(struct doing *d, const struct operation *o, struct result *r)
 {
     const struct machine_operation *row = machine_operation(o->op);
 
+    if (!gate_is_open(&d->m->gate, d->s->clock_ms) && !read_only_admits(d, o)) {
+        r->status = STATUS_READONLY;
+        return;
+    }
     /* Others see what calls have done, and write behind them. */
     if (d->s->unwritten && row->scope != OF_SLOT &&
         row->need != machine_call_need)

@@ -91,6 +91,16 @@ static instant due_at(const struct shard *s, const struct replica *r,
     return grid(r, instant_add(s->now, MS(MIN_OF(ms, LOOK_AHEAD_MS))));
 }
 
+/* Returns true, and the time, if `r` leads a writable group. The leader of a
+ * read-only one only keeps its bound, like a follower. */
+static bool may_sweep(struct shard *s, const struct replica *r,
+                      uint64_t *clock_ms)
+{
+    return timekeeper_stamp(s, r, clock_ms) &&
+           (gate_is_open(&r->machine.gate, *clock_ms) ||
+            PLANTED(STANDBY_SWEEPS));
+}
+
 static void reap(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct expiry *x = &r->machine.expiry;
@@ -104,7 +114,7 @@ static void reap(struct shard *s, struct replica *r, struct effects *fx)
      * the group takes its slots. */
     if (s->map->restoring && r->machine.move.phase == MOVE_IN)
         return;
-    if (timekeeper_stamp(s, r, &clock_ms)) {
+    if (may_sweep(s, r, &clock_ms)) {
         if (x->next_due > clock_ms) {
             look_by(s, due_at(s, r, x->next_due, clock_ms));
             walk(r, fx);
@@ -133,7 +143,7 @@ void reaper_applied(struct shard *s, struct replica *r)
 
     if (x->next_due == UINT64_MAX || x->looking)
         return;
-    if (!timekeeper_stamp(s, r, &clock_ms))
+    if (!may_sweep(s, r, &clock_ms))
         clock_ms = r->applied_clock_ms;
     else if (x->in_flight >= SWEEPS_IN_FLIGHT_MAX)
         return;
@@ -238,7 +248,7 @@ static void on_walked(struct shard *s, struct replica *r,
     struct expiry *x = &r->machine.expiry;
     unsigned alive;
     uint64_t clock_ms;
-    bool ok = r->raft && timekeeper_stamp(s, r, &clock_ms) &&
+    bool ok = r->raft && may_sweep(s, r, &clock_ms) &&
               propose_sweep(s, r, e, true, &alive, fx);
 
     expiry_walked(x, ok ? alive : 0, ok ? &e->due.next : NULL);
@@ -274,7 +284,7 @@ void reaper_on_due(struct shard *s, const struct event *e, struct effects *fx)
         return;
     }
     expiry_looked(x, e->due.n, e->due.next);
-    proposed = e->due.n && r->raft && timekeeper_stamp(s, r, &clock_ms) &&
+    proposed = e->due.n && r->raft && may_sweep(s, r, &clock_ms) &&
                propose_sweep(s, r, e, false, &unused, fx);
     /* More of it at once; on the grid what is not due yet, or for what there
      * was no room. */

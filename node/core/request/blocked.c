@@ -96,6 +96,14 @@ static enum status check_key(const struct shard *s, const struct replica *r,
     return slots_own(r->slots, slot) ? STATUS_OK : STATUS_MOVED;
 }
 
+/* Returns true if the waiting command writes and its group is read-only. It is
+ * then woken, so that it runs and gets READONLY. */
+static bool cannot_consume(const struct replica *r, enum await_kind kind)
+{
+    return (kind == AWAIT_ELEMENTS || kind == AWAIT_GROUP) &&
+           !gate_is_open(&r->machine.gate, r->applied_clock_ms);
+}
+
 static bool is_for(const struct wait *w, const struct routed *q)
 {
     struct slice key = q->operation->key;
@@ -115,6 +123,7 @@ static bool is_answered(const struct shard *s, const struct replica *r,
     else if (a->kind != AWAIT_OVER)
         now->status = check_key(s, r, q->keyspace, q->slot);
     return now->status != STATUS_OK || a->kind == AWAIT_OVER ||
+           cannot_consume(r, a->kind) ||
            (a->kind == AWAIT_KEY_EVENTS && a->after > now->version);
 }
 
@@ -207,7 +216,7 @@ void blocked_submit(struct shard *s, struct replica *r, const struct routed *q,
     if (await_decode(q->operation, &a) != STATUS_OK)
         assert(!"it was decoded to find its group");
     replaced = wait_batch_find(s->blocked, a.id);
-    if (a.more_keys.size)
+    if (a.more_keys.size && !cannot_consume(r, a.kind))
         take_batch(s, r, q, &a, fx);
     else
         take_one(s, r, q, &a, fx);
@@ -262,11 +271,15 @@ static void note_change(struct blocked *b, struct queue *q,
 void blocked_changed(struct shard *s, const struct replica *r,
                      const struct change *changes, unsigned n)
 {
+    const struct machine_step *step = &r->apply.steps[r->apply.step];
     struct blocked *b = s->blocked;
 
     if (!b->count || r->role != GROUP_LEADER)
         return;
-    b->reowned = r->apply.steps[r->apply.step].reowned;
+    /* An OP_GATE ends its step. A standby never has waiting consumers. */
+    b->needs_review =
+        step->reowned || (step->ends && r->machine.gate.mode != GATE_STANDBY &&
+                          cannot_consume(r, AWAIT_ELEMENTS));
     queue_mark(b, queue_find(s, r->group, 0, slice_of("", 0)));
     for (unsigned i = 0; i < n; i++)
         if (changes[i].kind <= CHANGE_EXPIRE)
@@ -475,11 +488,11 @@ void blocked_review(struct shard *s, struct effects *fx)
 {
     for (struct wait *w = LIST_FIRST(&s->blocked->all), *next; w; w = next) {
         const struct queue *q = w->queue;
-        enum status why = q->size ? check_key(s, shard_find(s, q->group),
-                                              q->keyspace, q->slot)
-                                  : STATUS_OK;
+        const struct replica *r = shard_find(s, q->group);
+        enum status why =
+            q->size ? check_key(s, r, q->keyspace, q->slot) : STATUS_OK;
         next = LIST_NEXT(w, in_all);
-        if (why != STATUS_OK)
+        if (why != STATUS_OK || cannot_consume(r, w->asked.kind))
             end(s, w, why, fx);
     }
 }
@@ -488,9 +501,9 @@ void blocked_applied(struct shard *s, struct effects *fx)
 {
     struct blocked *b = s->blocked;
 
-    if (!b->reowned)
+    if (!b->needs_review)
         return;
-    b->reowned = false;
+    b->needs_review = false;
     blocked_review(s, fx);
 }
 

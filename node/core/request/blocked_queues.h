@@ -70,7 +70,7 @@ struct blocked {
     unsigned count;     /* number of waits */
     size_t bytes;       /* total size of the queues' keys */
     size_t batch_bytes; /* total size of the waits in batches */
-    bool reowned;     /* the current apply step changed slot ownership */
+    bool needs_review;  /* the current apply step may have ended waits */
     instant next_check, next_sweep;
     struct buf *replies; /* reply buffers of this loop iteration */
     unsigned n_replies, cap_replies;

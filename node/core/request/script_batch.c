@@ -100,6 +100,7 @@ void script_batch_run(struct shard *s, struct replica *r,
         .applied_clock_ms = r->applied_clock_ms, .seed = rng_next(&s->rng),
         .level = s->map->level < FEATURE_LEVEL ? s->map->level : 0,
         .bytes_max = s->o.entry_bytes_max,
+        .read_only = !gate_is_open(&r->machine.gate, r->applied_clock_ms),
         .disk_full = s->nearly_full, .slow = first->slow,
         .deadline = first->held->q.deadline, .n = batch->n,
         .tasks = xcalloc(batch->n, sizeof(struct script_task))};
@@ -224,7 +225,7 @@ void script_batch_propose(struct shard *s, struct replica *r,
         const struct script_task *t = &batch->script_run.tasks[i];
         const struct command c = {
             x->q.slot, x->q.keyspace,
-            {.op = t->crosses ? OP_OUTCOME : OP_EXEC, .key = x->operation.key,
+            {.op = t->refusal ? OP_OUTCOME : OP_EXEC, .key = x->operation.key,
              .value = buf_slice(&t->exec)},
             x->session};
         waiters[i] = (struct waiter){.from = origin_of(batch, i), .op = OP_EXEC,
@@ -293,7 +294,7 @@ static void count_large_replies(struct shard *s, const struct script_run *h)
 {
     for (unsigned i = 0; i < h->done; i++) {
         size_t size =
-            h->tasks[i].crosses ? 0 : script_task_answer(&h->tasks[i]).size;
+            h->tasks[i].refusal ? 0 : script_task_answer(&h->tasks[i]).size;
         if (size <= LARGE_REPLY_BYTES)
             continue;
         s->evaluations->produced += size;

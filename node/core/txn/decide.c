@@ -11,6 +11,7 @@
 #include "node/core/txn/coordinator_private.h"
 
 #include "node/core/request/propose.h"
+#include "node/machine/standby/read_only.h"
 #include "proto/call/exec.h"
 #include "raft/entry.h"
 
@@ -253,6 +254,19 @@ static bool has_writes(const struct txn_round *round)
     return false;
 }
 
+/* Sets OUTCOME_WRITES for each transaction that has a segment. */
+static void mark_writers(const struct txn_round *round,
+                         uint8_t flags[TXN_ROUND_MAX])
+{
+    struct slice operations;
+    uint16_t place;
+
+    for (unsigned i = 0; i < round->run.n_writes; i++)
+        for (struct reader r = reader_of(share_of(round, i));
+             segment_read(&r, &place, &operations);)
+            flags[place] = OUTCOME_WRITES;
+}
+
 static void decided(struct shard *s, struct coordinator *c, unsigned executed,
                     struct effects *fx);
 
@@ -264,6 +278,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
     struct txn_round *round = c->round;
     struct entry_writer entry = {0};
     struct buf nothing = {0};
+    uint8_t flags[TXN_ROUND_MAX] = {0};
     unsigned i = 0;
 
     if (PLANTED(READS_UNDECIDED) && !has_writes(round)) {
@@ -271,6 +286,8 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
         decided(s, c, round->n, fx);
         return;
     }
+    if (s->map->level >= SINCE_7)
+        mark_writers(round, flags);
     operation_reply_encode(&(struct operation_reply){0}, &nothing);
     for (; i < round->n; i++) {
         const struct session *session = &round->members[i]->request.session;
@@ -278,7 +295,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
             c, OP_OUTCOME,
             buf_slice(session->sequence ? &round->run.tasks[i].exec
                                         : &nothing));
-        outcome.operation.argument = i > 0;
+        outcome.operation.argument = flags[i] | (i ? OUTCOME_FOLLOWS : 0);
         outcome.session = *session;
         if (!entry_writer_add(&entry, &outcome))
             break;

@@ -423,6 +423,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
             pass_time_choose(s, c, clock_stamp(&r->clock, s->now, offset)),
         .seed = round->id.random, .bytes_max = s->o.entry_bytes_max,
         .level = s->map->level < FEATURE_LEVEL ? s->map->level : 0,
+        .read_only = !gate_is_open(&r->machine.gate, r->applied_clock_ms),
         .slow = round->slow, .deadline = INSTANT_NEVER,
         .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
         .n = round->n, .tasks = xcalloc(round->n, sizeof(struct script_task))};

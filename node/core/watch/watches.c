@@ -237,6 +237,8 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
 
     if (st == STATUS_OK && is_gone(s, r, keyspace))
         st = replies_no_keyspace(s, from.conn, keyspace);
+    if (st == STATUS_OK && r->machine.gate.mode == GATE_STANDBY)
+        st = STATUS_READONLY; /* imports have no events */
     if (st == STATUS_OK && !anchors_admit(s, r, from, keyspace, &m, fx))
         return;
     if (st == STATUS_OK)

@@ -230,6 +230,10 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
                             "all nodes to be upgraded: nothing was written");
         return false;
     }
+    if (c->read_only && w->kind->traits & CALL_WRITES) {
+        script_context_stop(c, STATUS_READONLY, NULL);
+        return false;
+    }
     c->tried_write |= !call_only_reads(w);
     st = (c->run_call ? c->run_call : run_and_record)(c, w, chance, answer);
     if (st == STATUS_TOO_LARGE)

@@ -77,6 +77,7 @@ struct script_context {
     /* At a size limit, stop with CROSS_GROUP so that the script is retried on
      * the transaction coordinator, which has higher limits. */
     bool may_cross;
+    bool read_only;          /* a write command stops it with READONLY */
     bool lists_any;          /* KEYS and SCAN may cover all slots */
     size_t memory_max;       /* 0: the default, which depends on `slow` */
     size_t long_answer_max;  /* 0: the script's result must fit in one reply */

@@ -175,7 +175,10 @@ static bool handle_stop(struct running *x, struct script_task *t)
     if (foreign && c->eval->flags & EVAL_ANYWHERE && !t->logged) {
         buf_append(&x->r->elsewhere, x->key.data, x->key.size);
     } else if ((c->stop == STATUS_CROSS_GROUP || gives_up) && c->may_cross) {
-        t->crosses = true;
+        t->refusal = STATUS_CROSS_GROUP;
+        error = "";
+    } else if (c->stop == STATUS_READONLY) {
+        t->refusal = STATUS_READONLY;
         error = "";
     } else if (foreign) {
         error = "CROSSSLOT Script attempted to access a key of another group: "
@@ -197,15 +200,15 @@ static bool handle_stop(struct running *x, struct script_task *t)
     return true;
 }
 
-/* Rejects a task that needs the transaction coordinator, and returns true.
- * Returns false for other tasks, and if the request may already be in the log:
- * its rejection must then be written to the log too. */
+/* Rejects a task that has a refusal, and returns true. Returns false for other
+ * tasks, and if the request may already be in the log: its rejection must then
+ * be written to the log too. */
 static bool rejects_without_entry(struct running *x,
                                   const struct script_task *t)
 {
-    if (t->crosses && !t->logged)
-        x->r->next = STATUS_CROSS_GROUP;
-    return t->crosses && !t->logged;
+    if (t->refusal && !t->logged)
+        x->r->next = t->refusal;
+    return t->refusal && !t->logged;
 }
 
 /* Encodes the task's read checks, writes and reply for the log. Returns false
@@ -219,9 +222,9 @@ static bool encode_result(struct running *x, struct script_task *t)
         .clock_ms = c->clock_ms, .checks = buf_slice(&x->checks),
         .calls = buf_slice(&c->calls), .answer = buf_slice(&x->answer)};
 
-    if (t->crosses)
-        operation_reply_encode(
-            &(struct operation_reply){.status = STATUS_CROSS_GROUP}, &t->exec);
+    if (t->refusal)
+        operation_reply_encode(&(struct operation_reply){.status = t->refusal},
+                               &t->exec);
     else
         exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
@@ -297,6 +300,7 @@ void script_run_run(struct script_run *r,
     x.context = (struct script_context){.tools = tools,
                                         .scratch = x.scratch,
                                         .slow = r->slow,
+                                        .read_only = r->read_only,
                                         .level = r->level,
                                         .keyspace = r->keyspace,
                                         .clock_ms = r->clock_ms};
@@ -329,7 +333,7 @@ void script_run_reset(struct script_run *r)
     for (unsigned i = 0; i < r->n; i++) {
         buf_clear(&r->tasks[i].exec);
         buf_clear(&r->tasks[i].messages);
-        r->tasks[i].crosses = false; /* encode_result() sets the rest */
+        r->tasks[i].refusal = STATUS_OK; /* encode_result() sets the rest */
     }
     buf_clear(&r->elsewhere);
     r->done = 0;

@@ -48,9 +48,9 @@ struct script_task {
     /* Set only for cross-group transactions (txn_run.h), where `exec` holds the
      * task's reply. */
     enum task_verdict verdict;
-    /* The task needs the transaction coordinator, and `exec` holds only a reply
-     * with the status CROSS_GROUP. */
-    bool crosses;
+    /* CROSS_GROUP if the task needs the transaction coordinator, or READONLY.
+     * `exec` then holds only a reply with that status. Otherwise OK. */
+    enum status refusal;
     /* Missing rights (enum call_use), plus the flag EXEC_PUBLISHED. */
     unsigned denied;
     /* The task's read checks, writes and reply, encoded for the log
@@ -83,6 +83,7 @@ struct script_run {
     /* Size limit of an entry with several commands. */
     size_t bytes_max;
     bool disk_full;                /* nothing may be added */
+    bool read_only;                /* a write command gets READONLY */
     /* The run has a single task, which gets the full time and memory limits. */
     bool slow;
     /* When the first task times out. Only the caller checks this. */

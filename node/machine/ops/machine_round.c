@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "node/machine/standby/read_only.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
 
@@ -101,7 +102,9 @@ void machine_commit(struct doing *d, const struct operation *o,
         return;
     holds = k && round_id_equal(k->round, c.round);
     due = holds && c.chunks && c.chunk == k->chunk;
-    if (due)
+    /* A standby's rounds only read: the final cut waits for all others. */
+    if (due && d->m->gate.mode != GATE_STANDBY &&
+        !(PLANTED(DEMOTED_DROPS_COMMIT) && d->m->gate.mode == GATE_CLOSED))
         machine_commit_calls(d, &c);
     if (s->waits)
         return;
@@ -129,7 +132,7 @@ void machine_outcome(struct doing *d, const struct operation *o,
 
     if (operation_reply_decode(o->value, &reply) != STATUS_OK)
         assert(!"a command that machine_needs() did not let pass");
-    if (o->argument && s->executed != d->version - 1) {
+    if (o->argument & OUTCOME_FOLLOWS && s->executed != d->version - 1) {
         r->status = STATUS_BUSY;
         return;
     }

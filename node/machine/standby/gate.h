@@ -2,7 +2,7 @@
  *
  * The meta leader logs the cluster's role in each data group as an OP_GATE.
  * The group checks its own mode whenever it applies a command, so neither an
- * outdated map nor a delayed request gets past it. operations.c lists what a
+ * outdated map nor a delayed request gets past it. read_only.h says what a
  * read-only group still applies; everything else gets READONLY.
  *
  *   command  u8 mode | u64 epoch | u64 version | u64 clock

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
 #include "proto/call/pieces.h"
 #include "proto/op/download_id.h"
@@ -202,6 +203,10 @@ static bool execute_task(struct pass *x, const struct operation *o,
                          const struct eval *e, struct buf *answer,
                          struct operation_reply *reply)
 {
+    if (o->op == OP_TRANSACT && x->r->read_only && !read_only_transaction(o)) {
+        script_context_stop(&x->context, STATUS_READONLY, NULL);
+        return true;
+    }
     if (o->op == OP_TRANSACT)
         return transact_run(x, o, answer, reply);
     reply->has_value = true;
@@ -368,6 +373,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     x.context = (struct script_context){
         .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
         .clock_ms = r->clock_ms, .run_call = predict_call, .lists_any = true,
+        .read_only = r->read_only,
         .memory_max = r->slow ? MAX_OF(2 * most,
                                        script_context_slow_memory(tools))
                               : 0,

@@ -489,7 +489,8 @@ static bool evict(struct shard *s, struct replica *r, struct eviction *e,
                   const struct map_keyspace *k, struct effects *fx)
 {
     const struct eviction_plan now = plan(s, r, e, k);
-    const bool over = !amount_is_zero(now.over) && !now.exhausted;
+    const bool over = !amount_is_zero(now.over) && !now.exhausted &&
+                      gate_is_open(&r->machine.gate, r->applied_clock_ms);
     struct progress *p = &e->p;
     bool keys = eviction_is_full(&p->keys, k->keys_max, now.total.keys);
     bool bytes = eviction_is_full(&p->bytes, k->bytes_max, now.total.bytes);
