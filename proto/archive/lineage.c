@@ -55,15 +55,6 @@ const struct lineage_timeline *lineage_find(const struct lineage *l,
     return NULL;
 }
 
-const struct lineage_timeline *lineage_parent(const struct lineage *l,
-                                              const struct lineage_timeline *t)
-{
-    /* A parent sorts first, which rules out cycles. */
-    return strcmp(t->file.parent, t->name.text) < 0
-               ? lineage_find(l, t->file.parent)
-               : NULL;
-}
-
 static bool is_newer(const struct lineage_timeline *a,
                      const struct lineage_timeline *b)
 {
@@ -72,14 +63,43 @@ static bool is_newer(const struct lineage_timeline *a,
     return (order ? order : strcmp(a->name.text, b->name.text)) > 0;
 }
 
-const struct lineage_timeline *lineage_newest(const struct lineage *l)
+const struct lineage_timeline *lineage_parent(const struct lineage *l,
+                                              const struct lineage_timeline *t)
+{
+    const struct lineage_timeline *parent = lineage_find(l, t->file.parent);
+
+    return parent && is_newer(t, parent) ? parent : NULL; /* no cycles */
+}
+
+/* `limit` may be NULL. */
+static const struct lineage_timeline *
+newest_before(const struct lineage *l, const struct lineage_timeline *limit)
 {
     const struct lineage_timeline *newest = NULL;
 
-    for (unsigned i = 0; i < l->count; i++)
-        if (!newest || is_newer(&l->timelines[i], newest))
-            newest = &l->timelines[i];
+    for (unsigned i = 0; i < l->count; i++) {
+        const struct lineage_timeline *t = &l->timelines[i];
+        if ((!limit || is_newer(limit, t)) && (!newest || is_newer(t, newest)))
+            newest = t;
+    }
     return newest;
+}
+
+const struct lineage_timeline *lineage_newest(const struct lineage *l)
+{
+    return newest_before(l, NULL);
+}
+
+uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
+                           const struct archive_timeline *file)
+{
+    int order = w->later.parent[0] ? strcmp(name, w->later.parent) : -1;
+    uint64_t kept = order ? UINT64_MAX : w->later.parent_cut.sequence;
+
+    if (order > 0)
+        return 0;
+    w->later = *file;
+    return kept;
 }
 
 bool lineage_deposes(const struct lineage *l, const struct archive_marker *own)
@@ -108,28 +128,26 @@ struct lineage_step lineage_next(const struct lineage *l,
                                  const char *timeline, struct archive_point at)
 {
     const struct lineage_timeline *own = lineage_find(l, timeline);
-    const struct lineage_timeline *newest = lineage_newest(l);
+    const struct lineage_timeline *newest = lineage_newest(l), *t = newest;
     uint64_t id = original_id(l, own, at.id), last = UINT64_MAX;
 
     if (own && archive_marker_compare(&l->last, &newest->file.primary) > 0 &&
         memcmp(l->last.cluster, cluster, ID_BYTES) != 0)
         return (struct lineage_step){LINEAGE_WAIT, at.sequence, NULL};
-    for (const struct lineage_timeline *t = newest; t;
-         t = lineage_parent(l, t)) {
-        if (t == own && at.sequence < last)
-            return (struct lineage_step){LINEAGE_APPLY, last, own};
-        if (t == own)
-            return (struct lineage_step){LINEAGE_FORK, at.sequence, newest};
+    /* Go back from the newest timeline, also across gaps. */
+    while (t && t != own) {
+        const struct lineage_timeline *parent = lineage_parent(l, t);
+
         if (t->file.parent[0] && original_id(l, t, t->file.start.id) == id)
             return (struct lineage_step){LINEAGE_JUMP, at.sequence, t};
-        last = t->file.parent_cut.sequence;
+        last = parent ? t->file.parent_cut.sequence : UINT64_MAX;
+        t = parent ? parent : newest_before(l, t);
     }
     if (!own)
         return (struct lineage_step){LINEAGE_UNKNOWN, at.sequence, NULL};
-    /* Stop before changes that any promotion has abandoned. */
-    last = UINT64_MAX;
-    for (unsigned i = 0; i < l->count; i++)
-        if (lineage_parent(l, &l->timelines[i]) == own)
-            last = MIN_OF(last, l->timelines[i].file.parent_cut.sequence);
-    return (struct lineage_step){LINEAGE_FORK, last, newest};
+    if (!t || at.sequence >= last)
+        return (struct lineage_step){LINEAGE_FORK, at.sequence, newest};
+    if (own != newest && last == UINT64_MAX)
+        return (struct lineage_step){LINEAGE_FORK, last, newest};
+    return (struct lineage_step){LINEAGE_APPLY, last, own};
 }

@@ -47,6 +47,16 @@ const struct lineage_timeline *lineage_parent(const struct lineage *l,
  * base of it, or else one of an ancestor that is exact by the parent cut. */
 const struct lineage_timeline *lineage_newest(const struct lineage *l);
 
+/* Visits the timelines in descending order of their names, from the current
+ * one on. Starts zeroed. */
+struct lineage_walk {
+    struct archive_timeline later; /* the last one that was not abandoned */
+};
+/* Returns the last cut of this timeline that no promotion has abandoned: 0 for
+ * none, or UINT64_MAX for all. `file` is zeroed if it is unreadable. */
+uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
+                           const struct archive_timeline *file);
+
 /* ---- for a primary ---- */
 
 /* Returns true if another cluster was promoted after `own`. */

@@ -5,6 +5,50 @@
 
 #include "client/cli/parse.h"
 
+/* ---- ancestors ---- */
+
+const struct indexed_timeline *
+archive_timeline_at(const struct indexed_timeline *t, uint64_t sequence)
+{
+    while (t->parent && sequence <= t->file.start.sequence)
+        t = t->parent;
+    return t;
+}
+
+uint64_t archive_timeline_log_id(const struct indexed_timeline *t, uint64_t id)
+{
+    for (; t->parent && id == t->file.start.id; t = t->parent)
+        id = t->file.parent_cut.id;
+    return id;
+}
+
+/* Generations decide, because a clock may have been wrong. Only rival agents
+ * start two timelines of one generation. */
+bool archive_timeline_is_newer(const struct indexed_timeline *a,
+                               const struct indexed_timeline *b)
+{
+    int order = 0;
+
+    if (a->file.start.id && b->file.start.id)
+        order = archive_marker_compare(&a->file.primary, &b->file.primary);
+    if (!order)
+        order = strncmp(a->name.text, b->name.text, strcspn(a->name.text, "-"));
+    return order ? order > 0 : a->newest_ms > b->newest_ms;
+}
+
+const struct indexed_timeline *
+archive_index_newest(const struct archive_index *x)
+{
+    const struct indexed_timeline *newest = NULL;
+
+    for (unsigned i = 0; i < x->n_timelines; i++) {
+        const struct indexed_timeline *t = &x->timelines[i];
+        if (t->n_bases && (!newest || archive_timeline_is_newer(t, newest)))
+            newest = t;
+    }
+    return newest;
+}
+
 /* ---- single files ---- */
 
 enum archive_read archive_index_result(struct archive_index *x,
@@ -37,7 +81,8 @@ enum archive_read archive_index_header(struct archive_index *x,
                                        uint64_t sequence,
                                        struct archive_log *out)
 {
-    const struct archive_name name = archive_log_name(t->name.text, sequence);
+    const struct archive_name name =
+        archive_log_name(archive_timeline_at(t, sequence)->name.text, sequence);
     struct buf file = {0};
     enum storage_result fetched = storage_get_range(
         x->storage, name.text, 0, ARCHIVE_HEADER_BYTES, &file, &x->error);
@@ -68,6 +113,9 @@ enum archive_read archive_index_base(struct archive_index *x, const char *name,
 
 static void note_damage(struct archive_index *x)
 {
+    for (unsigned i = 0; i < x->n_damage; i++)
+        if (!strcmp(x->damage[i].text, x->error.text))
+            return; /* a child has met it in its parent */
     x->damage = xrealloc(x->damage, (x->n_damage + 1) * sizeof *x->damage);
     x->damage[x->n_damage++] = x->error;
 }
@@ -78,12 +126,45 @@ static bool list(struct archive_index *x, const char *folder,
     return storage_list(x->storage, folder, out, &x->error) == STORAGE_OK;
 }
 
+/* Records that the log has reached this cut. */
+static void extend(struct indexed_timeline *t, uint64_t sequence, uint64_t ms)
+{
+    t->last = MAX_OF(t->last, sequence);
+    t->newest_ms = MAX_OF(t->newest_ms, ms);
+}
+
+/* `archive verify` reports an unreadable file. */
+static bool load_parent(struct archive_index *x, struct indexed_timeline *t)
+{
+    struct buf file = {0};
+    enum storage_result fetched = storage_get_range(
+        x->storage, archive_name_in(t->name.text, "timeline").text, 0,
+        ARCHIVE_HEADER_BYTES, &file, &x->error);
+
+    if (archive_timeline_decode(buf_slice(&file), &t->file) != STATUS_OK)
+        t->file = (struct archive_timeline){0};
+    buf_release(&file);
+    for (struct indexed_timeline *p = x->timelines; p < t; p++) {
+        if (strcmp(p->name.text, t->file.parent) != 0)
+            continue;
+        t->parent = p;
+        if (p->n_bases) /* proves that the log has reached this cut */
+            extend(p, t->file.parent_cut.sequence, t->file.parent_cut.time_ms);
+    }
+    return fetched != STORAGE_FAILED;
+}
+
 static bool load_bases(struct archive_index *x, struct indexed_timeline *t)
 {
     struct storage_list files;
     bool ok = list(x, t->name.text, &files);
+    unsigned offered = t->parent ? t->parent->n_bases : 0;
 
-    t->bases = xcalloc(files.count + 1, sizeof *t->bases);
+    t->bases = xcalloc(offered + files.count + 1, sizeof *t->bases);
+    for (unsigned i = 0; i < offered; i++)
+        if (t->parent->bases[i].record.exact <= t->file.start.sequence)
+            t->bases[t->n_bases++] = t->parent->bases[i];
+    t->n_inherited = t->n_bases;
     for (size_t i = 0; ok && i < files.count; i++) {
         struct indexed_base *b = &t->bases[t->n_bases];
         enum archive_read got;
@@ -102,13 +183,6 @@ static bool load_bases(struct archive_index *x, struct indexed_timeline *t)
     }
     storage_list_release(&files);
     return ok;
-}
-
-/* Records that the log has reached this cut. */
-static void extend(struct indexed_timeline *t, uint64_t sequence, uint64_t ms)
-{
-    t->last = MAX_OF(t->last, sequence);
-    t->newest_ms = MAX_OF(t->newest_ms, ms);
 }
 
 static bool load_head(struct archive_index *x, struct indexed_timeline *t)
@@ -169,17 +243,36 @@ static bool find_end(struct archive_index *x, struct indexed_timeline *t)
 
 static bool load_timeline(struct archive_index *x, struct indexed_timeline *t)
 {
-    if (!load_bases(x, t))
+    if (!load_parent(x, t) || !load_bases(x, t))
         return false;
     if (!t->n_bases)
         return true;
     t->oldest_ms = UINT64_MAX;
-    for (unsigned i = 0; i < t->n_bases; i++) {
+    if (t->n_inherited) {
+        t->oldest_ms = t->file.parent_cut.time_ms;
+        extend(t, t->file.start.sequence, t->file.start.time_ms);
+    }
+    for (unsigned i = t->n_inherited; i < t->n_bases; i++) {
         const struct archive_base *b = &t->bases[i].record;
         t->oldest_ms = MIN_OF(t->oldest_ms, b->exact_ms);
         extend(t, b->exact, b->exact_ms);
     }
     return load_head(x, t) && find_highest(x, t) && find_end(x, t);
+}
+
+static void find_abandoned(struct archive_index *x)
+{
+    const struct indexed_timeline *newest = archive_index_newest(x);
+    struct lineage_walk walk = {0};
+
+    for (unsigned i = x->n_timelines; i--;) {
+        struct indexed_timeline *t = &x->timelines[i];
+        if (!newest || t <= newest)
+            t->kept = lineage_walk_back(&walk, t->name.text, &t->file);
+        else if (archive_timeline_is_newer(t, newest))
+            t->kept = UINT64_MAX;
+        t->kept = MAX_OF(t->kept, t->file.start.sequence);
+    }
 }
 
 bool archive_index_load(struct archive_index *x, struct storage *storage)
@@ -203,6 +296,7 @@ bool archive_index_load(struct archive_index *x, struct storage *storage)
         ok = load_timeline(x, t);
     }
     storage_list_release(&top);
+    find_abandoned(x);
     return ok;
 }
 

@@ -7,7 +7,7 @@
 #define CLIENT_CLI_ARCHIVE_ARCHIVE_INDEX_H
 
 #include "client/cli/storage/storage.h"
-#include "proto/archive/archive_file.h"
+#include "proto/archive/lineage.h"
 
 enum archive_read {
     ARCHIVE_READ_OK,
@@ -23,8 +23,14 @@ struct indexed_base {
 
 struct indexed_timeline {
     struct archive_name name;
-    struct indexed_base *bases; /* those with a valid record, oldest first */
-    unsigned n_bases;
+    struct archive_timeline file;          /* zeroed if it is unreadable */
+    const struct indexed_timeline *parent; /* NULL if it has none, or pruned */
+    /* A promotion has abandoned the cuts after this one; or UINT64_MAX. */
+    uint64_t kept;
+    /* Those with a valid record, oldest first. The first `n_inherited` belong
+     * to its ancestors, and make it restorable from its parent cut on. */
+    struct indexed_base *bases;
+    unsigned n_bases, n_inherited;
     /* The rest is 0 without a base. */
     uint64_t last;    /* the log must be complete up to this cut */
     uint64_t highest; /* the last log file; uploads may leave gaps before it */
@@ -52,6 +58,19 @@ void archive_index_release(struct archive_index *x);
 /* Returns true if `text` is the timeline's name or its generation number. */
 bool archive_timeline_matches(const struct indexed_timeline *t,
                               const char *text);
+
+/* Orders timelines by their primary, and then by their generation. */
+bool archive_timeline_is_newer(const struct indexed_timeline *a,
+                               const struct indexed_timeline *b);
+/* Returns the newest timeline that can be restored, or NULL. */
+const struct indexed_timeline *
+archive_index_newest(const struct archive_index *x);
+/* Returns `t`, or the ancestor that has the log file of this cut. */
+const struct indexed_timeline *
+archive_timeline_at(const struct indexed_timeline *t, uint64_t sequence);
+/* Returns the ID that a cut has in its log file. That differs from `id` only
+ * for the start of a child. */
+uint64_t archive_timeline_log_id(const struct indexed_timeline *t, uint64_t id);
 
 /* Reads the header of a log file. */
 MUST_CHECK enum archive_read

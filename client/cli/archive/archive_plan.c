@@ -44,14 +44,19 @@ static bool has_moment(const struct indexed_timeline *t, uint64_t ms)
                           (t->oldest_ms <= ms && ms <= t->newest_ms));
 }
 
-/* Generations decide, because a clock may have been wrong. Only rival agents
- * start two timelines of one generation. */
-static bool is_newer(const struct indexed_timeline *a,
-                     const struct indexed_timeline *b)
+/* Of two timelines with the moment, prefers that of the cluster that was the
+ * primary then. Returns 0 if both are from the same one. */
+static int compare_at(const struct indexed_timeline *a,
+                      const struct indexed_timeline *b, uint64_t ms)
 {
-    int order = strncmp(a->name.text, b->name.text, strcspn(a->name.text, "-"));
+    int started = (a->file.start.time_ms <= ms) - (b->file.start.time_ms <= ms);
 
-    return order ? order > 0 : a->newest_ms > b->newest_ms;
+    if (ms == MOMENT_LATEST)
+        return archive_timeline_is_newer(a, b) ? 1 : -1;
+    if (!a->file.start.id) /* its primary is unknown; `b` sorts before it */
+        return 0;
+    return started ? started
+                   : archive_marker_compare(&a->file.primary, &b->file.primary);
 }
 
 static void print_windows(const struct archive_plan *p)
@@ -111,7 +116,7 @@ static void warn_of_later_changes(const struct archive_plan *p)
         fprintf(p->cli->err, "coatcheck: restore: warning: %s is missing or "
                 "not uploaded yet, so the files after it are not used\n",
                 archive_log_name(t->name.text, t->last + 1).text);
-    if (!p->options->timeline && !newest->n_bases)
+    if (!p->options->timeline && archive_timeline_is_newer(newest, t))
         fprintf(p->cli->err, "coatcheck: restore: warning: the newer timeline "
                 "%s has no complete base backup, so it is not used\n",
                 newest->name.text);
@@ -128,17 +133,24 @@ int archive_plan_choose(struct archive_plan *p)
                 x->damage[i].text);
     for (unsigned i = 0; i < x->n_timelines; i++) {
         const struct indexed_timeline *t = &x->timelines[i];
-        if (is_allowed(p, t) && has_moment(t, p->moment.ms) &&
-            (!found++ || is_newer(t, p->timeline)))
+        int order;
+        if (!is_allowed(p, t) || !has_moment(t, p->moment.ms))
+            continue;
+        order = found ? compare_at(t, p->timeline, p->moment.ms) : 1;
+        found = order > 0 ? 1 : found + !order;
+        if (order > 0)
             p->timeline = t;
     }
-    if (!found || (found > 1 && !latest))
+    if (found != 1)
         return refuse_moment(p, found);
     if (latest)
         warn_of_later_changes(p);
-    return archive_index_find(x, p->timeline, p->moment.ms, &p->sequence)
-               ? 0
-               : report(p);
+    if (!archive_index_find(x, p->timeline, p->moment.ms, &p->sequence))
+        return report(p);
+    if (!p->options->timeline && p->sequence > p->timeline->kept)
+        fputs("coatcheck: restore: warning: this moment has changes that a "
+              "forced promotion left behind\n", p->cli->err);
+    return 0;
 }
 
 /* ---- tickets ---- */
@@ -157,47 +169,52 @@ static uint64_t ticket_of(const struct archive_plan *p,
            (crc32c(0, at, strlen(at)) & TICKET_TEXT_MASK);
 }
 
-/* Sets p->base if the ticket belongs to p->timeline. */
-static int find_ticket(struct archive_plan *p)
+/* Sets p->timeline, p->base and p->cut if the ticket belongs to `t`. */
+static int find_ticket(struct archive_plan *p, const struct indexed_timeline *t)
 {
-    const struct indexed_timeline *t = p->timeline;
+    struct archive_plan trial = *p;
     enum archive_read got;
 
-    if (p->sequence > t->last)
+    if (p->sequence > t->last || p->sequence < t->file.start.sequence)
         return 0;
-    got = archive_index_header(p->index, t, p->sequence, &p->cut);
+    got = archive_index_header(p->index, t, p->sequence, &trial.cut);
     for (unsigned i = 0; got == ARCHIVE_READ_OK && i < t->n_bases; i++)
-        if ((ticket_of(p, &t->bases[i]) | TICKET_TEXT_MASK) ==
-            (p->ticket | TICKET_TEXT_MASK))
+        if ((ticket_of(&trial, &t->bases[i]) | TICKET_TEXT_MASK) ==
+            (p->ticket | TICKET_TEXT_MASK)) {
+            p->timeline = t;
             p->base = &t->bases[i];
+            p->cut = trial.cut;
+        }
     return got == ARCHIVE_READ_FAILED ? report(p) : 0;
 }
 
 int archive_plan_recall(struct archive_plan *p, uint64_t ticket)
 {
-    uint64_t wanted = 0;
-    int code = 0;
-
     p->ticket = ticket;
     p->sequence = ticket >> TICKET_SEQUENCE_SHIFT;
-    for (unsigned i = 0; i < p->index->n_timelines && !p->base && !code; i++) {
-        p->timeline = &p->index->timelines[i];
-        code = find_ticket(p);
+    /* The cut of a promotion belongs to the parent and to the child. */
+    for (unsigned i = 0; i < p->index->n_timelines; i++) {
+        const struct indexed_timeline *t = &p->index->timelines[i];
+        int code = find_ticket(p, t);
+        uint64_t wanted = 0;
+
+        if (code)
+            return code;
+        if (!p->base || p->timeline != t || !is_allowed(p, t))
+            continue;
+        if (p->moment.relative && ticket_of(p, p->base) == ticket)
+            return 0;
+        if (has_moment(t, p->moment.ms) &&
+            !archive_index_find(p->index, t, p->moment.ms, &wanted))
+            return report(p);
+        if (wanted == p->sequence)
+            return 0;
     }
-    if (code)
-        return code;
     if (!p->base)
         return cli_error(p->cli, EXIT_REFUSED, "restore: refused: this cluster "
                          "has data from another backup or archive, or from "
                          "files that are no longer in this one: create a new "
                          "cluster");
-    if (p->moment.relative && ticket_of(p, p->base) == ticket)
-        wanted = p->sequence;
-    else if (has_moment(p->timeline, p->moment.ms) &&
-             !archive_index_find(p->index, p->timeline, p->moment.ms, &wanted))
-        return report(p);
-    if (wanted == p->sequence && is_allowed(p, p->timeline))
-        return 0;
     return cli_error(p->cli, EXIT_REFUSED, "restore: refused: this cluster has "
                      "data from a restore with --at '%s' --timeline %s: create "
                      "a new cluster for another moment",

@@ -55,7 +55,8 @@ static struct archive_name name_of(const struct archive_reader *r,
                                    const struct archive_fetches *f,
                                    uint64_t number)
 {
-    const char *timeline = r->timeline->name.text;
+    uint64_t cut = f == &r->files ? number : r->log.sequence;
+    const char *timeline = archive_timeline_at(r->timeline, cut)->name.text;
 
     return f == &r->files
                ? archive_log_name(timeline, number)
@@ -64,13 +65,16 @@ static struct archive_name name_of(const struct archive_reader *r,
 
 static enum status decode_log(struct archive_reader *r, struct slice file)
 {
+    const struct indexed_timeline *t =
+        archive_timeline_at(r->timeline, r->complete + 1);
     enum status st =
         archive_log_decode(file, &r->log, &r->catalog, &r->file_items);
 
     if (st != STATUS_OK)
         return st;
     if (r->log.sequence != r->complete + 1 ||
-        (r->previous_id && r->log.previous_id != r->previous_id))
+        (r->previous_id && archive_timeline_log_id(t, r->log.previous_id) !=
+                               archive_timeline_log_id(t, r->previous_id)))
         return STATUS_NOT_MET;
     r->previous_id = r->log.id;
     r->file_bytes = file.size;

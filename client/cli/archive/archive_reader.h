@@ -36,7 +36,8 @@ struct archive_reader {
 };
 
 /* Reads the cuts `first` to `last`. Each must follow the one before it, and
- * `first` the cut `previous_id`, unless that is 0. */
+ * `first` the cut `previous_id`, unless that is 0. Cuts up to the start of a
+ * child are read from its ancestors. */
 struct archive_reader *archive_reader_new(struct archive_index *x,
                                           const struct indexed_timeline *t,
                                           uint64_t first, uint64_t last,

@@ -13,6 +13,7 @@ enum {
     KEY_RATE,
     KEY_AROUND,
     KEY_SPAN,
+    KEY_TIMELINE,
 };
 enum { SPAN_MS = 60000, SPAN_MAX_MS = 12 * 3600000 };
 enum { PERIOD_MIN_MS = 1000 };
@@ -22,7 +23,7 @@ enum { PERIOD_MIN_MS = 1000 };
 struct archive_args {
     struct cli *cli;
     const struct verb *verb;
-    const char *location;
+    const char *location, *timeline;
     unsigned given; /* OPTION_BIT() of each option */
     uint64_t every_ms, keep_ms, base_every_ms, rate, span_ms;
     struct moment around;
@@ -109,6 +110,8 @@ static int inspect(struct cli *cli, const struct archive_args *a)
                          a->verb->name, a->location);
     else if (!strcmp(a->verb->name, "verify"))
         code = inspect_verify(cli, &x);
+    else if (!strcmp(a->verb->name, "salvage"))
+        code = inspect_salvage(cli, &x, a->timeline);
     else if (a->given & OPTION_BIT(KEY_AROUND))
         code = inspect_cuts(cli, &x, a->around.ms, a->span_ms);
     else
@@ -125,8 +128,9 @@ static const struct verb verbs[] = {
      OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE)},
     {"list", inspect, true, OPTION_BIT(KEY_AROUND) | OPTION_BIT(KEY_SPAN)},
     {"verify", inspect, true, 0},
+    {"salvage", inspect, true, OPTION_BIT(KEY_TIMELINE)},
 };
-#define VERB_NAMES "start, stop, run, list or verify"
+#define VERB_NAMES "start, stop, run, list, verify or salvage"
 
 static const struct argp_option options[] = {
     {"every", KEY_EVERY, "TIME", 0,
@@ -146,6 +150,8 @@ static const struct argp_option options[] = {
      "14:03, '10m ago' or latest", 0},
     {"span", KEY_SPAN, "TIME", 0,
      "list: Show this much before and after --around (default: 1m)", 0},
+    {"timeline", KEY_TIMELINE, "NAME", 0,
+     "salvage: Only this timeline, by its name or number (default: all)", 0},
     {0},
 };
 
@@ -224,6 +230,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "--span must be a time from 1s to 12h, not "
                               "'%.50s'", arg);
         break;
+    case KEY_TIMELINE:
+        a->timeline = arg;
+        break;
     case ARGP_KEY_ARG:
         take_operand(a, arg, state);
         return 0;
@@ -238,14 +247,15 @@ static error_t take(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp argp = {
-    options, take, "start|stop\nrun|list|verify LOCATION",
+    options, take, "start|stop\nrun|list|verify|salvage LOCATION",
     "Back up the cluster continuously, so that `coatcheck restore` can return "
     "to any second. start makes the cluster record its changes. run is the "
     "agent that saves them to LOCATION, a directory or an rclone remote; it "
     "also takes full backups and deletes what has expired. stop ends the "
     "recording, and discards changes that are not saved yet. list shows the "
     "times that can be restored. verify reads the whole archive, and names "
-    "each missing or damaged file. These two need no cluster.\v"
+    "each missing or damaged file. salvage lists the keys whose changes a "
+    "forced promotion left behind. These three need no cluster.\v"
     "The agent runs until it is stopped, retries during outages, and can be "
     "killed at any moment. A second agent waits as a spare. LOCATION must be "
     "empty or this cluster's archive.",

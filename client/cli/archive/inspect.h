@@ -1,6 +1,6 @@
-/* inspect.h - `archive list` and `archive verify`.
+/* inspect.h - `archive list`, `archive verify` and `archive salvage`.
  *
- * Neither contacts a cluster or changes the archive, and both can run beside
+ * None contacts a cluster or changes the archive, and all can run beside
  * the agent. The functions block, print their results and errors, and return an
  * exit code. */
 #ifndef CLIENT_CLI_ARCHIVE_INSPECT_H
@@ -21,6 +21,11 @@ MUST_CHECK int inspect_cuts(struct cli *cli, struct archive_index *x,
 /* Reads every file that a restore could need. Names all bad ones, and the
  * windows that can be restored without them. */
 MUST_CHECK int inspect_verify(struct cli *cli, struct archive_index *x);
+
+/* Lists the keys that changed in cuts which a forced promotion abandoned.
+ * `timeline` is NULL for all timelines. */
+MUST_CHECK int inspect_salvage(struct cli *cli, struct archive_index *x,
+                               const char *timeline);
 
 /* Sets the fields NAME, as `--at` accepts it, and NAME_ms. */
 void inspect_set_time(json_t *object, const char *name, uint64_t ms);

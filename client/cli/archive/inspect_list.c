@@ -31,7 +31,13 @@ static json_t *timeline_json(const struct indexed_timeline *t)
         inspect_set_time(j, "oldest", t->oldest_ms);
         inspect_set_time(j, "newest", t->newest_ms);
     }
-    for (unsigned i = 0; i < t->n_bases; i++) {
+    if (t->file.parent[0]) {
+        json_object_set_new(j, "parent", json_string(t->file.parent));
+        inspect_set_time(j, "promoted", t->file.start.time_ms);
+    }
+    if (t->last > t->kept)
+        json_object_set_new(j, "abandoned_points", json_u64(t->last - t->kept));
+    for (unsigned i = t->n_inherited; i < t->n_bases; i++) {
         const struct indexed_base *b = &t->bases[i];
         json_t *base = json_pack("{s:s, s:o, s:o}", "name", b->name.text,
                                  "keys", json_u64(b->record.keys), "bytes",
@@ -57,7 +63,14 @@ static void print_window(const struct indexed_timeline *t, FILE *out)
 static void print_timeline(const struct indexed_timeline *t, FILE *out)
 {
     print_window(t, out);
-    for (unsigned i = 0; i < t->n_bases; i++) {
+    if (t->file.parent[0])
+        fprintf(out, "  continues timeline %s; promoted at %s\n",
+                t->file.parent, moment_format(t->file.start.time_ms).text);
+    if (t->last > t->kept)
+        fprintf(out, "  restore points left behind by a forced promotion: %"
+                PRIu64 "; see `coatcheck archive salvage`\n",
+                t->last - t->kept);
+    for (unsigned i = t->n_inherited; i < t->n_bases; i++) {
         const struct indexed_base *b = &t->bases[i];
         char size[16];
         size_format(b->record.bytes, size);
@@ -206,10 +219,9 @@ static int refuse_time(struct cli *cli, const struct archive_index *x,
 
 static uint64_t latest_ms(const struct archive_index *x)
 {
-    for (unsigned i = x->n_timelines; i--;)
-        if (x->timelines[i].n_bases)
-            return x->timelines[i].newest_ms;
-    return 0;
+    const struct indexed_timeline *newest = archive_index_newest(x);
+
+    return newest ? newest->newest_ms : 0;
 }
 
 int inspect_cuts(struct cli *cli, struct archive_index *x, uint64_t ms,

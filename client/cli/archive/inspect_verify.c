@@ -1,7 +1,8 @@
 /* inspect_verify.c - `archive verify`: see inspect.h.
  *
  * Each timeline's log is read once. A window opens at the first exact cut of an
- * intact base, and closes before the next bad file. */
+ * intact base, and closes before the next bad file. It continues in a child
+ * timeline that starts within it. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -18,6 +19,7 @@ struct verification {
     bool failed; /* the storage did; see the index's error */
     uint64_t bases, cuts, n_problems, latest_ms;
     json_t *problems, *windows;
+    bool *reached; /* per timeline: its parent cut can be restored */
 
     /* The current timeline. */
     const struct indexed_timeline *timeline;
@@ -70,12 +72,15 @@ static bool is_pruned(const struct verification *v, unsigned base)
     return got == STORAGE_MISSING;
 }
 
-/* Returns the first cut that a remaining base needs. */
+/* Returns the timeline's first own cut that a remaining base needs. */
 static uint64_t first_needed(const struct verification *v)
 {
-    for (unsigned i = 0; i < v->timeline->n_bases; i++)
+    const struct indexed_timeline *t = v->timeline;
+
+    for (unsigned i = 0; i < t->n_bases; i++)
         if (!is_pruned(v, i))
-            return v->timeline->bases[i].record.first;
+            return i < t->n_inherited ? t->file.start.sequence + 1
+                                      : t->bases[i].record.first;
     return UINT64_MAX;
 }
 
@@ -137,7 +142,8 @@ static void close_window(struct verification *v)
     inspect_set_time(j, "oldest", v->from_ms);
     inspect_set_time(j, "newest", v->to_ms);
     json_array_append_new(v->windows, j);
-    v->latest_ms = v->to_ms;
+    if (!v->latest_ms || v->timeline <= archive_index_newest(v->index))
+        v->latest_ms = v->to_ms;
     v->from_ms = 0;
 }
 
@@ -149,6 +155,11 @@ static void accept_cut(struct verification *v, const struct archive_log *cut)
     for (unsigned i = 0; !v->from_ms && i < t->n_bases; i++)
         if (v->usable[i] && t->bases[i].record.exact == cut->sequence)
             v->from_ms = cut->time_ms;
+    for (unsigned i = 0; v->from_ms && i < v->index->n_timelines; i++) {
+        const struct indexed_timeline *c = &v->index->timelines[i];
+        v->reached[i] |= c->parent &&
+            archive_timeline_log_id(c, c->file.start.id) == cut->id;
+    }
     v->to_ms = cut->time_ms;
     v->cuts++;
     progress_at(&v->progress, v->cuts, cut->sequence - first, t->last - first);
@@ -174,13 +185,13 @@ static void verify_parts(struct verification *v, const struct archive_log *cut,
     }
 }
 
-/* Returns the id of the cut before `sequence` if a base records it, or 0. */
+/* Returns the id of the cut before `sequence` if it is recorded, or 0. */
 static uint64_t previous_id(const struct indexed_timeline *t, uint64_t sequence)
 {
     for (unsigned i = 0; i < t->n_bases; i++)
         if (t->bases[i].record.first == sequence)
             return t->bases[i].record.previous_id;
-    return 0;
+    return sequence == t->file.start.sequence + 1 ? t->file.start.id : 0;
 }
 
 /* Reads from the cut `first` to the next bad one. Returns where to continue. */
@@ -212,7 +223,7 @@ static uint64_t verify_run(struct verification *v, uint64_t first)
 
 /* ---- the archive ---- */
 
-/* Reads the label or a timeline's start. Only the agent needs them. */
+/* Reads the label or a timeline's start. */
 static void verify_marker(struct verification *v, const char *name)
 {
     struct archive_index *x = v->index;
@@ -243,12 +254,19 @@ static void verify_timeline(struct verification *v,
     }
     verify_marker(v, archive_name_in(t->name.text, "timeline").text);
     v->usable = xcalloc(t->n_bases, sizeof *v->usable);
-    for (v->base = 0; v->base < t->n_bases && !v->failed; v->base++)
+    v->base = t->n_inherited;
+    for (; v->base < t->n_bases && !v->failed; v->base++)
         verify_base(v);
+    if (v->reached[t - v->index->timelines] &&
+        next == t->file.start.sequence + 1) {
+        v->from_ms = t->oldest_ms;
+        v->to_ms = t->file.start.time_ms;
+    }
     progress_begin(&v->progress, v->cli->err, v->cli->err_is_terminal,
                    "log files read");
     while (next <= t->last && !v->failed)
         next = verify_run(v, next);
+    close_window(v);
     progress_clear(&v->progress);
     free(v->usable);
     if (t->highest > t->last)
@@ -315,9 +333,11 @@ int inspect_verify(struct cli *cli, struct archive_index *x)
     for (unsigned i = 0; i < x->n_damage; i++)
         add_problem(&v, x->damage[i].text);
     verify_marker(&v, ARCHIVE_LABEL_NAME);
+    v.reached = xcalloc(x->n_timelines + 1, sizeof *v.reached);
     for (unsigned i = 0; i < x->n_timelines && !v.failed; i++)
         verify_timeline(&v, &x->timelines[i]);
     code = conclude(&v);
+    free(v.reached);
     json_decref(v.problems);
     json_decref(v.windows);
     return code;

@@ -1,7 +1,7 @@
 # Tests of proto/.
 coat_unit_tests(
   alarm given_up identity slot slot_set
-  archive/archive_file archive/shipper
+  archive/archive_file archive/shipper archive/lineage
   archive/archive
   auth/access auth/login auth/rights auth/rights_required
   auth/command_rules auth/denials

@@ -44,9 +44,9 @@ enum storage_result location_read_cut(struct location *l, const char *timeline,
     return rv;
 }
 
-static enum storage_result read_timeline(struct location *l,
-                                         const char *timeline,
-                                         struct archive_timeline *out)
+enum storage_result location_read_timeline(struct location *l,
+                                           const char *timeline,
+                                           struct archive_timeline *out)
 {
     struct archive_name name = archive_name_in(timeline, "timeline");
     struct buf file = {0};
@@ -55,19 +55,9 @@ static enum storage_result read_timeline(struct location *l,
     if (!rv)
         rv = decoded(l, name.text,
                      archive_timeline_decode(buf_slice(&file), out));
+    if (rv)
+        *out = (struct archive_timeline){0};
     buf_release(&file);
-    return rv;
-}
-
-enum storage_result location_read_start(struct location *l,
-                                        const char *timeline,
-                                        struct archive_point *out)
-{
-    struct archive_timeline file;
-    enum storage_result rv = read_timeline(l, timeline, &file);
-
-    if (!rv)
-        *out = file.start;
     return rv;
 }
 
@@ -103,7 +93,7 @@ enum storage_result location_read_lineage(struct location *l,
         if (!archive_parse_timeline(name, &generation) ||
             lineage_find(lineage, name))
             continue;
-        rv = read_timeline(l, name, &file);
+        rv = location_read_timeline(l, name, &file);
         if (!rv)
             lineage_add_timeline(lineage, name, &file);
     }
@@ -384,7 +374,8 @@ enum storage_result location_find_tail(struct location *l,
     *out = (struct location_tail){0};
     rv = find_timeline(l, out);
     if (!rv)
-        rv = location_read_start(l, timeline, &out->last);
+        rv = location_read_timeline(l, timeline, &out->file);
+    out->last = out->file.start;
     if (!rv)
         rv = find_last(l, timeline, &last);
     out->start = out->complete = out->last.sequence;

@@ -47,6 +47,7 @@ location_put_marker(struct location *l, const struct archive_marker *marker);
 struct location_tail {
     uint32_t generation; /* 0: there is no timeline */
     struct archive_name timeline;
+    struct archive_timeline file;
     struct archive_point last; /* its last log file, or else its start */
     uint64_t start;
     uint64_t complete; /* the last cut before any interrupted upload */
@@ -61,10 +62,10 @@ MUST_CHECK enum storage_result location_read_cut(struct location *l,
                                                  const char *timeline,
                                                  uint64_t sequence,
                                                  struct archive_point *out);
-/* Reads a timeline's file `timeline`. */
-MUST_CHECK enum storage_result location_read_start(struct location *l,
-                                                   const char *timeline,
-                                                   struct archive_point *out);
+/* Reads a timeline's file `timeline`. Zeroes `out` on failure. */
+MUST_CHECK enum storage_result
+location_read_timeline(struct location *l, const char *timeline,
+                       struct archive_timeline *out);
 /* Reads the record of a base. `catalog` may be NULL. */
 MUST_CHECK enum storage_result location_read_base(struct location *l,
                                                   const char *record,

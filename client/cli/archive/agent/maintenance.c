@@ -261,7 +261,10 @@ static bool maintain_base(struct maintenance *m)
         return false;
     }
     trouble_clear(&m->trouble);
-    a->shared->oldest_ms = rv ? 0 : MAX_OF(m->prune.oldest_ms, m->intact_ms);
+    if (rv && (m->damaged || !m->prune.inherits))
+        a->shared->oldest_ms = 0;
+    else
+        a->shared->oldest_ms = MAX_OF(m->prune.oldest_ms, m->intact_ms);
     if (!instant_reached(agent_now(), m->base_retry_at))
         return false;
     if (!rv &&
@@ -326,10 +329,10 @@ static void prune(struct maintenance *m)
 static bool timeline_is_lost(struct agent *a)
 {
     struct location *l = &a->location;
-    struct archive_point start;
+    struct archive_timeline file;
 
     if (a->shared->timeline_exists &&
-        location_read_start(l, a->timeline.text, &start) == STORAGE_MISSING)
+        location_read_timeline(l, a->timeline.text, &file) == STORAGE_MISSING)
         return true;
     return location_claim(l, a->cluster) == LOCATION_FOREIGN;
 }

@@ -7,6 +7,8 @@ struct timeline {
     const char *name;
     struct storage_list list;
     bool is_oldest;
+    bool has_parent;  /* whose bases need all of this log */
+    uint64_t kept;    /* see lineage_walk_back() */
     bool anchored;    /* has the verified anchor */
     size_t keep_from; /* base records before this entry are deleted */
     uint64_t oldest_ms;
@@ -39,6 +41,8 @@ static bool find_anchor(struct prune *p, struct timeline *t)
             p->location, archive_name_in(t->name, entry).text, &base, NULL);
         if (rv == STORAGE_FAILED)
             return false;
+        if (!rv && base.exact > t->kept)
+            break;
         if (!rv && !t->oldest_ms)
             t->oldest_ms = base.exact_ms;
         if (!rv && base.exact_ms > p->cutoff_ms)
@@ -154,7 +158,8 @@ static bool prune_timeline(struct prune *p, struct timeline *t, bool expired)
     if (!find_anchor(p, t) || !delete_records(l, t) || !delete_bases(l, t))
         return false;
     /* A log within the retention stays, even if no base is listed for it. */
-    return !t->oldest_ms || t->oldest_ms > p->cutoff_ms || delete_log(l, t);
+    return !t->oldest_ms || t->oldest_ms > p->cutoff_ms || t->has_parent ||
+           delete_log(l, t);
 }
 
 static bool is_timeline(const struct storage_entry *entry)
@@ -164,26 +169,56 @@ static bool is_timeline(const struct storage_entry *entry)
     return entry->is_folder && archive_parse_timeline(entry->name, &generation);
 }
 
+/* Prunes within the timelines, back to the one with the anchor. Sets `*expired`
+ * to the number of entries before that one. */
+static bool prune_retained(struct prune *p, const struct storage_list *top,
+                           size_t *expired)
+{
+    struct lineage_walk walk = {0};
+    bool ok = true, unbroken = false;
+    size_t oldest = 0;
+
+    while (oldest < top->count && !is_timeline(&top->entries[oldest]))
+        oldest++;
+    for (size_t i = top->count; ok && !*expired && i--;) {
+        struct timeline t = {.name = top->entries[i].name,
+                             .is_oldest = i == oldest};
+        int order = strcmp(t.name, p->timeline);
+        struct archive_timeline file;
+
+        if (order > 0 || !is_timeline(&top->entries[i]))
+            continue;
+        if (location_read_timeline(p->location, t.name, &file) ==
+            STORAGE_FAILED)
+            return false;
+        t.kept = lineage_walk_back(&walk, t.name, &file);
+        t.has_parent = storage_list_has(top, file.parent);
+        ok = prune_timeline(p, &t, false);
+        *expired = t.anchored ? i : 0;
+        unbroken = order == 0 || (unbroken && t.kept != UINT64_MAX);
+        if (unbroken && t.oldest_ms) {
+            p->oldest_ms = t.oldest_ms;
+            p->inherits = order < 0;
+        }
+        storage_list_release(&t.list);
+    }
+    return ok;
+}
+
 bool prune_run(struct prune *p)
 {
     struct location *l = p->location;
     struct storage_list top;
-    bool ok = !storage_list(l->storage, "", &top, &l->error), expired = false;
-    size_t oldest = 0;
+    size_t expired = 0;
+    bool ok = !storage_list(l->storage, "", &top, &l->error) &&
+              prune_retained(p, &top, &expired);
 
-    while (oldest < top.count && !is_timeline(&top.entries[oldest]))
-        oldest++;
-    for (size_t i = top.count; ok && i--;) {
-        struct timeline t = {.name = top.entries[i].name,
-                             .is_oldest = i == oldest};
-        int order = strcmp(t.name, p->timeline);
+    /* Oldest first, because a base needs the logs of its descendants. */
+    for (size_t i = 0; ok && i < expired; i++) {
+        struct timeline t = {.name = top.entries[i].name};
 
-        if (order > 0 || !is_timeline(&top.entries[i]))
-            continue;
-        ok = prune_timeline(p, &t, expired);
-        expired |= t.anchored;
-        if (order == 0 && t.oldest_ms)
-            p->oldest_ms = t.oldest_ms;
+        if (is_timeline(&top.entries[i]))
+            ok = prune_timeline(p, &t, true);
         storage_list_release(&t.list);
     }
     storage_list_release(&top);

@@ -3,6 +3,7 @@
  * The anchor is the newest base that is restorable at the cutoff. Once it has
  * been verified, all earlier bases and timelines are deleted. So are unfinished
  * bases, and expired log folders that precede their timeline's oldest base.
+ * A base that a promotion has abandoned is never the anchor.
  *
  * A base loses its record before anything that it needs, so an interrupted run
  * leaves a valid archive, and the next run completes it. Blocking. */
@@ -20,8 +21,10 @@ struct prune {
     bool (*has_lease)(struct prune *p);
     /* Returns true if the backup in this folder is intact. */
     bool (*verify)(struct prune *p, const char *base);
-    /* Result: the current timeline's first restorable time, or 0. */
+    /* Results: the first restorable time of the current timeline and its
+     * ancestors, or 0; and whether that is an ancestor's. */
     uint64_t oldest_ms;
+    bool inherits;
 };
 
 /* The caller must not be writing a base. Returns false if the storage fails. */

@@ -48,6 +48,22 @@ static inline void sample_timeline(uint32_t generation)
     mkdir(sample_path(archive_name_in(sample.timeline.text, "log")), 0700);
 }
 
+/* Starts a child of the current timeline, half a second after its `cut`. */
+static inline void sample_child(uint32_t generation, uint64_t cut)
+{
+    struct archive_timeline child = {
+        .primary.generation = generation,
+        .parent_cut = {cut, sample.ids + cut, SAMPLE_TIME(cut)}};
+    struct buf file = {0};
+
+    memcpy(child.parent, sample.timeline.text, sizeof child.parent);
+    sample_timeline(generation);
+    child.start =
+        (struct archive_point){cut, sample.ids + cut, SAMPLE_TIME(cut) + 500};
+    archive_timeline_encode(&child, &file);
+    sample_put(archive_name_in(sample.timeline.text, "timeline"), &file);
+}
+
 static inline void sample_item(struct buf *out, const char *key, uint64_t cut,
                                const char *value)
 {

@@ -121,12 +121,58 @@ static void a_ticket_keeps_the_cut_and_the_base(void **state UNUSED)
     must_refuse("2s ago", ticket, "cannot resume");
 }
 
+static void a_child_is_restored_without_a_base(void **state UNUSED)
+{
+    two_bases();
+    sample_child(2, 20);
+    sample_child(3, 20);
+    sample_cuts(21, 22);
+    sample_child(4, 22);
+    assert_int_equal(make_plan("latest", "4", 0), 22);
+    assert_int_equal(make_plan("latest", "4", plan.ticket), 22);
+    sample.parts = 1;
+    sample_cuts(23, 24);
+    assert_int_equal(make_plan("1700000020", NULL, 0), 20);
+    assert_int_equal(make_plan("1700000020200", NULL, 0), 20);
+    assert_int_equal(make_plan("1700000020200", NULL, plan.ticket), 20);
+    assert_int_equal(make_plan("1700000022", NULL, 0), 22);
+    assert_int_equal(make_plan("latest", NULL, 0), 24);
+    assert_int_equal(plan.base->record.first, 10);
+    assert_null(strstr(printed, "warning"));
+}
+
+static void the_new_primary_has_precedence(void **state UNUSED)
+{
+    two_bases();
+    sample_child(2, 11);
+    sample_cuts(12, 15);
+    assert_int_equal(make_plan("latest", NULL, 0), 15);
+    assert_int_equal(plan.base->record.first, 1);
+    assert_int_equal(make_plan("1700000013", NULL, 0), 13);
+    assert_int_equal(plan.cut.id, sample.ids + 13);
+    assert_int_equal(make_plan("latest", "1", 0), 20);
+    assert_int_equal(make_plan("1700000018", NULL, 0), 18);
+    must_say(printed, "left behind");
+}
+
+static void a_child_of_another_cut_is_refused(void **state UNUSED)
+{
+    two_bases();
+    sample.ids++;
+    sample_child(2, 20);
+    sample_cuts(21, 22);
+    must_refuse("latest", 0, "021 does not belong");
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_time_must_be_in_one_window),
+        TEST(a_child_is_restored_without_a_base),
+        TEST(the_new_primary_has_precedence),
+        TEST(a_child_of_another_cut_is_refused),
         TEST(a_base_counts_from_its_exact_cut),
         TEST(an_older_base_replaces_a_damaged_one),
         TEST(damage_names_the_latest_reachable_time),

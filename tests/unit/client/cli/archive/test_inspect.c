@@ -125,12 +125,50 @@ static void a_burst_includes_its_first_deletes(void **state UNUSED)
     must_find("99000", 0, 2);
 }
 
+static void verify_crosses_switches(void **state UNUSED)
+{
+    sample_child(2, 20);
+    sample_child(3, 20);
+    sample_cuts(21, 25);
+    must_verify(0, "intact: 2 bases and 25 log files");
+    must_say(printed, "000003-00000000: restorable from " AT "40.000 UTC to " AT
+                      "45");
+    must_end(inspect_salvage(begin(), &sample.index, NULL), EXIT_NOT_FOUND,
+             "no changes");
+    sample_timeline(1);
+    unlink(sample_log_path(20));
+    must_verify(EXIT_REFUSED, "found 1 problem;");
+    must_say(printed, "--at '" AT "39");
+}
+
+static void salvage_lists_lost_keys(void **state UNUSED)
+{
+    sample_child(2, 17);
+    sample_cuts(18, 18);
+    must_end(inspect_timelines(begin(), &sample.index), 0, "promotion: 3;");
+    must_end(inspect_salvage(begin(), &sample.index, NULL), 0,
+             "put\tconflict\tdefault\tcut\n"
+             "delete\tconflict\tdefault\tgone\n"
+             "put\tconflict\tdefault\tk18\n"
+             "put\t-\tdefault\tk19\n"
+             "put\t-\tdefault\tk20\ntimeline");
+    must_end(inspect_salvage(begin(), &sample.index, "7"), EXIT_REFUSED,
+             "no timeline '7'");
+    sample_timeline(1);
+    unlink(sample_log_path(19));
+    must_end(inspect_salvage(begin(), &sample.index, "1"), EXIT_REFUSED,
+             "incomplete");
+    must_say(printed, "k20");
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, two_bases, sample_end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(verify_names_every_bad_file_once),
+        TEST(verify_crosses_switches),
+        TEST(salvage_lists_lost_keys),
         TEST(a_base_needs_its_files_and_its_log),
         TEST(concurrent_pruning_is_not_damage),
         TEST(list_shows_the_cuts_near_a_time),

@@ -48,6 +48,18 @@ static inline void put_log(const char *timeline, uint64_t first, uint64_t last)
     }
 }
 
+/* Makes NEW a child of OLD. */
+static inline void put_child(uint64_t cut)
+{
+    struct archive_timeline child = {.start = {cut, 1, cut}, .parent = OLD,
+                                     .primary = {1, {2}},
+                                     .parent_cut = {cut, 100 * cut, cut}};
+    struct buf file = {0};
+
+    archive_timeline_encode(&child, &file);
+    put(archive_name_in(NEW, "timeline"), file);
+}
+
 static inline void put_unfinished_base(const char *timeline, uint64_t first)
 {
     put(archive_name_in(archive_base_name(timeline, first, 1).text, "group-1"),

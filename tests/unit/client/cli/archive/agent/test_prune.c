@@ -128,12 +128,36 @@ static void a_base_that_the_listing_omits_stays_whole(void **state UNUSED)
     assert_int_equal(pieces(NEW, 500), 3);
 }
 
+static void a_child_keeps_the_base_it_inherits(void **state UNUSED)
+{
+    put_base(OLD, 100);
+    put_base(OLD, 1100);
+    put_base(OLD, 2995);               /* exact after the parent cut */
+    put_base("000002-00000001", 4000); /* the old primary went on */
+    put_child(3000);
+    put_log(NEW, 3001, 3001);
+    assert_int_equal(prune(9000), 1110);
+    assert_true(job.inherits);
+    assert_int_equal(pieces(OLD, 100), 0);
+    assert_int_equal(pieces(OLD, 1100), 3);
+    put_base(NEW, 5000);
+    intact = false;
+    prune(9000);
+    intact = true;
+    assert_true(has(archive_log_name(NEW, 3001)));
+    assert_int_equal(prune(9000), 5010);
+    assert_int_equal(pieces(OLD, 1100), 0);
+    prune(9000);
+    assert_false(has(archive_log_name(NEW, 3001)));
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_last_base_before_the_cutoff_stays),
+        TEST(a_child_keeps_the_base_it_inherits),
         TEST(a_damaged_base_replaces_no_other),
         TEST(a_timeline_stays_until_a_later_one_covers),
         TEST(unfinished_bases_go_only_under_the_lease),
