@@ -13,19 +13,20 @@ int archive_marker_compare(const struct archive_marker *a,
     return a->generation ? memcmp(a->cluster, b->cluster, ID_BYTES) : 0;
 }
 
-void lineage_release(struct lineage *l)
+void lineage_release(struct archive_lineage *l)
 {
     free(l->timelines);
-    *l = (struct lineage){0};
+    *l = (struct archive_lineage){0};
 }
 
-static void note_marker(struct lineage *l, const struct archive_marker *m)
+static void note_marker(struct archive_lineage *l,
+                        const struct archive_marker *m)
 {
     if (archive_marker_compare(m, &l->last) > 0)
         l->last = *m;
 }
 
-void lineage_add_marker(struct lineage *l, const char *entry)
+void lineage_add_marker(struct archive_lineage *l, const char *entry)
 {
     struct archive_marker marker;
 
@@ -33,7 +34,7 @@ void lineage_add_marker(struct lineage *l, const char *entry)
         note_marker(l, &marker);
 }
 
-void lineage_add_timeline(struct lineage *l, const char *name,
+void lineage_add_timeline(struct archive_lineage *l, const char *name,
                           const struct archive_timeline *file)
 {
     const struct lineage_timeline *known = lineage_find(l, name);
@@ -46,7 +47,7 @@ void lineage_add_timeline(struct lineage *l, const char *name,
     note_marker(l, &added.file.primary);
 }
 
-const struct lineage_timeline *lineage_find(const struct lineage *l,
+const struct lineage_timeline *lineage_find(const struct archive_lineage *l,
                                             const char *name)
 {
     for (unsigned i = 0; i < l->count; i++)
@@ -63,7 +64,7 @@ static bool is_newer(const struct lineage_timeline *a,
     return (order ? order : strcmp(a->name.text, b->name.text)) > 0;
 }
 
-const struct lineage_timeline *lineage_parent(const struct lineage *l,
+const struct lineage_timeline *lineage_parent(const struct archive_lineage *l,
                                               const struct lineage_timeline *t)
 {
     const struct lineage_timeline *parent = lineage_find(l, t->file.parent);
@@ -73,7 +74,8 @@ const struct lineage_timeline *lineage_parent(const struct lineage *l,
 
 /* `limit` may be NULL. */
 static const struct lineage_timeline *
-newest_before(const struct lineage *l, const struct lineage_timeline *limit)
+newest_before(const struct archive_lineage *l,
+              const struct lineage_timeline *limit)
 {
     const struct lineage_timeline *newest = NULL;
 
@@ -85,7 +87,7 @@ newest_before(const struct lineage *l, const struct lineage_timeline *limit)
     return newest;
 }
 
-const struct lineage_timeline *lineage_newest(const struct lineage *l)
+const struct lineage_timeline *lineage_newest(const struct archive_lineage *l)
 {
     return newest_before(l, NULL);
 }
@@ -102,19 +104,21 @@ uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
     return kept;
 }
 
-bool lineage_deposes(const struct lineage *l, const struct archive_marker *own)
+bool lineage_deposes(const struct archive_lineage *l,
+                     const struct archive_marker *own)
 {
     return archive_marker_compare(&l->last, own) > 0 &&
            memcmp(l->last.cluster, own->cluster, ID_BYTES) != 0;
 }
 
-uint64_t lineage_next_generation(const struct lineage *l, uint64_t known)
+uint64_t lineage_next_generation(const struct archive_lineage *l,
+                                 uint64_t known)
 {
     return MAX_OF(l->last.generation, known) + 1;
 }
 
 /* Returns the oldest ID of a cut: the start of a child is its parent cut. */
-static uint64_t original_id(const struct lineage *l,
+static uint64_t original_id(const struct archive_lineage *l,
                             const struct lineage_timeline *t, uint64_t id)
 {
     for (; t && t->file.parent[0] && id == t->file.start.id;
@@ -123,7 +127,7 @@ static uint64_t original_id(const struct lineage *l,
     return id;
 }
 
-struct lineage_step lineage_next(const struct lineage *l,
+struct lineage_step lineage_next(const struct archive_lineage *l,
                                  const uint8_t cluster[ID_BYTES],
                                  const char *timeline, struct archive_point at)
 {

@@ -25,27 +25,27 @@ struct lineage_timeline {
 };
 
 /* What was read from an archive, in any order. Starts zeroed. */
-struct lineage {
+struct archive_lineage {
     struct archive_marker last; /* zeroed if there is no marker */
     struct lineage_timeline *timelines;
     unsigned count;
 };
-void lineage_release(struct lineage *l);
+void lineage_release(struct archive_lineage *l);
 /* Takes an entry of ARCHIVE_MARKER_FOLDER. Ignores other names. */
-void lineage_add_marker(struct lineage *l, const char *entry);
+void lineage_add_marker(struct archive_lineage *l, const char *entry);
 /* Adds or replaces a timeline, which also proves its primary's marker.
  * Invalidates pointers to timelines. */
-void lineage_add_timeline(struct lineage *l, const char *name,
+void lineage_add_timeline(struct archive_lineage *l, const char *name,
                           const struct archive_timeline *file);
 
 /* These return NULL if there is none. */
-const struct lineage_timeline *lineage_find(const struct lineage *l,
+const struct lineage_timeline *lineage_find(const struct archive_lineage *l,
                                             const char *name);
-const struct lineage_timeline *lineage_parent(const struct lineage *l,
+const struct lineage_timeline *lineage_parent(const struct archive_lineage *l,
                                               const struct lineage_timeline *t);
 /* The last timeline of the latest primary that has one. A new standby loads a
  * base of it, or else one of an ancestor that is exact by the parent cut. */
-const struct lineage_timeline *lineage_newest(const struct lineage *l);
+const struct lineage_timeline *lineage_newest(const struct archive_lineage *l);
 
 /* Visits the timelines in descending order of their names, from the current
  * one on. Starts zeroed. */
@@ -60,10 +60,12 @@ uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
 /* ---- for a primary ---- */
 
 /* Returns true if another cluster was promoted after `own`. */
-bool lineage_deposes(const struct lineage *l, const struct archive_marker *own);
+bool lineage_deposes(const struct archive_lineage *l,
+                     const struct archive_marker *own);
 /* The generation for a promotion. `known` is the highest one that the cluster
  * has had, followed or yielded to. */
-uint64_t lineage_next_generation(const struct lineage *l, uint64_t known);
+uint64_t lineage_next_generation(const struct archive_lineage *l,
+                                 uint64_t known);
 
 /* ---- for a standby ---- */
 
@@ -90,7 +92,7 @@ struct lineage_step {
 
 /* Where the standby `cluster` goes from the cut `at` of `timeline`. It never
  * waits for a marker of its own, so a promotion drains with this too. */
-struct lineage_step lineage_next(const struct lineage *l,
+struct lineage_step lineage_next(const struct archive_lineage *l,
                                  const uint8_t cluster[ID_BYTES],
                                  const char *timeline, struct archive_point at);
 

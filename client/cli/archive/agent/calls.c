@@ -96,6 +96,33 @@ enum status agent_call_status(struct agent_calls *c, struct archive_status *out)
     return rv;
 }
 
+enum status agent_call_standby(struct agent_calls *c,
+                               const struct standby_request *request)
+{
+    struct archive_request outer;
+    struct buf value = {0};
+    enum status rv;
+
+    standby_request_encode(request, &value);
+    rv = archive_request_decode(buf_slice(&value), &outer);
+    if (rv == STATUS_OK)
+        rv = agent_call(c, &outer);
+    else
+        snprintf(c->why, sizeof c->why, "the request is too large");
+    buf_release(&value);
+    return rv;
+}
+
+enum status agent_call_role(struct agent_calls *c, struct standby_status *out)
+{
+    const struct standby_request request = {.kind = STANDBY_STATUS};
+    enum status rv = agent_call_standby(c, &request);
+
+    if (rv == STATUS_OK && standby_status_decode(c->value, out) != STATUS_OK)
+        return unreadable(c);
+    return rv;
+}
+
 enum status agent_call_cut(struct agent_calls *c, uint64_t sequence,
                            struct archive_cut *out)
 {

@@ -3,7 +3,7 @@
 #define CLIENT_CLI_ARCHIVE_AGENT_CALLS_H
 
 #include "client/cli/cli.h"
-#include "proto/archive/archive_file.h"
+#include "proto/standby/standby.h"
 
 struct agent_calls {
     struct coat_session *session;
@@ -36,6 +36,10 @@ enum status agent_call(struct agent_calls *c,
                        const struct archive_request *request);
 MUST_CHECK enum status agent_call_status(struct agent_calls *c,
                                          struct archive_status *out);
+enum status agent_call_standby(struct agent_calls *c,
+                               const struct standby_request *request);
+MUST_CHECK enum status agent_call_role(struct agent_calls *c,
+                                       struct standby_status *out);
 /* Fetches a cut with its catalog, which is valid until the next call. Fails
  * with COMPACTED if the cluster does not list the cut. */
 MUST_CHECK enum status agent_call_cut(struct agent_calls *c, uint64_t sequence,

@@ -64,7 +64,7 @@ enum storage_result location_read_timeline(struct location *l,
 /* ---- the lineage ---- */
 
 enum storage_result location_read_markers(struct location *l,
-                                          struct lineage *lineage)
+                                          struct archive_lineage *lineage)
 {
     struct storage_list list;
     enum storage_result rv =
@@ -77,7 +77,7 @@ enum storage_result location_read_markers(struct location *l,
 }
 
 enum storage_result location_read_lineage(struct location *l,
-                                          struct lineage *lineage)
+                                          struct archive_lineage *lineage)
 {
     struct storage_list top;
     enum storage_result rv = storage_list(l->storage, "", &top, &l->error);

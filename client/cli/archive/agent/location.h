@@ -33,13 +33,13 @@ MUST_CHECK enum storage_result
 location_put_label(struct location *l, const uint8_t cluster[ID_BYTES],
                    uint64_t keep_ms);
 
-/* Adds the markers to `lineage`, with one listing. */
-MUST_CHECK enum storage_result location_read_markers(struct location *l,
-                                                     struct lineage *lineage);
+/* Adds the markers to `archive_lineage`, with one listing. */
+MUST_CHECK enum storage_result
+location_read_markers(struct location *l, struct archive_lineage *lineage);
 /* Updates the timelines, and then the markers. Reads only the timelines that
  * are new, and omits those without an intact file `timeline`. */
-MUST_CHECK enum storage_result location_read_lineage(struct location *l,
-                                                     struct lineage *lineage);
+MUST_CHECK enum storage_result
+location_read_lineage(struct location *l, struct archive_lineage *lineage);
 MUST_CHECK enum storage_result
 location_put_marker(struct location *l, const struct archive_marker *marker);
 

@@ -10,7 +10,7 @@
 
 enum { EAST = 1, WEST, NORTH };
 
-static struct lineage lineage;
+static struct archive_lineage lineage;
 
 /* Timelines are numbered. Cut N of timeline T has the ID 1000 T + N. */
 static struct archive_point cut(unsigned timeline, uint64_t sequence)
