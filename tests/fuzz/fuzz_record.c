@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/machine/history/event_log.h"
+#include "node/machine/standby/gate.h"
 #include "node/machine/state/locks.h"
 #include "node/store/layout.h"
 #include "raft/members.h"
@@ -99,6 +100,14 @@ static void event_state(struct slice in)
     event_logs_release(&all);
 }
 
+static void gate(struct slice in)
+{
+    struct gate g;
+
+    if (!gate_load(&g, in) && g.mode > GATE_STANDBY)
+        abort();
+}
+
 static void members(struct slice in)
 {
     struct members m;
@@ -148,7 +157,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static void (*const kinds[])(struct slice) = {
         data_key, deadline_key, value, fence, members, group_record,
-        group_record_right, lock, event_state};
+        group_record_right, lock, event_state, gate};
 
     if (size)
         kinds[data[0] % ARRAY_LEN(kinds)](slice_of(data + 1, size - 1));

@@ -99,6 +99,8 @@ planted_tests(
   node/core/txn/participant node/core/txn/pass_time node/core/txn/short_round
   node/machine/txn/remote node/core/txn/round_cut
   node/machine/history/images node/machine/history/images_record
+  node/machine/standby/gate node/machine/standby/read_only
+  node/core/standby/demotion
   WITH tests/unit/node/machine/calls/caller.c)
 planted_tests(
   raft/group raft/group_forgot raft/group_receive raft/group_send

@@ -27,7 +27,7 @@ coat_unit_tests(
   LIBS coat_sim)
 coat_unit_tests(
   txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
-  txn/short_round txn/round_cut
+  txn/short_round txn/round_cut standby/demotion
   LIBS coat_sim coat_caller)
 coat_unit_tests(
   budget effects placement shard_lookup

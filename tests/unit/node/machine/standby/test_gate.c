@@ -1,0 +1,96 @@
+/* test_gate.c - applying OP_GATE. */
+#include "tests/unit/node/machine/standby/gating.h"
+
+static enum status set_key(void)
+{
+    return apply(rig_op(OP_SET, "k", "v", 0));
+}
+
+/* Would break: a delayed command makes a demoted group writable. */
+static void only_a_later_epoch_changes_the_mode(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(apply_gate((struct gate_command){GATE_CLOSED, 5}),
+                         STATUS_OK);
+    side_restart(&g);
+    for (uint64_t epoch = 4; epoch <= 5; epoch++)
+        assert_int_equal(apply_gate((struct gate_command){GATE_OPEN, epoch}),
+                         STATUS_NOT_MET);
+    assert_int_equal(set_key(), STATUS_READONLY);
+    set_mode(GATE_OPEN);
+    assert_int_equal(set_key(), STATUS_OK);
+}
+
+static void a_mode_applies_within_its_entry(void **state UNUSED)
+{
+    uint8_t value[GATE_COMMAND_BYTES];
+    const struct operation commands[] = {
+        rig_op(OP_SET, "k", "before", 0),
+        gate_operation(value, (struct gate_command){GATE_CLOSED, 1})};
+
+    side_add(&g, 0, &commands[0], NULL);
+    side_add(&g, 0, &commands[1], NULL);
+    set_key();
+    assert_int_equal(g.r.results[2].status, STATUS_READONLY);
+    assert_true(rig_holds(&g.r, "k", "before"));
+}
+
+/* Would break: fencing tokens repeat, and expired keys return. */
+static void a_promotion_raises_versions_and_the_clock(void **state UNUSED)
+{
+    const uint64_t version = UINT64_C(1) << 40 | 1023;
+
+    set_mode(GATE_STANDBY);
+    apply_gate((struct gate_command){GATE_CLOSED, 2, version, NOW + HOUR});
+    apply_gate((struct gate_command){GATE_OPEN, 3, 1, 1}); /* lowers nothing */
+    side_restart(&g);
+    assert_int_equal(set_key(), STATUS_OK);
+    assert_in_range(g.r.results[0].version, version + 1, version + 4096);
+    assert_int_equal(g.r.results[0].clock, NOW + HOUR);
+}
+
+static void a_stream_survives_a_demotion_but_not_a_standby(void **state UNUSED)
+{
+    uint64_t cursor;
+
+    stream_set(&g, 0, 1, HOUR);
+    cursor = stream_head(&g);
+    set_key();
+    set_mode(GATE_CLOSED);
+    set_mode(GATE_OPEN);
+    assert_string_equal(stream_since(&g, 0, cursor), "+k:1 ");
+    set_mode(GATE_STANDBY);
+    assert_string_equal(stream_since(&g, 0, cursor), "COMPACTED");
+    cursor = stream_head(&g);
+    set_mode(GATE_OPEN);
+    assert_string_equal(stream_since(&g, 0, cursor), "COMPACTED");
+    cursor = stream_head(&g);
+    set_key();
+    assert_string_equal(stream_since(&g, 0, cursor), "+k:1 ");
+}
+
+/* Would break: a late cut makes a standby record its imports forever. */
+static void a_standby_takes_no_cuts(void **state UNUSED)
+{
+    uint8_t cut[IMAGES_CUT_BYTES];
+
+    set_mode(GATE_CLOSED);
+    assert_int_equal(apply(images_cut_operation(cut, 5, 1, 0)), STATUS_OK);
+    set_mode(GATE_STANDBY);
+    assert_int_equal(apply(images_cut_operation(cut, 6, 2, 0)),
+                     STATUS_READONLY);
+    assert_false(g.r.m.images.on);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        GATING_TEST(only_a_later_epoch_changes_the_mode),
+        GATING_TEST(a_mode_applies_within_its_entry),
+        GATING_TEST(a_promotion_raises_versions_and_the_clock),
+        GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby),
+        GATING_TEST(a_standby_takes_no_cuts),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
