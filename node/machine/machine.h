@@ -60,6 +60,7 @@
 #include "node/machine/move/move.h"
 #include "node/machine/result.h"
 #include "node/machine/standby/gate.h"
+#include "node/machine/standby/replay_state.h"
 #include "node/machine/state/expiry.h"
 #include "node/machine/state/keyspaces.h"
 #include "node/machine/state/locks.h"
@@ -98,6 +99,8 @@ struct machine {
     struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
     struct gate gate;                 /* whether it is read-only */
+    struct open_slot open_slot;       /* only in a standby */
+    struct replay_state replay;
     struct cut_log cuts;              /* only in the meta group */
     struct standby_state *standby;    /* likewise, or NULL; see role_log.h */
     struct images images;             /* for the archive */

@@ -4,7 +4,8 @@
 
 enum { SLOT_TABLE_FORMAT = 1, SLOT_TABLE_RECORD_BYTES = 16 + SLOT_TABLE_BYTES };
 
-/* The slot table's record: u8 format | 7 x 0 | u64 version offset | bits. */
+/* The slot table's record: u8 format | u8 0 | u16 open slot (replay_state.h) |
+ * u32 0 | u64 version offset | bits. */
 void machine_put_slots(const struct machine *m, struct write_set *set)
 {
     uint8_t *at =
@@ -13,6 +14,7 @@ void machine_put_slots(const struct machine *m, struct write_set *set)
 
     memset(at, 0, 8);
     at[0] = SLOT_TABLE_FORMAT;
+    put_u16(at + OPEN_SLOT_OFFSET, m->open_slot.now);
     put_u64(at + 8, m->version_offset);
     memcpy(at + 16, m->slots, SLOT_TABLE_BYTES);
 }
@@ -106,8 +108,10 @@ static enum status check_slots(struct slice record)
         return STATUS_CORRUPT;
     if (record.data[0] != SLOT_TABLE_FORMAT)
         return STATUS_WRONG_VERSION;
-    return record.size == SLOT_TABLE_RECORD_BYTES ? STATUS_OK
-                                                  : STATUS_CORRUPT;
+    return record.size == SLOT_TABLE_RECORD_BYTES &&
+                   open_slot_stored(record).now <= SLOT_COUNT
+               ? STATUS_OK
+               : STATUS_CORRUPT;
 }
 
 enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
@@ -134,6 +138,7 @@ enum status machine_load(struct machine *m, struct slice slots,
         return st;
     expiry_forget(&m->expiry);
     written_forget(&m->written);
+    m->open_slot = open_slot_stored(slots);
     m->version_offset = get_u64(slots.data + 8);
     if (m->group == 0) {
         map_free(m->map);

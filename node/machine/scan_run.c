@@ -86,6 +86,8 @@ enum status scan_run_state(struct scan_run *r,
     if (r->status == STATUS_OK && r->scan.key.size &&
         !slots_own(r->slots, slot_in(r->keyspace, r->scan.key)))
         r->status = STATUS_MOVED;
+    if (r->status == STATUS_OK && open_slot_stored(slots).now)
+        r->status = STATUS_BUSY;
     return r->status;
 }
 

@@ -91,6 +91,7 @@ enum layout_history {
     HISTORY_IMAGE = 'i',  /* changed records for the archive */
     HISTORY_LEADER = 'l', /* IDs of leaders */
     HISTORY_ROLE = 'r',   /* the meta group's standby_state */
+    HISTORY_REPLAY = 'p', /* a standby group's position in the archive */
     HISTORY_SEAL = 's',   /* a group's part of a cut */
 };
 /* Not a record's kind: that of a line 'x' about the fields of a hash. */

@@ -37,7 +37,10 @@ enum restore_what {
     RESTORE_BEGIN,
     RESTORE_PAGE,      /* add the records that follow position `at` */
     RESTORE_TAKE,      /* finish: the group takes over the slots */
-    RESTORE_WHAT_LAST = RESTORE_TAKE,
+    /* For a standby (proto/standby/replay.h; feature level 7): */
+    RESTORE_POSITION,
+    RESTORE_CHANGES,
+    RESTORE_WHAT_LAST = RESTORE_CHANGES,
 };
 
 enum restore_flag {

@@ -161,10 +161,8 @@ static void add_to_all(struct restore_split *s, const struct copy_item *i,
 
 /* ---- items ---- */
 
-static bool is_wanted(const struct restore_split *s, uint32_t keyspace)
+bool restore_split_wants(const struct backup_manifest *m, uint32_t keyspace)
 {
-    const struct backup_manifest *m = s->catalog;
-
     return keyspace == EVAL_STORE_KEYSPACE ||
            SORTED_FIND(m->keyspaces, m->n_keyspaces, id, keyspace);
 }
@@ -193,7 +191,7 @@ void restore_split_backup(struct restore_split *s, const struct copy_item *item,
     if (owner == COPY_OF_ALL) {
         if (!is_outdated(s, item))
             add_to_all(s, item, position);
-    } else if (is_wanted(s, keyspace)) {
+    } else if (restore_split_wants(s->catalog, keyspace)) {
         s->keys += copy_item_is_data(item);
         add(s, s->target_of[slot], item, position);
     }
@@ -216,7 +214,7 @@ enum status restore_split_log(struct restore_split *s, uint64_t cut,
             add_to_all(s, &i, position);
         else if (i.mark > SLOT_COUNT || i.key.size <= KEYSPACE_PREFIX_BYTES)
             return STATUS_CORRUPT;
-        else if (is_wanted(s, get_be32(i.key.data + 1)))
+        else if (restore_split_wants(s->catalog, get_be32(i.key.data + 1)))
             add(s, s->target_of[i.mark], &i, position);
     }
     return STATUS_OK;

@@ -55,6 +55,10 @@ struct restore_split {
     uint64_t keys; /* user keys of the backup, sent or already present */
 };
 
+/* Returns true if the records of `keyspace` belong in a cluster with this
+ * catalog. */
+bool restore_split_wants(const struct backup_manifest *m, uint32_t keyspace);
+
 /* Finds the targets in the new cluster's map. */
 void restore_split_init(struct restore_split *s, const struct cluster_map *map);
 void restore_split_release(struct restore_split *s);

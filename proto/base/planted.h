@@ -264,6 +264,13 @@
     X(PROMOTION_WITHIN_FILE, "a standby is promoted within a log file")        \
     X(ROLE_EPOCH_IGNORED, "a delayed request changes the role")                \
     X(FINAL_CUT_EARLY, "the final cut does not wait for all groups")           \
+    X(OPEN_SLOT_UNMARKED, "a page ends within a slot without opening it")      \
+    X(OPEN_SLOT_READ_STALE, "a stale read does not wait for an open slot")     \
+    X(OPEN_SLOT_AUDITED, "the tree audit includes an open slot")               \
+    X(REPLIES_NOT_REPLAYED, "a standby gets no cached replies")                \
+    X(RENAMED_TREE_BURIED, "a standby deletes a renamed tree")                 \
+    X(REPLAY_UNDER_LOCK, "a standby changes a slot that stays locked")         \
+    X(LATE_PAGE_APPLIED, "a page of an earlier role is applied")               \
     /* change streams */                                                       \
     X(STREAM_SEAM_SKIPS, "events are lost between the disk and the ring")      \
     X(STREAM_TRIM_UNSEEN, "a stream's reader does not check for a trim")       \

@@ -14,6 +14,8 @@
  *            in this epoch; read the cluster's status and the position again
  *   CORRUPT, TOO_LARGE  the file has an invalid record
  *
+ * The request for the position also gets NOT_MET if the group is no standby.
+ *
  *   position  u32 generation | u64 sequence | u32 part | u32 item
  *   span      u64 epoch | from | to | u16 open slot
  *

@@ -29,7 +29,8 @@ struct replay_split {
     /* Set by the caller, who may change them between files. */
     uint64_t epoch; /* the cluster's role epoch */
     /* The catalog that the meta group has applied for this run. Records of
-     * keyspaces that it does not list are skipped. */
+     * keyspaces that it does not list are skipped. If it is NULL, the groups'
+     * leaders skip them. */
     const struct backup_manifest *catalog;
     size_t page_bytes; /* only a page with a single record is much larger */
     /* Takes the next request for targets[target]: an OP_RESTORE's value. */
@@ -42,7 +43,7 @@ struct replay_split {
     /* Private, and zero before init. */
     uint16_t target_of[SLOT_COUNT];
     struct replay_position next;
-    uint64_t version, clock;
+    uint64_t version;
     uint16_t slot;                     /* of the last item */
     struct replay_position slot_start; /* its first item in this file */
     size_t slot_offset;                /* of that item in its target's page */

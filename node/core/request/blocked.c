@@ -313,13 +313,21 @@ static bool has_turn(const struct consumers *c, uint64_t version)
 
 /* Returns true if the key's value `v` should wake `w`. Unlike other waits,
  * those of consumer groups also wake if the stream is gone. */
-static bool is_due(const struct wait *w, const struct layout_value *v)
+static bool is_due(struct shard *s, const struct wait *w,
+                   const struct layout_value *v)
 {
+    uint64_t version = v->version;
+
+    /* A batch waits after a version of this group, not of the primary. */
+    if (w->batch) {
+        const struct replica *r = shard_find(s, w->queue->group);
+        version = MAX_OF(version, r->machine.replay.stream_version);
+    }
     if (w->consumers)
         return v->type != LAYOUT_TYPE_STREAM ||
                has_turn(w->consumers, v->version);
     return v->version && w->asked.type == v->type &&
-           (w->asked.kind == AWAIT_ELEMENTS || v->version > w->asked.after);
+           (w->asked.kind == AWAIT_ELEMENTS || version > w->asked.after);
 }
 
 static void reply_ready(struct shard *s, const struct wait *w, uint64_t version,
@@ -343,7 +351,7 @@ static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
     for (struct wait *w = TAILQ_FIRST(&q->waits), *next; w; w = next) {
         bool takes = w->asked.kind == AWAIT_ELEMENTS;
         next = TAILQ_NEXT(w, in_queue);
-        if (has_reply(w) || !is_due(w, v))
+        if (has_reply(w) || !is_due(s, w, v))
             continue;
         if (takes && q->claimed >= count && !PLANTED(WOKEN_TOO_EARLY)) {
             if (!q->consumer_groups)

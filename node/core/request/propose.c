@@ -291,6 +291,8 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
         st = add_here(s, r, &c, &w, fx);
     if (st != STATUS_OK)
         replies_refuse(s, q->from, op, q->group, st, fx);
+    else if (op == OP_RESTORE && !s->map->restoring) /* replay_page_hides() */
+        submit(s, r, BATCHES_IN_FLIGHT_MAX, fx);
 }
 
 void propose_deposed(struct shard *s, struct replica *r, struct effects *fx)

@@ -538,9 +538,10 @@ void readpath_on_read(struct shard *s, const struct event *e,
         refuse(s, x, STATUS_UNAVAILABLE, fx);
         return;
     }
-    /* It may have found half of a large transaction. */
-    if (reply.status != STATUS_CANCELLED && r && !x->stale &&
-        x->partial != r->machine.locks.partial) {
+    /* It may have found half of a large transaction, or an open slot. */
+    if (reply.status != STATUS_CANCELLED && r &&
+        x->partial != r->machine.locks.partial &&
+        (!x->stale || r->machine.open_slot.index)) {
         readpath_read(s, r, x, fx);
         return;
     }

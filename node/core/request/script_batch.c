@@ -65,6 +65,7 @@ static void note_locks(const struct replica *r, struct script_batch *batch)
     const struct lock *k = locks_find(&r->machine.locks, h->keyspace);
 
     batch->releases = r->participant.releases;
+    h->replays = r->machine.gate.mode != GATE_OPEN;
     h->has_locks = k && (k->round.number || k->released > r->applied) &&
                    !PLANTED(LOCKED_READ);
     /* A transaction has released its locks, but its writes are not stored yet,

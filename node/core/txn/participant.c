@@ -11,6 +11,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/open_reads.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
 #include "proto/base/planted.h"
@@ -205,7 +206,8 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
             /* So that participant_turn() proposes the delayed lock. */
             shard_mark(s, r);
         if (x->yields || x->after > r->done_seq ||
-            (k && k->changed > r->applied) || is_committing(r, x->keyspace)) {
+            (k && k->changed > r->applied) || is_committing(r, x->keyspace) ||
+            open_reads_stops(r, x)) {
             read_list_add(&r->reads.locking, x);
             continue;
         }
@@ -337,7 +339,9 @@ enum status participant_check_read(const struct replica *r, struct read *x,
     const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
 
     if (x->op == OP_LOCK)
-        return check_lock_read(r, x, out);
+        return open_reads_stops(r, x) ? STATUS_BUSY
+                                      : check_lock_read(r, x, out);
+    out->open = open_reads_slot(r, x);
     if (x->stale || pieces_is_continuation(&out->operation) ||
         PLANTED(LOCKED_READ))
         k = NULL;
@@ -433,6 +437,8 @@ bool participant_blocks(const struct replica *r, const struct routed *q)
     const struct operation *o = q->operation;
     struct operation whole;
 
+    if (r->machine.open_slot.now && open_reads_blocks(r, q))
+        return true;
     if (!(m.held || m.pending) || !operation_is_write(o->op) ||
         o->op == OP_EVAL || o->flags & OPERATION_ANY_GROUP)
         return false;
@@ -478,6 +484,16 @@ static bool follows_wide(const struct replica *r, const struct read *x)
     return y;
 }
 
+static bool is_wide(const struct read *x)
+{
+    struct operation o;
+
+    if (x->op != OP_LOOK)
+        return false;
+    o = read_operation(x);
+    return call_kind_of(&o)->last != 1 || operation_reads_any(&o);
+}
+
 static bool stops_read(const struct replica *r, const struct lock *k,
                        struct read *x)
 {
@@ -486,8 +502,7 @@ static bool stops_read(const struct replica *r, const struct lock *k,
 
     if (pieces_is_continuation(&o)) /* continues reading an earlier view */
         return false;
-    x->wide = x->op == OP_LOOK &&
-              (call_kind_of(&o)->last != 1 || operation_reads_any(&o));
+    x->wide = is_wide(x);
     return is_releasing(r, k) || (m.held && may_conflict(&o, &m)) ||
            follows_wide(r, x);
 }
@@ -497,10 +512,13 @@ bool participant_defers_read(struct replica *r, struct read *x)
     const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
 
     x->partial = r->machine.locks.partial;
-    if (!r->machine.locks.n || x->stale || PLANTED(LOCKED_READ) ||
-        !(x->backup          ? stops_backup(r, x)
-          : x->op == OP_SCAN ? k && stops_scan(r, k, x)
-                             : k && stops_read(r, k, x)))
+    if (open_slot_any(open_reads_slot(r, x)) &&
+        (open_reads_stops(r, x) || follows_wide(r, x)))
+        x->wide = is_wide(x);
+    else if (!r->machine.locks.n || x->stale || PLANTED(LOCKED_READ) ||
+             !(x->backup          ? stops_backup(r, x)
+               : x->op == OP_SCAN ? k && stops_scan(r, k, x)
+                                  : k && stops_read(r, k, x)))
         return false;
     r->participant.wide += x->wide;
     read_list_add(&r->reads.locked, x);

@@ -52,10 +52,12 @@ static enum status owns(void *arg, struct slice key)
     const struct read_call *l = ((struct read_state *)arg)->l;
     uint16_t slot;
 
-    if (!l->locked && slice_equal(key, l->operation.key))
+    if (!l->locked && !open_slot_any(l->open) &&
+        slice_equal(key, l->operation.key))
         return STATUS_OK;
     slot = slot_in(l->keyspace, key);
-    if (l->locked && slot_set_has(l->locked, slot))
+    if ((l->locked && slot_set_has(l->locked, slot)) ||
+        open_slot_is(l->open, slot))
         return STATUS_BUSY;
     return has(l->slots, slot)    ? STATUS_OK
            : has(l->frozen, slot) ? STATUS_BUSY

@@ -6,6 +6,7 @@
 #define NODE_MACHINE_CALLS_READ_CALL_H
 
 #include "node/machine/calls/scratch_host.h"
+#include "node/machine/standby/replay_state.h"
 #include "proto/slot_set.h"
 
 /* A read request, and the group state that it needs besides records. */
@@ -20,6 +21,7 @@ struct read_call {
     const uint8_t *frozen; /* slots frozen for a move, or NULL */
     /* Slots locked by cross-group transactions (state/locks.h), or NULL. */
     const struct slot_set *locked;
+    struct open_slot open;    /* of a standby; must not be read */
     struct call_piece *piece; /* part of the reply to produce; NULL: all */
     uint64_t cut;          /* OP_LOCK: the cut number of the locks, or 0 */
 };

@@ -5,6 +5,7 @@
 
 #include "node/machine/calls/library_store.h"
 #include "node/machine/calls/script_store.h"
+#include "node/machine/standby/replay_state.h"
 #include "node/machine/txn/txn_run.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -19,6 +20,7 @@ struct running {
     struct script_run *r;
     const struct script_context_tools *tools;
     struct scratch_host *scratch;
+    struct open_slot open;
     size_t bytes; /* size of the entry so far */
     bool acts;    /* a task has written or published */
     /* State of the current task: */
@@ -71,6 +73,8 @@ static enum status owns(void *arg, struct slice key)
 
     if (!key.size)
         return STATUS_OK;
+    if (x->open.now && open_slot_is(x->open, slot_in(x->r->keyspace, key)))
+        return STATUS_BUSY;
     if (is_own(x, key))
         return x->r->has_locks &&
                        slot_set_has(&x->r->locked, slot_in(x->r->keyspace, key))
@@ -278,6 +282,22 @@ static bool run_task(struct running *x, struct script_task *t)
            encode_result(x, t) && !c->stop;
 }
 
+/* Returns false, with the run's status set, if the record cannot be read. */
+static bool read_open_slot(struct running *x)
+{
+    struct slice record;
+    size_t size;
+    enum status st =
+        x->tools->read(x->tools->arg, layout_single_key(LAYOUT_SLOTS),
+                       OPEN_SLOT_RECORD_BYTES, &record, &size);
+
+    if (st == STATUS_OK)
+        x->open = open_slot_stored(record);
+    else
+        x->r->next = st == STATUS_INCOMPLETE ? st : STATUS_UNAVAILABLE;
+    return st == STATUS_OK;
+}
+
 void script_run_run(struct script_run *r,
                     const struct script_context_tools *tools)
 {
@@ -290,6 +310,8 @@ void script_run_run(struct script_run *r,
         txn_run(r, tools);
         return;
     }
+    if (r->replays && !read_open_slot(&x))
+        return;
     x.scratch = scratch_host_new(&(struct scratch_host_setup){
         .read = read_record, .walk = walk, .owns = owns, .seen = seen,
         .arg = &x,

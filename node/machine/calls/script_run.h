@@ -73,6 +73,7 @@ struct script_run {
     uint32_t keyspace;
     uint64_t default_ttl_ms;
     uint8_t slots[SLOT_COUNT / 8]; /* bitmap of the group's slots */
+    bool replays;                  /* the view may have an open slot */
     bool has_locks;
     struct slot_set locked;        /* valid only if `has_locks` */
     uint64_t clock_ms;             /* the time that the scripts see */

@@ -8,6 +8,7 @@ void history_clear(struct machine *m)
 {
     m->images = (struct images){0};
     m->gate = (struct gate){0};
+    m->replay = (struct replay_state){0};
     cut_log_release(&m->cuts);
     event_logs_release(&m->events);
     leader_ids_free(m->leader_ids);
@@ -28,6 +29,8 @@ enum status history_load(struct machine *m, struct slice key,
         return gate_load(&m->gate, value);
     case HISTORY_IMAGE:
         return image_state_decode(value, &m->images);
+    case HISTORY_REPLAY:
+        return replay_state_load(&m->replay, value);
     case HISTORY_LEADER:
         return leader_ids_load(&m->leader_ids, key, value);
     default:

@@ -76,7 +76,8 @@ struct copy_reader copy_reader_of(struct slice page)
         return r;
     }
     if (at[0] != FORMAT ||
-        at[1] & ~(COPY_END | COPY_FROZEN | COPY_REMEMBERS | COPY_REPLAY)) {
+        at[1] & ~(COPY_END | COPY_FROZEN | COPY_REMEMBERS | COPY_REPLAY |
+                  COPY_OWNED)) {
         r.status = STATUS_WRONG_VERSION;
         return r;
     }

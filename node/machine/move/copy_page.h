@@ -58,6 +58,9 @@ enum copy_flag {
      * earlier records. A COPY_SAME sets the deadline of a record that has its
      * version. */
     COPY_REPLAY = 8,
+    /* With REPLAY: for the slots that a standby's group owns, and not part of a
+     * move (standby/replay_page.h). */
+    COPY_OWNED = 16,
 };
 
 struct copy_head {

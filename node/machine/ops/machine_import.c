@@ -7,13 +7,16 @@
  * records, to update the indexes and the slots' usage.
  *
  * Replacing a key's record does not delete its tree, because a later item may
- * show that the key was renamed. The audit (reclaim.h) finds dead trees. */
+ * show that the key was renamed. The audit (reclaim.h) finds dead trees.
+ *
+ * A standby imports into slots that it owns (standby/replay_page.h). */
 #include "node/machine/machine_state.h"
 
 #include <assert.h>
 
 #include "node/machine/move/copy_page.h"
 #include "node/machine/move/move_cleanup.h"
+#include "node/machine/standby/replay_page.h"
 #include "node/machine/state/reclaim.h"
 #include "node/machine/state/tree_owner.h"
 #include "proto/base/planted.h"
@@ -24,6 +27,12 @@
 static const struct operation remember = {.op = OP_REMEMBER,
                                           .argument = 300000 /* ms */};
 
+enum import_mode {
+    IMPORT_FIRST, /* into empty slots that are moving here */
+    IMPORT_AGAIN, /* into the same slots, replacing records */
+    IMPORT_OWNED, /* into the group's own slots */
+};
+
 /* ---- before applying ---- */
 
 enum status machine_import_known(const struct machine *m,
@@ -32,8 +41,10 @@ enum status machine_import_known(const struct machine *m,
     struct copy_head head;
 
     (void)m;
-    return copy_check(o->value, &head) == STATUS_OK ? STATUS_OK
-                                                    : STATUS_WRONG_VERSION;
+    if (copy_check(o->value, &head) != STATUS_OK ||
+        (head.flags & COPY_OWNED && replay_page_check(o->value) != STATUS_OK))
+        return STATUS_WRONG_VERSION;
+    return STATUS_OK;
 }
 
 /* Returns true if the page replaces no record. */
@@ -53,6 +64,8 @@ enum status machine_import_need(struct machine *m, struct machine_step *s,
     if (r.head.flags & COPY_REMEMBERS)
         (void)machine_remember_next(m, s, keyspace, &remember);
     while (copy_next(&r, &item)) {
+        if (r.head.flags & COPY_OWNED)
+            replay_page_need(s, &item);
         if (!copy_item_is_data(&item))
             continue;
         written_note(&m->written, item.key, s->needs_index);
@@ -107,7 +120,17 @@ static void reindex(struct doing *d, struct slice key,
                         machine_record_state(after, after.size));
 }
 
-static void import_data(struct doing *d, const struct copy_item *i, bool first)
+static void count_owned(struct doing *d, struct slice key,
+                        const struct view_row *row, struct slice after)
+{
+    const struct key_state now = machine_record_state(after, after.size);
+
+    machine_count(d, key, row, after.size ? (long)now.weight : -1, now.version,
+                  now.deadline);
+}
+
+static void import_data(struct doing *d, const struct copy_item *i,
+                        enum import_mode mode)
 {
     struct machine_step *s = d->s;
     /* The initial full copy reads no old records, so `row` is then NULL unless
@@ -120,11 +143,15 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
                                        : slice_str(""));
     struct lines new = lines_of(i->value);
 
-    assert(first || row); /* machine_import_need() requested it */
+    assert(mode == IMPORT_FIRST || row); /* see machine_import_need() */
     if (before && row->now.moved)
         old.key = row->now.deadline;
-    count(d, key.size, row, i->value);
-    reindex(d, key, row, i->value);
+    if (mode == IMPORT_OWNED) {
+        count_owned(d, key, row, i->value);
+    } else {
+        count(d, key.size, row, i->value);
+        reindex(d, key, row, i->value);
+    }
     machine_due_move(d, key, old.key, new.key);
     machine_fields_move(d, key, old.fields, new.fields);
     if (i->value.size)
@@ -166,9 +193,27 @@ static void import_deadline(struct doing *d, const struct copy_item *i)
     row->now.deadline = now.deadline;
 }
 
-/* Imports a key's fencing token. The old one may stay in the deadline index;
- * the expiry sweep ignores it. */
-static void import_fence(struct doing *d, const struct copy_item *i)
+/* Removes a replaced fencing token from the deadline index. */
+static void replace_fence(struct doing *d, struct slice key,
+                          const struct copy_item *i)
+{
+    struct view_row *row = view_find(&d->s->view, i->key);
+    const uint32_t size = (uint32_t)i->value.size;
+    struct layout_fence f;
+
+    assert(row);
+    if (row->now.present &&
+        !layout_fence_parse(machine_bytes(d->s, row->now.record), &f))
+        machine_due_drop(d, LAYOUT_FENCE, key, f.drop_after_ms);
+    row->now = (struct view_state){
+        .present = size, .size = size,
+        .record = {.where = PIECE_AT, .size = size, .data = i->value.data}};
+}
+
+/* Imports a key's fencing token. After a move, the old one may stay in the
+ * deadline index until a sweep removes it. A standby does not sweep. */
+static void import_fence(struct doing *d, const struct copy_item *i,
+                         enum import_mode mode)
 {
     struct slice key = slice_of(i->key.data + LAYOUT_DATA_PREFIX_BYTES,
                                 i->key.size - LAYOUT_DATA_PREFIX_BYTES);
@@ -176,6 +221,8 @@ static void import_fence(struct doing *d, const struct copy_item *i)
 
     if (PLANTED(FENCES_LEFT_BEHIND))
         return;
+    if (mode == IMPORT_OWNED)
+        replace_fence(d, key, i);
     if (i->kind == COPY_GONE) {
         write_set_delete(&d->s->set, i->key);
         return;
@@ -223,7 +270,8 @@ static void import_number(struct doing *d, uint64_t number)
     machine_trees_beyond(d, PLANTED(NUMBERS_LEFT_BEHIND) ? 1 : number);
 }
 
-static void import_tree(struct doing *d, const struct copy_item *i)
+static void import_tree(struct doing *d, const struct copy_item *i,
+                        enum import_mode mode)
 {
     uint64_t tree = get_be64(i->key.data + 5);
     uint8_t key[LAYOUT_OWNER_KEY_BYTES];
@@ -237,7 +285,7 @@ static void import_tree(struct doing *d, const struct copy_item *i)
     if (copy_item_owner(i, &owner, &slot, &d->keyspace) != STATUS_OK)
         assert(!"a tree that was not checked");
     if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
-        !machine_is_away(d->m, slot))
+        (mode != IMPORT_OWNED && !machine_is_away(d->m, slot)))
         return;
     if (i->key.size == COPY_PAGE_KEY_BYTES) {
         write_set_put(&d->s->set, i->key,
@@ -251,7 +299,7 @@ static void import_tree(struct doing *d, const struct copy_item *i)
 }
 
 static void import_record(struct doing *d, const struct copy_item *i,
-                          bool first)
+                          enum import_mode mode)
 {
     uint64_t last;
     uint16_t slot;
@@ -266,24 +314,26 @@ static void import_record(struct doing *d, const struct copy_item *i,
         return;
     }
     if (copy_item_is_tree(i)) {
-        import_tree(d, i);
+        import_tree(d, i, mode);
         return;
     }
     d->keyspace = get_be32(i->key.data + 1);
     if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
-        !move_cleanup_slot(i->key, &slot) || !machine_is_away(d->m, slot))
+        (mode != IMPORT_OWNED &&
+         !(move_cleanup_slot(i->key, &slot) && machine_is_away(d->m, slot))))
         return;
     if (i->kind == COPY_SAME)
         import_deadline(d, i);
     else if (i->key.data[0] == LAYOUT_DATA)
-        import_data(d, i, first);
+        import_data(d, i, mode);
     else
-        import_fence(d, i);
+        import_fence(d, i, mode);
 }
 
 /* ---- a page ---- */
 
-static void import_item(struct doing *d, const struct copy_item *i, bool first)
+static void import_item(struct doing *d, const struct copy_item *i,
+                        enum import_mode mode)
 {
     struct sessions *sessions = &d->m->sessions;
 
@@ -291,7 +341,7 @@ static void import_item(struct doing *d, const struct copy_item *i, bool first)
     case COPY_RECORD:
     case COPY_GONE:
     case COPY_SAME:
-        import_record(d, i, first);
+        import_record(d, i, mode);
         break;
     case COPY_RESULT:
         if (!PLANTED(RESULTS_LEFT_BEHIND))
@@ -308,6 +358,11 @@ static void import_item(struct doing *d, const struct copy_item *i, bool first)
     case COPY_HERE:
         break;
     }
+}
+
+void machine_import_owned(struct doing *d, const struct copy_item *i)
+{
+    import_item(d, i, IMPORT_OWNED);
 }
 
 /* Returns true if this is the page that the target expects next. */
@@ -337,12 +392,17 @@ void machine_import(struct doing *d, const struct operation *o,
     struct copy_item item;
     bool any = false;
 
+    if (page.head.flags & COPY_OWNED) {
+        r->status = replay_page_apply(d, o->value);
+        return;
+    }
     if (!follows(m, &page.head)) {
         r->status = STATUS_NOT_MET;
         return;
     }
     while (copy_next(&page, &item)) {
-        import_item(d, &item, is_first_copy(&page.head));
+        import_item(d, &item,
+                    is_first_copy(&page.head) ? IMPORT_FIRST : IMPORT_AGAIN);
         any = true;
     }
     if (any)

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/machine/standby/replay_page.h"
 #include "node/machine/state/tree_owner.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -18,6 +19,8 @@ enum status machine_may_use(const struct doing *d, struct slice route,
 {
     const struct machine *m = d->m;
 
+    if (m->gate.mode == GATE_STANDBY && replay_page_hides(d, key))
+        return STATUS_BUSY;
     if (machine_owns_key(m, d->keyspace, route, key))
         return m->locks.n && !d->commit && !PLANTED(LOCKED_WRITE) &&
                        machine_is_locked(m, d->keyspace, key)

@@ -2,6 +2,7 @@
 #include "node/machine/standby/gate.h"
 
 #include "node/machine/machine_state.h"
+#include "node/machine/standby/replay_page.h"
 
 enum { RECORD_FORMAT = 1, RECORD_BYTES = 18 };
 
@@ -57,7 +58,7 @@ static struct gate_command command_of(const struct operation *o)
                                  .clock_ms = get_u64(o->value.data + 17)};
 }
 
-static void raise_versions(struct doing *d, uint64_t version)
+void gate_raise_versions(struct doing *d, uint64_t version)
 {
     const uint64_t above = (version >> 10) + 1;
 
@@ -72,8 +73,10 @@ static void change_mode(struct doing *d, enum gate_mode mode)
 {
     struct machine *m = d->m;
 
-    if (mode == GATE_STANDBY)
+    if (mode == GATE_STANDBY) {
         images_stop(d);
+        replay_page_restart(d);
+    }
     if (mode == GATE_STANDBY || m->gate.mode == GATE_STANDBY)
         d->s->anew = !PLANTED(STREAM_SPANS_STANDBY);
     if (mode == GATE_OPEN) /* sweep the keys that have expired meanwhile */
@@ -94,7 +97,7 @@ void gate_apply(struct doing *d, const struct operation *o, struct result *r)
     }
     if (c.mode != g->mode)
         change_mode(d, c.mode);
-    raise_versions(d, c.version);
+    gate_raise_versions(d, c.version);
     d->s->next_clock_ms = MAX_OF(d->s->next_clock_ms, c.clock_ms);
     g->epoch = c.epoch;
     gate_store(g, &d->s->set);

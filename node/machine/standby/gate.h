@@ -67,6 +67,9 @@ MUST_CHECK enum status gate_known(const struct machine *m,
                                   const struct operation *o);
 void gate_apply(struct doing *d, const struct operation *o, struct result *r);
 
+/* Makes the versions of later commands exceed `version`. */
+void gate_raise_versions(struct doing *d, uint64_t version);
+
 /* Appends the group's record to `set`. */
 void gate_store(const struct gate *g, struct write_set *set);
 /* Fails with CORRUPT or WRONG_VERSION. */

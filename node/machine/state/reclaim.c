@@ -230,6 +230,7 @@ enum status reclaim_run(const struct copy_source *in, struct slice from,
     uint8_t slots[SLOT_TABLE_BYTES];
     enum status st = STATUS_CORRUPT;
     struct slice record;
+    unsigned open;
     size_t size;
 
     if (from.size && from.data[0] == LAYOUT_DEAD)
@@ -237,6 +238,9 @@ enum status reclaim_run(const struct copy_source *in, struct slice from,
     buf_clear(next);
     if (in->get(in->of, layout_single_key(LAYOUT_SLOTS), &record, &size))
         st = machine_load_slots(slots, record);
+    open = st == STATUS_OK ? open_slot_stored(record).now : 0;
+    if (open && !PLANTED(OPEN_SLOT_AUDITED))
+        slots[(open - 1) / 8] &= (uint8_t)~(1u << (open - 1) % 8);
     if (PLANTED(AUDIT_NOT_OWNED))
         memset(slots, 0xff, sizeof slots);
     return st == STATUS_OK ? reclaim_slots(in, slots, from, out, next) : st;

@@ -342,10 +342,12 @@ static void client_end(struct sessions *s, uint32_t client, uint64_t index,
 void sessions_entry_end(struct sessions *s, uint64_t index, uint64_t clock,
                         struct write_set *set)
 {
+    const uint32_t drops = DROP_BY_TIME + s->extra_drops;
+
     for (uint32_t i = 0; i < s->n_touched; i++)
         client_end(s, s->touched[i], index, clock, set);
-    s->n_touched = 0;
-    for (unsigned i = 0; i < DROP_BY_TIME; i++) {
+    s->n_touched = s->extra_drops = 0;
+    for (unsigned i = 0; i < drops; i++) {
         uint32_t client = session_first(s);
         if (client == SESSION_NOBODY ||
             !session_is_over(s->clients[client].not_after_max, clock))

@@ -64,6 +64,7 @@ struct sessions {
     uint32_t last;                  /* place + 1 of the client seen last */
     size_t result_at;               /* of sessions_remember(), in its bytes */
     size_t bytes;
+    uint32_t extra_drops;           /* of expired records, for this entry */
     bool wide;                      /* not bounded by clients_max */
     uint32_t clients_max;           /* as above; tests take less */
     size_t bytes_max, client_bytes_max;

@@ -1,0 +1,69 @@
+/* replay_state.h - how far a standby's group has replayed its archive.
+ *
+ * A page that ends within a slot leaves that slot OPEN: its keys are between
+ * two cuts, and its trees may be torn. Nothing may read an open slot. It is
+ * stored in the slot table's record, so that workers find it in their view.
+ *
+ *   '~Kp'  u8 format | u64 first epoch | u64 stream version | position
+ *
+ * Little-endian. Pure. Needs feature level 7. */
+#ifndef NODE_MACHINE_STANDBY_REPLAY_STATE_H
+#define NODE_MACHINE_STANDBY_REPLAY_STATE_H
+
+#include "node/store/write_set.h"
+#include "proto/standby/replay.h"
+
+/* A zeroed struct is the state of a group without the record. */
+struct replay_state {
+    struct replay_position position;
+    uint64_t first_epoch; /* pages of earlier role epochs are refused */
+    /* This group's version when it last imported a Redis stream. Records keep
+     * the primary's versions, which may be lower. */
+    uint64_t stream_version;
+};
+
+void replay_state_store(const struct replay_state *state,
+                        struct write_set *set);
+/* Fails with CORRUPT or WRONG_VERSION. */
+MUST_CHECK enum status replay_state_load(struct replay_state *state,
+                                         struct slice record);
+
+/* Slots are given as their number plus 1, so a zeroed struct has none. */
+struct open_slot {
+    uint16_t now;
+    uint16_t before; /* before the entry at `index`; not stored */
+    uint64_t index;  /* of the last applied page, or 0; not stored */
+};
+
+/* Returns what a reader must avoid if the store has the entries up to
+ * `applied`, and possibly the step that is being written. */
+static inline struct open_slot open_slot_at(struct open_slot o,
+                                            uint64_t applied)
+{
+    if (o.index <= applied)
+        o.before = 0;
+    return o;
+}
+
+static inline bool open_slot_any(struct open_slot o)
+{
+    return o.now || o.before;
+}
+
+static inline bool open_slot_is(struct open_slot o, uint16_t slot)
+{
+    return o.now == slot + 1 || o.before == slot + 1;
+}
+
+/* Returns the open slot in a slot table's record, of which the first
+ * OPEN_SLOT_RECORD_BYTES suffice. */
+enum { OPEN_SLOT_OFFSET = 2, OPEN_SLOT_RECORD_BYTES = 4 };
+static inline struct open_slot open_slot_stored(struct slice record)
+{
+    return (struct open_slot){.now = record.size < OPEN_SLOT_RECORD_BYTES
+                                         ? 0
+                                         : get_u16(record.data +
+                                                   OPEN_SLOT_OFFSET)};
+}
+
+#endif

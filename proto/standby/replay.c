@@ -1,0 +1,75 @@
+/* replay.c - see replay.h. */
+#include "proto/standby/replay.h"
+
+#include "proto/backup/restore.h"
+
+static int order(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+int replay_position_compare(struct replay_position a, struct replay_position b)
+{
+    if (a.generation != b.generation)
+        return order(a.generation, b.generation);
+    if (a.sequence != b.sequence)
+        return order(a.sequence, b.sequence);
+    return a.part != b.part ? order(a.part, b.part) : order(a.item, b.item);
+}
+
+void replay_position_encode(struct replay_position p, struct buf *out)
+{
+    buf_u32(out, p.generation);
+    buf_u64(out, p.sequence);
+    buf_u32(out, p.part);
+    buf_u32(out, p.item);
+}
+
+struct replay_position replay_position_read(struct reader *in)
+{
+    struct replay_position p;
+
+    p.generation = reader_u32(in);
+    p.sequence = reader_u64(in);
+    p.part = reader_u32(in);
+    p.item = reader_u32(in);
+    return p;
+}
+
+void replay_query_encode(uint32_t group, struct buf *out)
+{
+    restore_request_encode(
+        &(struct restore_request){.what = RESTORE_POSITION, .group = group},
+        out);
+}
+
+enum status replay_position_decode(struct slice bytes,
+                                   struct replay_position *out)
+{
+    struct reader in = reader_of(bytes);
+
+    *out = replay_position_read(&in);
+    return in.failed || reader_left(&in) ? STATUS_BAD_MESSAGE : STATUS_OK;
+}
+
+void replay_span_encode(const struct replay_span *s, struct buf *out)
+{
+    buf_u64(out, s->epoch);
+    replay_position_encode(s->from, out);
+    replay_position_encode(s->to, out);
+    buf_u16(out, s->open_slot);
+}
+
+enum status replay_span_decode(struct slice bytes, struct replay_span *out)
+{
+    struct reader in = reader_of(bytes);
+
+    out->epoch = reader_u64(&in);
+    out->from = replay_position_read(&in);
+    out->to = replay_position_read(&in);
+    out->open_slot = reader_u16(&in);
+    return in.failed || reader_left(&in) || out->open_slot > REPLAY_NO_SLOT ||
+                   replay_position_compare(out->from, out->to) >= 0
+               ? STATUS_CORRUPT
+               : STATUS_OK;
+}
