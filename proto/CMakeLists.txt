@@ -45,6 +45,7 @@ add_library(coat_proto STATIC
   map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
   map/map_role.c map/map_zones.c
+  standby/diagnosis.c standby/promotion.c standby/step.c standby/switchover.c
   standby/standby.c standby/standby_refusal.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c

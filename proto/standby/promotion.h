@@ -1,0 +1,32 @@
+/* promotion.h - decides the steps of a forced promotion.
+ *
+ * Before it starts, a promotion waits until the standby has received nothing
+ * for a few seconds. It is refused if a cut arrives that was taken after the
+ * command began, since the primary is then alive. Silence proves nothing: the
+ * primary may only be cut off from the archive.
+ *
+ * After the one request, the cluster and its agent finish by themselves.
+ * Pure. */
+#ifndef PROTO_STANDBY_PROMOTION_H
+#define PROTO_STANDBY_PROMOTION_H
+
+#include "proto/standby/step.h"
+
+/* One run of the command. */
+struct promotion {
+    const char *name;     /* for messages */
+    bool even_if_alive;   /* ignore signs of another primary */
+    bool without_archive; /* do not wait for the marker and the last files */
+
+    /* Private, and zero at first. */
+    enum role_phase phase;
+    bool seen;
+    uint64_t epoch, changed_ms, started_ms, sequence; /* in the first status */
+    uint64_t blocked_ms; /* when the standby last could not follow */
+};
+
+/* Takes a fresh status, or NULL if the cluster did not answer. */
+struct role_step promotion_next(struct promotion *p,
+                                const struct standby_status *status);
+
+#endif
