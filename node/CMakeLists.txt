@@ -85,6 +85,7 @@ add_library(coat_front STATIC
   front/redis/reply/errors.c front/redis/keys.c front/redis/listen.c
   front/redis/reply/pieces.c front/redis/reread.c front/redis/reply/results.c
   front/redis/redis.c front/redis/retry.c front/redis/retry_order.c
+  front/redis/role.c
   front/redis/retry_queue.c front/redis/stopping.c front/redis/table.c
   front/redis/void.c
   front/redis/pipeline/batch.c front/redis/pipeline/collect.c

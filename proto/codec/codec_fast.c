@@ -19,6 +19,10 @@ static size_t hint_size(const struct hint *h)
         n += 1 + wire_varint_size(h->address.size) + h->address.size;
     if (h->epoch)
         n += 1 + wire_varint_size(h->epoch);
+    if (h->role)
+        n += 1 + wire_varint_size(h->role);
+    if (h->read_only)
+        n += 1 + wire_varint_size(h->read_only);
     return n;
 }
 
@@ -37,6 +41,10 @@ uint8_t *hint_put(uint8_t *at, uint32_t number, const struct hint *h)
     at = wire_put_text(at, 3, h->address);
     if (h->epoch)
         at = wire_put_number(at, 4, h->epoch);
+    if (h->role)
+        at = wire_put_number(at, 5, h->role);
+    if (h->read_only)
+        at = wire_put_number(at, 6, h->read_only);
     return at;
 }
 
@@ -58,6 +66,12 @@ bool hint_get(struct slice bytes, struct hint *h)
             break;
         case 4:
             wire_take_u64(&r, &f, &h->epoch);
+            break;
+        case 5:
+            wire_take_u32(&r, &f, &h->role);
+            break;
+        case 6:
+            wire_take_u32(&r, &f, &h->read_only);
             break;
         }
     }

@@ -29,6 +29,8 @@ struct hint {
     uint32_t node;        /* its leader, 0 when unknown */
     struct slice address; /* that node's client address, "host:port" */
     uint64_t epoch;       /* the answering node's map epoch */
+    uint32_t role;        /* of its cluster: enum cluster_role */
+    uint32_t read_only;   /* 1: the reply's DENIED stands for READONLY */
 };
 
 struct get_request {

@@ -56,6 +56,17 @@ static const char *date_of(struct http_server *s)
                : NULL;
 }
 
+/* Closes a connection that was meant for the primary, so that the client looks
+ * up the address again. */
+static void check_role(struct exchange *x, unsigned code)
+{
+    const struct shard *shard = x->server->l->shard;
+    bool primary = shard && shard_map(shard)->role.kind == CLUSTER_PRIMARY;
+
+    x->last |= shard && !primary && (x->from_primary || code == 503);
+    x->from_primary = primary;
+}
+
 static void send_response(struct exchange *x, struct http_response *r)
 {
     struct buf *out = conn_begin_bytes(x->conn);
@@ -70,6 +81,7 @@ static void send_response(struct exchange *x, struct http_response *r)
     if (!out)
         return;
     x->last |= x->route && x->server->stopping;
+    check_role(x, r->code);
     r->date = date_of(x->server);
     r->head_only = x->method == HTTP_HEAD;
     r->old = x->old;

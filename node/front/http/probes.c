@@ -38,13 +38,29 @@ struct gathered {
     struct buf texts[2]; /* the metrics, without and with groups */
 };
 
+/* Answers /primaryz with 503 and returns true, unless this is the primary. */
+static bool respond_not_primary(struct exchange *x)
+{
+    const struct shard *shard = x->server->l->shard;
+    char text[80];
+
+    if (!shard || shard_map(shard)->role.kind == CLUSTER_PRIMARY)
+        return false;
+    snprintf(text, sizeof text, "the cluster's role is %s",
+             cluster_role_name(shard_map(shard)->role.kind));
+    exchange_line(x, 503, text);
+    return true;
+}
+
 static void respond_gathered(struct exchange *x, void *arg)
 {
     struct gathered *g = arg;
     struct buf *text = &g->texts[x->page == PAGE_GROUPS];
     struct process_figures process;
 
-    if (x->page == PAGE_READY || x->page == PAGE_SERVING) {
+    if (x->page == PAGE_PRIMARY && respond_not_primary(x))
+        return;
+    if (x->page != PAGE_METRICS && x->page != PAGE_GROUPS) {
         const char *why =
             x->page == PAGE_READY ? g->health.unready : g->health.not_serving;
         exchange_line(x, why[0] ? 503 : 200, why[0] ? why : "ok");

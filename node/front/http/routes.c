@@ -64,6 +64,7 @@ static const struct {
     {"/livez", PAGE_LIVE},
     {"/readyz", PAGE_READY},
     {"/servingz", PAGE_SERVING},
+    {"/primaryz", PAGE_PRIMARY},
     {"/metrics", PAGE_METRICS},
 };
 
@@ -208,7 +209,7 @@ enum page routes_find(const struct node_options *o, const char *peer,
             page = pages[i].page;
     if (page == PAGE_NONE)
         return refuse(refusal, 404, "no such page: use /livez, /readyz, "
-                                    "/servingz or /metrics");
+                                    "/servingz, /primaryz or /metrics");
     if (r->method != HTTP_GET && r->method != HTTP_HEAD)
         return refuse_method(refusal, GET | HEAD);
     return page == PAGE_METRICS ? find_metrics(o, peer, r, refusal) : page;

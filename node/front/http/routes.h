@@ -11,6 +11,7 @@ enum page {
     PAGE_LIVE,
     PAGE_READY,
     PAGE_SERVING,
+    PAGE_PRIMARY,
     PAGE_METRICS,
     PAGE_GROUPS, /* /metrics, including per-group metrics */
     PAGE_ROUTE,  /* served by the route's handler */

@@ -61,6 +61,7 @@ struct exchange {
     enum page page;
     enum http_method method;
     bool old, last, expects, from_browser;
+    bool from_primary; /* the cluster was the primary at its last response */
     struct event_source source; /* released when the response begins */
     bool event_stream; /* the client asked for events, and is getting them */
     bool timed;      /* it is yet to be counted: outcomes.c */

@@ -53,7 +53,7 @@ static void take_reply(struct submission *s, struct reply r)
 {
     enum retry retry = status_retry(r.status);
     bool final = retry == RETRY_NO || r.status == STATUS_EXPIRED ||
-                 r.status == STATUS_DISK_FULL;
+                 r.status == STATUS_DISK_FULL || r.status == STATUS_READONLY;
 
     s->lost |= !final && retry == RETRY_UNSAFE;
     if (r.status == STATUS_BUSY && r.clock && ++s->refusals >= REFUSALS_MAX) {

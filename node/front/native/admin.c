@@ -26,7 +26,9 @@ struct hint native_hint(struct loop *l, const struct reply *r)
     struct hint h = {0};
     const struct map_node *m;
 
-    if (!r->hint_node && r->status != STATUS_NOT_LEADER &&
+    if (l->shard)
+        h.role = shard_map(l->shard)->role.kind;
+    if (!h.role && !r->hint_node && r->status != STATUS_NOT_LEADER &&
         r->status != STATUS_MOVED && r->status != STATUS_UNAVAILABLE)
         return h;
     h.group = r->hint_group;

@@ -99,6 +99,21 @@ size_t native_waiting(const struct loop *l, uint64_t conn)
     return c && !conn_closing(c->conn) ? conn_pending(c->conn) : 0;
 }
 
+static void encode_reply(struct loop *l, uint32_t asked, const struct effect *e,
+                         struct buf *out)
+{
+    /* Released libraries take an unknown status for an unknown outcome. */
+    static const struct reply denied = {
+        .status = STATUS_DENIED,
+        .detail = "this cluster is read-only: use the primary"};
+    const struct reply *r = &e->reply.reply;
+    struct hint hint = native_hint(l, r);
+
+    hint.read_only =
+        r->status == STATUS_READONLY && !operation_is(e->reply.op, KIND_META);
+    translate_reply(asked, hint.read_only ? &denied : r, &hint, out);
+}
+
 void native_reply(struct loop *l, const struct effect *e)
 {
     struct client *c = native_client(native_of(l), e->reply.to.conn);
@@ -107,7 +122,6 @@ void native_reply(struct loop *l, const struct effect *e)
     size_t size = e->reply.reply.value.size;
     bool write = operation_is_write(e->reply.op);
     struct effect instead = *e;
-    struct hint hint;
     struct buf *out = NULL;
 
     if (!c)
@@ -149,8 +163,7 @@ void native_reply(struct loop *l, const struct effect *e)
         return;
     }
     native_outcome_end(c, e);
-    hint = native_hint(l, &e->reply.reply);
-    translate_reply(asked, &e->reply.reply, &hint, out);
+    encode_reply(l, asked, e, out);
     end_reply(c);
     native_end_if_answered(c);
     if (c->paused && c->under_way < NATIVE_REQUESTS_MAX / 2) {

@@ -20,6 +20,7 @@
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/role.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/traffic.h"
 #include "node/front/redis/tracking/tracking.h"
@@ -207,6 +208,9 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     if (fits && !refusal && c->subscriber.all && c->protocol == 2 &&
         !redis_multi_is_replying(c))
         refusal = redis_listener_refusal(what, text, sizeof text);
+    if (fits && !refusal && !covered && redis_role_refuses(c, what) &&
+        !redis_multi_is_replying(c))
+        refusal = redis_read_only;
     if (refusal)
         return answer(c, NULL, a, refusal);
     if (fits && what->flags & REDIS_SCRIPT && !covered &&
@@ -516,6 +520,7 @@ static void tick(struct loop *l)
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
     redis_stats_tick(d);
+    redis_role_tick(d);
     redis_sentinel_tick(d->sentinel);
 }
 

@@ -25,6 +25,7 @@
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/reread.h"
+#include "node/front/redis/role.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/op/round.h"
 #include "proto/op/keyed_session.h"
@@ -616,7 +617,9 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
         redis_retry_later(cmd, part, why);
         return;
     }
-    if ((early || redis_is_worth_it(w, r)) && may_retry(cmd, part)) {
+    if ((early || redis_is_worth_it(w, r) ||
+         (why == STATUS_READONLY && redis_role_is_changing(cmd->client))) &&
+        may_retry(cmd, part)) {
         redis_retry_later(cmd, part, why);
         return;
     }

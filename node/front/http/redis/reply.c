@@ -303,7 +303,9 @@ unsigned upstash_reply_code(const struct upstash_reply *r, bool read_only)
     for (size_t i = 0; i < ARRAY_LEN(codes); i++)
         if (error_is(r, codes[i].prefix))
             return codes[i].code;
-    return read_only && error_is(r, "READONLY ") ? 405 : 400;
+    if (error_is(r, "READONLY "))
+        return read_only ? 405 : 503;
+    return 400;
 }
 
 void upstash_reply_release(struct upstash_reply *r)

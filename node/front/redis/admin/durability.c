@@ -1,6 +1,8 @@
 /* durability.c - see durability.h. */
 #include "node/front/redis/admin/durability.h"
 
+#include "node/front/redis/role.h"
+
 /* Returns the number of additional copies that every write is sure to have. */
 static unsigned sure_replicas(const struct cluster_map *map)
 {
@@ -84,11 +86,21 @@ void redis_lastsave(struct redis_client *c, const struct redis_args *a,
     resp_integer(out, (int64_t)(node_wall_ms() / 1000));
 }
 
-/* Reports a master without replicas, as INFO does. */
+/* Reports a master without replicas, or a replica, as INFO does. A standby does
+ * not know its primary's address. */
 void redis_role(struct redis_client *c, const struct redis_args *a,
                 struct buf *out)
 {
-    (void)c, (void)a;
+    (void)a;
+    if (!redis_is_primary(c->door->l)) {
+        resp_array(out, 5);
+        resp_bulk_text(out, "slave");
+        resp_bulk_text(out, "?");
+        resp_integer(out, 0);
+        resp_bulk_text(out, "connected");
+        resp_integer(out, 0);
+        return;
+    }
     resp_array(out, 3);
     resp_bulk_text(out, "master");
     resp_integer(out, 0);

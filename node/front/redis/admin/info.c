@@ -12,6 +12,7 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/role.h"
 #include "node/front/redis/stats/totals.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/script/sources.h"
@@ -161,8 +162,14 @@ static void info_stats(struct redis_client *c, struct buf *b)
 
 static void info_replication(struct redis_client *c, struct buf *b)
 {
-    (void)c;
-    line(b, "role:master");
+    const struct loop *l = c->door->l;
+
+    line(b, "role:%s", redis_is_primary(l) ? "master" : "slave");
+    if (!redis_is_primary(l)) {
+        line(b, "slave_read_only:1");
+        line(b, "coatcheck_role:%s",
+             cluster_role_name(shard_map(l->shard)->role.kind));
+    }
     line(b, "connected_slaves:0");
 }
 

@@ -14,6 +14,7 @@
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/role.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/slowlog.h"
 #include "node/front/redis/tracking/tracking.h"
@@ -212,7 +213,8 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, redis_mode(c));
     if (!redis_is_sentinel(c)) {
         resp_bulk_text(out, "role");
-        resp_bulk_text(out, "master");
+        resp_bulk_text(out,
+                       redis_is_primary(c->door->l) ? "master" : "replica");
     }
     resp_bulk_text(out, "modules");
     resp_array(out, 0);

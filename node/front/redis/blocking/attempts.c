@@ -7,6 +7,7 @@
 
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/role.h"
 
 enum {
     ENDS_AT_ONCE = 64,     /* concurrent reads of streams' last entries */
@@ -346,6 +347,9 @@ static bool tolerates(const struct redis_block *b, enum status why)
 {
     if (b->swept.size)
         return status_retry(why) != RETRY_UNSAFE;
+    if (why == STATUS_READONLY) /* role.h disconnects it if that lasts */
+        return redis_role_is_changing(b->cmd->client) &&
+               (b->phase == PHASE_TAKING || b->cmd->client->ending);
     if (b->phase == PHASE_TRYING)
         return (why == STATUS_CROSS_GROUP && may_split(b)) ||
                (redis_was_not_executed(why) && waits_through_outage(b));

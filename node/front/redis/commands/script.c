@@ -325,13 +325,27 @@ bool redis_eval_continues(struct redis_cmd *cmd,
 
 /* ---- SCRIPT ---- */
 
+/* A standby cannot store the script, but this node has cached it. */
+static bool answer_load(struct redis_cmd *cmd, const struct operation_reply *r,
+                        struct buf *out)
+{
+    struct reader words = words_of(cmd);
+    char sha[EVAL_SHA_BYTES];
+
+    if (r->status != STATUS_READONLY)
+        return redis_answer_script(cmd, r, out);
+    sha_of(eval_word(&words), sha);
+    resp_bulk(out, slice_of(sha, sizeof sha));
+    return true;
+}
+
 static void load(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct slice source = redis_arg(a, 2);
     char sha[EVAL_SHA_BYTES];
 
     sources_add(sources_of(cmd->client->door), source, sha);
-    send_to_store(cmd, EVAL_LOAD, &source, 1, redis_answer_script);
+    send_to_store(cmd, EVAL_LOAD, &source, 1, answer_load);
 }
 
 void redis_script_queued(struct redis *d, const struct redis_command *what,

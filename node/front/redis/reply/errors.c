@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "node/front/redis/role.h"
 #include "proto/base/glob.h"
 
 enum { WORDS_SHOWN = 128 };
@@ -78,6 +79,9 @@ void redis_status_error(struct buf *out, enum status why)
         return;
     case STATUS_DENIED:
         redis_error(out, redis_no_permission);
+        return;
+    case STATUS_READONLY:
+        redis_error(out, redis_read_only);
         return;
     case STATUS_UNAUTHENTICATED:
         redis_error(out, "NOAUTH Authentication required.");

@@ -142,7 +142,8 @@ static void look_up(struct redis_client *c, const struct redis_args *a,
         write(&x, out);
     else if (write != write_address)
         redis_error(out, "ERR No such master with that name: this node is "
-                         "starting, is cut off, or sees no node that serves");
+                         "starting, is cut off, is part of a standby, or sees "
+                         "no node that serves");
     else if (c->protocol == 2)
         buf_append(out, "*-1\r\n", 5);
     else

@@ -7,6 +7,7 @@
 
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/front/health.h"
+#include "node/front/redis/role.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
@@ -82,6 +83,8 @@ const struct sentinel_view *sentinel_lock(struct sentinel *s)
     static const struct sentinel_view empty;
 
     uv_mutex_lock(&s->shared->lock);
+    if (!redis_is_primary(s->l)) /* clients then ask the other cluster */
+        return &empty;
     return is_recent(s->shared->updated, SENTINEL_SILENT_MS) ? &s->shared->view
                                                              : &empty;
 }

@@ -1,0 +1,24 @@
+/* role.h - how the cluster's role affects Redis clients.
+ *
+ * A standby acts like a Redis replica. When a primary becomes one, it closes
+ * its connections, because idle subscribers and readers would never notice.
+ *
+ * Some workers exit on READONLY, but all survive a closed connection. So writes
+ * wait during a change of role, which gives load balancers time to notice. */
+#ifndef NODE_FRONT_REDIS_ROLE_H
+#define NODE_FRONT_REDIS_ROLE_H
+
+#include "node/front/redis/redis.h"
+
+extern const char redis_read_only[]; /* the error reply */
+
+/* Also true for a node without a cluster. */
+bool redis_is_primary(const struct loop *l);
+/* Returns true if a write that got READONLY should wait and be retried. */
+bool redis_role_is_changing(const struct redis_client *c);
+/* Returns true if the command gets READONLY without asking its group. */
+bool redis_role_refuses(const struct redis_client *c,
+                        const struct redis_command *what);
+void redis_role_tick(struct redis *d);
+
+#endif
