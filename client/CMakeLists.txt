@@ -19,6 +19,7 @@ add_library(coat_client STATIC
   engine/failover.c engine/fallback.c engine/handshake.c
   engine/leave.c engine/link.c engine/login.c engine/map_fetch.c engine/order.c
   engine/outcome/reporter.c
+  engine/primary/choice.c engine/primary/primary.c engine/primary/probe.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
   engine/settle.c engine/sleep.c
   stream/cursor.c stream/flow.c stream/listing.c stream/merge.c

@@ -160,6 +160,7 @@ static void on_tick_closed(uv_handle_t *handle)
     identities_release(&c->identities);
     order_release(&c->order);
     routes_release(&c->routes);
+    map_free(c->map_fetch.first.map);
     request_pool_release(&c->pool);
     free(c->node_peers);
     tls_renewal_release(&c->renewal);
@@ -251,6 +252,7 @@ static void on_closing(uv_timer_t *timer)
     flows_end(c);
     assert(!c->outstanding && !c->watches && !c->map_fetch.pending);
     leave_groups(c);
+    primary_release(c);
     while (c->peers) {
         struct peer *p = c->peers;
         c->peers = p->next;

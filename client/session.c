@@ -53,6 +53,7 @@ struct coat_session *session_new(const struct coat_options *options,
         free(s);
         return NULL;
     }
+    s->client->primary.pinned = true;
     if (uv_timer_init(&s->loop, &s->pulse) ||
         uv_async_init(&s->loop, &s->interrupt, NULL))
         abort(); /* libuv knows no failure here */
@@ -78,8 +79,20 @@ void coat_disconnect(struct coat_session *s)
     free(s);
 }
 
+void session_follow_primary(struct coat_session *s)
+{
+    s->client->primary.pinned = false;
+}
+
 struct coat_session *coat_connect(const struct coat_options *options,
                                   char *error, size_t error_size)
+{
+    return session_connect(options, false, error, error_size);
+}
+
+struct coat_session *session_connect(const struct coat_options *options,
+                                     bool pinned, char *error,
+                                     size_t error_size)
 {
     struct coat_session *s = session_new(options, error, error_size);
     struct coat_client *c;
@@ -88,6 +101,7 @@ struct coat_session *coat_connect(const struct coat_options *options,
     if (!s)
         return NULL;
     c = s->client;
+    c->primary.pinned = pinned;
     end = uv_now(&s->loop) + c->settings.timeout.ms;
     while (!c->routes.map && !map_fetch_is_denied(c, 0) &&
            !reach_is_hopeless(c, 0) && uv_now(&s->loop) < end)

@@ -8,9 +8,16 @@
 #include "proto/base/macros.h"
 
 /* A session that does not connect before its first request. NULL: the options
- * are wrong; `error` as for coat_connect. */
+ * are wrong; `error` as for coat_connect. It is pinned to the cluster that it
+ * finds first, whatever its role (engine/primary/primary.h). */
 MUST_CHECK struct coat_session *session_new(const struct coat_options *options,
                                             char *error, size_t error_size);
+/* Unpins a new session. */
+void session_follow_primary(struct coat_session *session);
+/* As coat_connect(), whose sessions are not pinned. */
+MUST_CHECK struct coat_session *
+session_connect(const struct coat_options *options, bool pinned, char *error,
+                size_t error_size);
 
 /* Was this process forked from the one that made it? Then the loop is the
  * parent's: it must not run here, and every call ends COAT_CLOSED. */

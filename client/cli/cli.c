@@ -157,6 +157,8 @@ static const char *advice(enum coat_status status)
                                  "node needs `cluster init` or has lost its "
                                  "data",
         [COAT_WRONG_CLUSTER] = "check -e",
+        [COAT_READONLY] = "nothing was done: check -e and `coatcheck standby "
+                          "status`",
         [COAT_NO_KEYSPACE] = "check -k and `coatcheck keyspace list`",
         [COAT_UNAUTHENTICATED] = "check --user and --password-file, or --cert",
         [COAT_DISK_FULL] = "nothing was done: delete keys or add disk space",

@@ -31,6 +31,7 @@ static const char *const usual[] = {
     [STATUS_BAD_CURSOR] = "use the options that produced this cursor",
     [STATUS_COMPACTED] = "read the keys again, then start a new watch",
     [STATUS_FENCED] = "the lock now has another holder",
+    [STATUS_READONLY] = "only the primary accepts writes and watches",
 };
 
 const char *detail_or_usual(enum status status, const char *detail)

@@ -262,6 +262,8 @@ void engine_dispatch(struct coat_client *c, struct request *r)
         map_fetch_want(c);
         return;
     }
+    if (primary_holds(c, r))
+        return;
     across_plan(c, r);
     group = group_of(c, r);
     if (c->routes.leader[group])
@@ -455,7 +457,10 @@ static void refused(struct coat_client *c, struct request *r,
     enum verdict verdict = retry_verdict(o->status, repeatable);
 
     if (r->op == REQUEST_WATCH) { /* asked anew from another place */
-        engine_finish(c, r, o);
+        engine_finish(c, r,
+                      o->status == STATUS_READONLY && primary_retries(c)
+                          ? &(struct outcome){.status = STATUS_UNAVAILABLE}
+                          : o);
         return;
     }
     /* There is a cluster, for we have its map: that one node was made blank. */
@@ -464,6 +469,8 @@ static void refused(struct coat_client *c, struct request *r,
         map_fetch_want(c);
     }
     if (o->status == STATUS_TIMEOUT && c->open) /* see time_for_attempt() */
+        verdict = VERDICT_WAIT;
+    if (o->status == STATUS_READONLY && primary_retries(c))
         verdict = VERDICT_WAIT;
     if (is_write && status_retry(o->status) == RETRY_UNSAFE)
         order_doubt(&c->order, &r->order);
@@ -657,13 +664,14 @@ void engine_on_tick(uv_timer_t *timer)
     }
     if (c->peers_leaving)
         peers_let_go(c);
+    primary_tick(c);
     map_fetch_tick(c);
     flows_tick(c);
     failover_tick(c);
     engine_run(c);
     c->sleep.skipped = 0;
     if (!flows_alive(c) && !c->outstanding && !c->watches &&
-        !c->map_fetch.wanted &&
+        !c->map_fetch.wanted && !c->primary.candidate &&
         !c->map_fetch.pending && !c->peers_leaving && !c->closing) {
         c->ticking = false;
         uv_timer_stop(&c->tick);

@@ -12,6 +12,7 @@
  * leave.c      groups need not remember a client that has ended
  * sleep.c      an idle client skips ticks
  * outcome/     tells nodes how requests ended, for their metrics
+ * primary/     follows the primary when clusters change roles
  * client.c     the public functions
  *
  * Callbacks of the caller run only from loop callbacks, at points where no list
@@ -26,6 +27,7 @@
 #include "client/engine/cert_reload.h"
 #include "client/engine/failover.h"
 #include "client/engine/login.h"
+#include "client/engine/primary/primary.h"
 #include "client/engine/request.h"
 #include "client/engine/routes.h"
 #include "client/options.h"
@@ -112,9 +114,8 @@ struct map_round {
 
 /* Before the first map is used: do all endpoints belong to its cluster? */
 struct first_map {
-    bool seen;
+    struct cluster_map *map; /* owned; NULL: none yet, or decided */
     instant seen_at;
-    uint8_t cluster[ID_BYTES];
     char from[ADDRESS_MAX + 1];
 };
 
@@ -162,6 +163,7 @@ struct coat_client {
                       its own */
     struct map_fetch map_fetch;
     struct failover failover;
+    struct primary_search primary;
     struct peer *peers;
     bool peers_leaving; /* some are not in the map, but not idle yet */
     struct peer **node_peers; /* by node index of the map */
@@ -480,6 +482,8 @@ bool map_fetch_is_denied(const struct coat_client *c, uint64_t since);
 /* From now on all goes to the keyspace of this name ("": the default one).
  * Nothing may be outstanding. */
 void map_fetch_keyspace(struct coat_client *c, const char *name);
+/* Takes `map`, and moves the client and its requests to that cluster. */
+void map_fetch_adopt(struct coat_client *c, struct cluster_map *map);
 /* Takes a map that was got elsewhere. True: it is a younger one of our cluster,
  * and the client goes by it. Not from a callback. */
 bool map_fetch_offer(struct coat_client *c, struct cluster_map *map);

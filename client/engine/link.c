@@ -312,6 +312,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
             l->refused = STATUS_BUSY;
         return;
     }
+    if (r && (o.hint.role || o.hint.read_only))
+        o = primary_outcome(c, r, &o);
     if (reporter_take(l, note_answer(l, r), o.status))
         return;
     fallback_note(l, o.status);

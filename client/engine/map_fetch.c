@@ -18,11 +18,14 @@
  * mistake is never followed, even while ours is down.
  *
  * If the first map lacks some endpoints, those are asked before it is used.
- * When they belong to another cluster nobody can know which one is meant. */
+ * When they belong to another cluster nobody can know which one is meant.
+ *
+ * A primary and its standbys are exempt from both rules: primary/primary.h. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/engine/primary/choice.h"
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
 #include "proto/codec/codec.h"
@@ -136,7 +139,7 @@ static bool round_found_cluster(const struct coat_client *c)
     for (const struct peer *p = c->peers; p; p = p->next)
         if (p->mapless)
             return true;
-    return c->map_fetch.round.other;
+    return c->map_fetch.round.other || c->primary.candidate;
 }
 
 /* Is there no cluster? Nodes that hang get half the time of a request: who
@@ -265,7 +268,7 @@ void map_fetch_tick(struct coat_client *c)
     round_look_blank(c);
     if (f->pending && f->pending->place == REQUEST_SENT && !c->closing)
         hedge(c);
-    if (!f->wanted || f->pending || c->closing ||
+    if (!f->wanted || f->pending || c->closing || c->primary.candidate ||
         !instant_reached(engine_now(c), f->next_at))
         return;
     p = choose(c);
@@ -363,6 +366,9 @@ static void peers_follow_map(struct coat_client *c)
 static void follow_map(struct coat_client *c)
 {
     peers_follow_map(c);
+    primary_on_map(c);
+    map_free(c->map_fetch.first.map);
+    c->map_fetch.first.map = NULL;
     c->home = (unsigned)(routes_home(&c->routes,
                                      slice_str(c->settings.keyspace)) + 1);
 }
@@ -502,19 +508,23 @@ static bool is_undisputed(struct coat_client *c, struct peer *from,
     struct first_map *first = &c->map_fetch.first;
     char why[200];
 
-    if (first->seen && memcmp(first->cluster, map->cluster, ID_BYTES) != 0) {
+    if (first->map &&
+        memcmp(first->map->cluster, map->cluster, ID_BYTES) != 0) {
+        if (!c->primary.pinned && choice_are_compatible(first->map, map))
+            return true;
         snprintf(why, sizeof why, "the endpoints %.64s and %.64s belong to "
                  "different clusters", first->from, from->text);
-        first->seen = false;
+        map_free(first->map);
+        first->map = NULL;
         for (struct peer *p = c->peers; p; p = p->next)
             p->ours = false;
         map_fetch_denied(c, &(struct outcome){.status = STATUS_WRONG_CLUSTER,
                                               .detail = slice_str(why)});
         return false;
     }
-    if (!first->seen) {
-        *first = (struct first_map){.seen = true, .seen_at = engine_now(c)};
-        memcpy(first->cluster, map->cluster, ID_BYTES);
+    if (!first->map) {
+        first->map = map_copy(map);
+        first->seen_at = engine_now(c);
         snprintf(first->from, sizeof first->from, "%s", from->text);
     }
     from->ours = true;
@@ -526,30 +536,82 @@ static bool is_undisputed(struct coat_client *c, struct peer *from,
     return false;
 }
 
+static void forget_cluster(struct coat_client *c)
+{
+    for (struct flow *s = c->flows; s && c->routes.map; s = s->next)
+        if (s->on_other_cluster)
+            s->on_other_cluster(s);
+    routes_release(&c->routes);
+    for (struct peer *p = c->peers; p; p = p->next)
+        p->ours = p->foreign = false;
+}
+
+void map_fetch_adopt(struct coat_client *c, struct cluster_map *map)
+{
+    forget_cluster(c);
+    round_end(c);
+    for (struct peer *p = c->peers; p; p = p->next) {
+        p->node = 0;
+        p->in_map = p->left = false;
+        /* Replies and hints of the former cluster must not arrive any more. */
+        for (unsigned i = 0; i < p->n_links; i++) {
+            struct link *l = p->links[i];
+            if (l && l->up && !memcmp(l->cluster, map->cluster, ID_BYTES)) {
+                p->node = l->node;
+                p->ours = true;
+            } else if (l) {
+                dialer_stop(l->dialer);
+                while (l->queue.first)
+                    engine_delay(c, l->queue.first);
+            }
+        }
+    }
+    (void)routes_set_map(&c->routes, map);
+    follow_map(c);
+    c->counters.map_fetches++;
+    c->map_fetch.in_a_row = 0;
+    c->map_fetch.next_at = engine_now(c);
+    map_fetch_want(c); /* for its leaders */
+    routed(c);
+}
+
+/* A related cluster can replace ours only at our nodes' own addresses, as when
+ * a former primary is recreated as a standby. */
+static bool may_replace(const struct coat_client *c, const struct peer *p,
+                        const struct cluster_map *map)
+{
+    return p->in_map || !choice_are_related(c->routes.map, map);
+}
+
 /* Takes `map`. False: it is another cluster's, and we stay with ours. Else `l`
  * may be gone: a node that has left gives a map without itself. */
 static bool take_map(struct coat_client *c, struct link *l,
                      struct cluster_map *map)
 {
     memcpy(l->cluster, map->cluster, ID_BYTES);
-    if (!c->routes.map && !is_undisputed(c, l->peer, map)) {
+    if (c->primary.candidate ||
+        (!c->routes.map && !is_undisputed(c, l->peer, map))) {
         map_free(map);
         return false;
     }
+    if (!c->routes.map && primary_defers(c, map))
+        return false;
+    if (c->routes.map && c->primary.may_leave &&
+        choice_prefers(c->routes.map, map)) {
+        map_fetch_adopt(c, map);
+        return true;
+    }
     if (c->routes.map && !is_ours(c, map->cluster)) {
-        if (!is_successor(c, l->peer)) {
+        if (!is_successor(c, l->peer) || !may_replace(c, l->peer, map)) {
+            /* A new connection may lead to our cluster again. */
+            c->peers_leaving |= choice_are_related(c->routes.map, map);
             snprintf(c->trouble, sizeof c->trouble,
                      "%.200s is a node of another cluster", l->peer->text);
             l->peer->foreign = true;
             map_free(map);
             return false;
         }
-        routes_release(&c->routes);
-        for (struct peer *p = c->peers; p; p = p->next)
-            p->ours = p->foreign = false;
-        for (struct flow *s = c->flows; s; s = s->next)
-            if (s->on_other_cluster)
-                s->on_other_cluster(s);
+        forget_cluster(c);
     }
     l->peer->ours = true;
     l->peer->foreign = false;

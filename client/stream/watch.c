@@ -134,6 +134,7 @@ static bool passes(enum status status)
     case STATUS_KEY_EMPTY:
     case STATUS_KEY_TOO_LARGE:
     case STATUS_DENIED:
+    case STATUS_READONLY:
     case STATUS_UNAUTHENTICATED:
     case STATUS_BAD_MESSAGE:
     case STATUS_WRONG_VERSION:

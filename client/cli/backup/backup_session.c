@@ -16,7 +16,7 @@ struct coat_session *backup_session(struct cli *cli, const char *what,
     o.keyspace = NULL;
     o.fail_fast = 1;
     o.attempt_timeout = ATTEMPT_MS;
-    s = coat_connect(&o, error, sizeof error);
+    s = session_connect(&o, true, error, sizeof error);
     if (s)
         session_client(s)->settings.fail_fast = false;
     else

@@ -326,7 +326,7 @@ static int collection_write(struct dump *d, const char *keyspace,
         d->its = *d->cli;
         if (d->keyspace)
             d->its.keyspace = d->keyspace;
-        if (!keys_open_lasting(&d->runs, &d->its))
+        if (!keys_open_lasting_pinned(&d->runs, &d->its))
             return EXIT_USAGE;
     }
     rv = collection_rows_write(&c, d->out);
@@ -552,7 +552,7 @@ int dump_keyspace(struct cli *cli, uint64_t *keys)
     struct dump d = {.cli = cli, .args = &a};
     int code;
 
-    if (!keys_open_lasting(&d.keys, cli))
+    if (!keys_open_lasting_pinned(&d.keys, cli))
         return EXIT_USAGE;
     code = file_end(&d, one_dump(&d));
     keys_close(&d.keys);
@@ -572,7 +572,7 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
         return cli_error(cli, EXIT_USAGE,
                          "dump: use --all-keyspaces or -k, not both");
     code = a.resume ? state_load(&d) : EXIT_DONE;
-    if (!code && !keys_open_lasting(&d.keys, cli))
+    if (!code && !keys_open_lasting_pinned(&d.keys, cli))
         code = EXIT_USAGE;
     if (!code) {
         code = a.all ? spaces_dump(&d) : one_dump(&d);

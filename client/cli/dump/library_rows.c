@@ -111,7 +111,7 @@ int library_install(struct cli *cli, struct slice code, const char *what)
     int exit_code;
 
     whole_cluster.keyspace = NULL;
-    if (!keys_open_lasting(&k, &whole_cluster))
+    if (!keys_open_lasting_pinned(&k, &whole_cluster))
         return EXIT_USAGE;
     exit_code = run(&k, words, ARRAY_LEN(words), what, &name);
     coat_answer_free(name);

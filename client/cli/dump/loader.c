@@ -27,6 +27,8 @@ int loader_connect(struct loader *l, uint64_t window)
         o.timeout = TIMEOUT_MS;
     o.fail_fast = 1; /* until a node has replied */
     l->client = coat_client_new(&l->loop, &o, error, sizeof error);
+    if (l->client) /* another primary may lack the rows loaded so far */
+        l->client->primary.pinned = true;
     return l->client ? EXIT_DONE
                      : cli_error(l->cli, EXIT_USAGE, "load: %s", error);
 }

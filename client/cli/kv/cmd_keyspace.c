@@ -384,7 +384,7 @@ int cmd_keyspace(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
     cli->keyspace = NULL; /* the one of -k need not exist */
-    if (!keys_open(&k, cli))
+    if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     code = strcmp(a.verb, "list") ? change(&k, &a) : list(&k);
     keys_close(&k);

@@ -10,7 +10,7 @@
 #include "client/session.h"
 #include "proto/limits.h"
 
-bool keys_open(struct keys *k, struct cli *cli)
+bool keys_open_pinned(struct keys *k, struct cli *cli)
 {
     struct coat_options o = cli_options(cli);
     char error[COAT_ERROR_MAX];
@@ -23,18 +23,36 @@ bool keys_open(struct keys *k, struct cli *cli)
     return k->session != NULL;
 }
 
-bool keys_open_lasting(struct keys *k, struct cli *cli)
+bool keys_open(struct keys *k, struct cli *cli)
+{
+    if (!keys_open_pinned(k, cli))
+        return false;
+    session_follow_primary(k->session);
+    return true;
+}
+
+static bool open_lasting(struct keys *k, struct cli *cli, bool pinned)
 {
     struct coat_options o = cli_options(cli);
     char error[COAT_ERROR_MAX];
 
     o.fail_fast = 1;
     *k = (struct keys){.cli = cli};
-    k->session = coat_connect(&o, error, sizeof error);
-    if (!k->session)
-        return keys_open(k, cli); /* the first request says why */
+    k->session = session_connect(&o, pinned, error, sizeof error);
+    if (!k->session) /* the first request says why */
+        return pinned ? keys_open_pinned(k, cli) : keys_open(k, cli);
     session_client(k->session)->settings.fail_fast = false;
     return true;
+}
+
+bool keys_open_lasting(struct keys *k, struct cli *cli)
+{
+    return open_lasting(k, cli, false);
+}
+
+bool keys_open_lasting_pinned(struct keys *k, struct cli *cli)
+{
+    return open_lasting(k, cli, true);
 }
 
 void keys_close(struct keys *k)

@@ -18,6 +18,9 @@ MUST_CHECK bool keys_open(struct keys *k, struct cli *cli);
 /* The same for what goes on for long: when somebody has answered, nodes that go
  * away are waited for. */
 MUST_CHECK bool keys_open_lasting(struct keys *k, struct cli *cli);
+/* Like those two, but the session never moves to another primary. */
+MUST_CHECK bool keys_open_pinned(struct keys *k, struct cli *cli);
+MUST_CHECK bool keys_open_lasting_pinned(struct keys *k, struct cli *cli);
 void keys_close(struct keys *k);
 
 /* Wait for what was submitted with coat_session_reply and the session. */

@@ -27,7 +27,7 @@ static int find_key(struct cli *cli, bool *found)
     enum coat_status rv;
     struct keys k;
 
-    if (!keys_open(&k, cli))
+    if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     o.flags = COAT_KEYS_ONLY;
     o.limit = 1;
@@ -95,7 +95,7 @@ int target_create(struct cli *cli, struct target *t,
         s.set |= COAT_KEYSPACE_ATOMIC;
     else if (t->level >= LEVEL_OF_ATOMIC_KEYSPACES)
         s.set |= COAT_KEYSPACE_PER_KEY;
-    if (!keys_open(&k, cli))
+    if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     code = close_with(
         &k, "create",
@@ -118,7 +118,7 @@ int target_configure(struct cli *cli, const struct target *t,
     if (source->evict && supports(cli, t, LEVEL_OF_EVICTION, "--evict"))
         s.set |= source->evict == EVICT_TTL ? COAT_KEYSPACE_EVICT_TTL
                                             : COAT_KEYSPACE_EVICT_OLDEST;
-    if (!keys_open(&k, cli))
+    if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     if (s.set)
         rv = coat_keyspace_alter_wait(k.session, cli->keyspace, &s, NULL, NULL);

@@ -58,7 +58,7 @@ coat_unit_tests(
   engine/engine engine/fail_fast engine/leave engine/link engine/link_silence
   engine/map_fetch engine/order engine/request engine/retry engine/routes
   engine/failover engine/fallback engine/settle engine/sleep
-  engine/outcome/reporter
+  engine/outcome/reporter engine/primary/primary
   stream/cursor stream/flow stream/listing stream/merge
   stream/scan stream/scan_tools
   stream/watch stream/watch_moves stream/watch_positions stream/watch_tools

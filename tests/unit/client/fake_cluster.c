@@ -176,7 +176,7 @@ static void serve(struct fake_node *n, struct conn *c,
     char key[64];
     struct slice value;
     struct operate_request operate;
-    struct hint hint = {0};
+    struct hint hint = {.role = f->map->role.kind};
     unsigned group;
 
     if (h->type == MESSAGE_SCAN) {
@@ -199,7 +199,11 @@ static void serve(struct fake_node *n, struct conn *c,
         }
         assert_int_equal(operate_request_decode(payload, &operate, NULL),
                          STATUS_OK);
-        fake_operate(n, c, h, &operate, hint);
+        hint.read_only = hint.role && operation_is_write(operate.operation.op);
+        if (hint.read_only)
+            answer(c, h, STATUS_DENIED, 0, hint);
+        else
+            fake_operate(n, c, h, &operate, hint);
     } else {
         answer(c, h, STATUS_NOT_LEADER, 0,
                n->hint_none ? (struct hint){0} : fake_hint(f, group));
