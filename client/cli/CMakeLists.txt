@@ -46,6 +46,8 @@ add_library(coat_cli STATIC
   kv/cmd_txn.c kv/cmd_watch.c kv/histogram.c kv/key_hint.c kv/keys.c
   kv/range_options.c kv/write_options.c
   rescue/rescue.c rescue/target.c rescue/temp_node.c rescue/workspace.c
+  standby/cmd_standby.c standby/role_change.c standby/role_link.c
+  standby/role_report.c
   storage/directory.c storage/rclone.c storage/rclone_http.c storage/remote.c
   storage/storage.c)
 target_link_libraries(coat_cli PUBLIC coat_secret coat_view)

@@ -66,6 +66,8 @@ static const struct command commands[] = {
     {"read-leases", "turn leader leases for reads on or off", cmd_read_leases},
     {"upgrade", "enable the features of a new release", cmd_upgrade},
     {"recover", "recover groups that lost their majority", cmd_recover},
+    {"standby", "show the role, switch to a standby or promote it",
+     cmd_standby},
     {"pause", "pause automatic moves and replacements", cmd_pause,
      .heading = "Control automatic changes"},
     {"resume", "resume automatic moves and replacements", cmd_resume},
