@@ -48,6 +48,9 @@ void machine_create(struct machine *m, const struct cluster_map *map,
         map_free(m->map);
         m->map = map_copy(map);
         put_map(m, set);
+    } else if (map->role.kind == CLUSTER_STANDBY) {
+        m->gate = (struct gate){.mode = GATE_STANDBY, .epoch = map->role.epoch};
+        gate_store(&m->gate, set);
     }
 }
 

@@ -82,6 +82,21 @@ static void a_standby_takes_no_cuts(void **state UNUSED)
     assert_false(g.r.m.images.on);
 }
 
+/* Would break: a standby takes writes or sweeps between loading its base and
+ * its first OP_GATE. */
+static void a_standby_is_created_read_only(void **state UNUSED)
+{
+    static struct cluster_map map = {.role = {CLUSTER_STANDBY, 1}};
+    struct write_set set = {0};
+
+    map.owner[slot_of(slice_str("k"))] = 1;
+    machine_create(&g.r.m, &map, &set);
+    mem_table_apply(&g.r.store, &set);
+    write_set_release(&set);
+    side_restart(&g);
+    assert_int_equal(set_key(), STATUS_READONLY);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -90,6 +105,7 @@ int main(void)
         GATING_TEST(a_promotion_raises_versions_and_the_clock),
         GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby),
         GATING_TEST(a_standby_takes_no_cuts),
+        GATING_TEST(a_standby_is_created_read_only),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
