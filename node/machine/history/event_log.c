@@ -320,6 +320,8 @@ void event_logs_append(struct machine *m, struct machine_step *s)
         restart(m, s);
         return;
     }
+    if (m->gate.mode == GATE_STANDBY) /* imported changes are no events */
+        return;
     for (unsigned i = first; i < s->n_made; i++) {
         struct event_log *log = find(&m->events, s->made[i].keyspace);
 

@@ -76,27 +76,48 @@ static void a_demotion_refuses_a_round_that_has_run(void **state UNUSED)
     assert_both_are(1);
 }
 
-static void a_round_runs_once_wherever_a_demotion_hits(void **state UNUSED)
+/* Also sets values that are too large for one entry. */
+static struct operation append_in_chunks(void)
 {
-    enum { TRIES = 12, STEP_MS = 3 };
+    enum { BYTES = 12000 };
+
+    return multi("append %s x; set {%s}1 %0*d; set {%s}2 %0*d;"
+                 "set {%s}3 %0*d; set {%s}4 %0*d; append %s x",
+                 Y, Y, BYTES, 0, Y, BYTES, 0, Z, BYTES, 0, Z, BYTES, 0, Z);
+}
+
+/* Demotes the groups a little later in each of several transactions. */
+static void demote_during(struct operation (*append)(void))
+{
+    enum { TRIES = 16, STEP_MS = 4 };
     unsigned refused = 0;
 
     once(1, append_to_both());
     for (unsigned n = 2; n < 2 + TRIES; n++) {
-        struct told *x = ask(leader_of(X), 0, append_to_both(), n);
+        struct told *x = ask(leader_of(X), 0, append(), n);
         bool failed;
 
         trial_run(&sim, (uint64_t)(n - 2) * STEP_MS);
         set_modes(GATE_CLOSED);
         failed = !strcmp(text_of(x), "!READONLY");
         refused += failed;
-        assert_string_equal(once(n, append_to_both()), x->text);
+        assert_string_equal(once(n, append()), x->text);
         assert_both_are(n - failed);
         set_modes(GATE_OPEN);
-        once(n, append_to_both());
+        once(n, append());
         assert_both_are(n);
     }
     assert_in_range(refused, 1, TRIES - 1);
+}
+
+static void a_round_runs_once_wherever_a_demotion_hits(void **state UNUSED)
+{
+    demote_during(append_to_both);
+}
+
+static void so_does_a_large_round(void **state UNUSED)
+{
+    demote_during(append_in_chunks);
 }
 
 /* Would break: the locks of a failed coordinator block the final cut. */
@@ -242,6 +263,7 @@ int main(void)
         CROSSING_TEST(a_demoted_participant_still_commits),
         CROSSING_TEST(a_demotion_refuses_a_round_that_has_run),
         CROSSING_TEST(a_round_runs_once_wherever_a_demotion_hits),
+        CROSSING_TEST(so_does_a_large_round),
         CROSSING_TEST(a_demoted_coordinator_resolves_old_locks),
         CROSSING_TEST(a_standby_reads_across_groups),
         CROSSING_TEST(a_script_reads_or_gets_its_cached_reply),

@@ -1,4 +1,5 @@
 /* test_gate.c - applying OP_GATE. */
+#include "node/machine/machine_state.h"
 #include "tests/unit/node/machine/standby/gating.h"
 
 static enum status set_key(void)
@@ -69,6 +70,17 @@ static void a_stream_survives_a_demotion_but_not_a_standby(void **state UNUSED)
     assert_string_equal(stream_since(&g, 0, cursor), "+k:1 ");
 }
 
+/* Would break: a standby fills its disk with rows that no client can read. */
+static void a_standby_stores_no_events(void **state UNUSED)
+{
+    set_mode(GATE_STANDBY);
+    stream_set(&g, 0, 1, HOUR);
+    machine_change(&(struct doing){.m = &g.r.m, .s = &g.r.step}, CHANGE_PUT,
+                   slice_str("imported"), (struct piece){0}, NULL);
+    event_logs_append(&g.r.m, &g.r.step);
+    assert_int_equal(event_logs_usage(&g.r.m).bytes, 0);
+}
+
 /* Would break: a late cut makes a standby record its imports forever. */
 static void a_standby_takes_no_cuts(void **state UNUSED)
 {
@@ -104,6 +116,7 @@ int main(void)
         GATING_TEST(a_mode_applies_within_its_entry),
         GATING_TEST(a_promotion_raises_versions_and_the_clock),
         GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby),
+        GATING_TEST(a_standby_stores_no_events),
         GATING_TEST(a_standby_takes_no_cuts),
         GATING_TEST(a_standby_is_created_read_only),
     };
