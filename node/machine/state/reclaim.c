@@ -230,7 +230,6 @@ enum status reclaim_run(const struct copy_source *in, struct slice from,
     uint8_t slots[SLOT_TABLE_BYTES];
     enum status st = STATUS_CORRUPT;
     struct slice record;
-    unsigned open;
     size_t size;
 
     if (from.size && from.data[0] == LAYOUT_DEAD)
@@ -238,9 +237,12 @@ enum status reclaim_run(const struct copy_source *in, struct slice from,
     buf_clear(next);
     if (in->get(in->of, layout_single_key(LAYOUT_SLOTS), &record, &size))
         st = machine_load_slots(slots, record);
-    open = st == STATUS_OK ? open_slot_stored(record).now : 0;
-    if (open && !PLANTED(OPEN_SLOT_AUDITED))
-        slots[(open - 1) / 8] &= (uint8_t)~(1u << (open - 1) % 8);
+    /* Wait at the cursor. Skipping the slot would miss its dead trees. */
+    if (st == STATUS_OK && open_slot_stored(record).now &&
+        !PLANTED(OPEN_SLOT_AUDITED)) {
+        memmove(buf_grow(next, from.size), from.data, from.size);
+        return STATUS_OK;
+    }
     if (PLANTED(AUDIT_NOT_OWNED))
         memset(slots, 0xff, sizeof slots);
     return st == STATUS_OK ? reclaim_slots(in, slots, from, out, next) : st;

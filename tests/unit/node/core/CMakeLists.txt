@@ -26,6 +26,7 @@ coat_unit_tests(
   watch/anchors watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(
+  standby/open_reads
   txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
   txn/short_round txn/round_cut standby/demotion
   LIBS coat_sim coat_caller)

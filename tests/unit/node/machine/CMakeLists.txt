@@ -46,6 +46,7 @@ coat_unit_tests(
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   flat_record ops/machine_assemble history/images history/images_record
   ops/machine_call ops/machine_evict ops/machine_round
+  standby/replay_page
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
 

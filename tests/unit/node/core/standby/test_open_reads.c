@@ -1,0 +1,219 @@
+/* test_open_reads.c - pages and their readers, in a simulated cluster whose
+ * group of key Y is a standby's. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/request/propose.h"
+#include "proto/backup/copy_item.h"
+#include "proto/backup/restore.h"
+#include "proto/call/eval.h"
+#include "proto/op/await.h"
+#include "proto/op/keyspace.h"
+#include "proto/op/scan.h"
+#include "proto/standby/replay.h"
+
+static struct replay_position position;
+static char other[2]; /* in Y's group */
+
+static void become_standby(void)
+{
+    uint8_t value[GATE_COMMAND_BYTES];
+    const struct operation o =
+        gate_operation(value, (struct gate_command){GATE_STANDBY, 1});
+    struct effects fx = {0};
+
+    assert_true(propose_own(leader_of(Y)->loops[0].shard, replica_of(Y), &o,
+                            RECEIVER_NONE, &fx));
+    trial_run(&sim, 1500);
+    position = (struct replay_position){0};
+    for (other[0] = 'a'; group_of(other) != group_of(Y) || other[0] == Y[0];)
+        other[0]++;
+}
+
+static int teardown(void **state UNUSED)
+{
+    trial_release(&sim);
+    asking_end();
+    buf_release(&room);
+    return 0;
+}
+
+/* Sends a page that stores `v` under the key Y. */
+static struct told *send_page(uint32_t keyspace, struct layout_value v,
+                              bool open)
+{
+    const uint16_t slot = slot_of(slice_str(Y));
+    struct replay_span span = {1, position, position,
+                               open ? slot : REPLAY_NO_SLOT};
+    struct operation o = on_key(OP_RESTORE, "-");
+    struct buf key = {0}, record = {0};
+
+    span.to.item = ++position.item;
+    buf_clear(&room);
+    restore_request_encode(
+        &(struct restore_request){RESTORE_CHANGES, group_of(Y)}, &room);
+    replay_span_encode(&span, &key);
+    copy_item_append(&(struct copy_item){COPY_HERE, 0, buf_slice(&key)}, &room);
+    buf_clear(&key);
+    layout_data_key_append(&key, keyspace, slice_str(Y));
+    v.version += position.item;
+    layout_value_header(buf_grow(&record, LAYOUT_VALUE_HEADER_BYTES), &v);
+    buf_append(&record, v.bytes.data, v.bytes.size);
+    copy_item_append(&(struct copy_item){COPY_RECORD, slot, buf_slice(&key),
+                                         buf_slice(&record)}, &room);
+    o.value = buf_slice(&room);
+    buf_release(&key);
+    buf_release(&record);
+    return ask(leader_of(Y), 0, o, 0);
+}
+
+static struct layout_value string(const char *text)
+{
+    return (struct layout_value){.bytes = slice_str(text)};
+}
+
+enum reader_kind { GET, STALE, LOOK, EXEC, ROUND, SCRIPT, SCAN, READER_KINDS };
+
+/* Starts a read of Y. Its reply has Y's value, except for a scan. */
+static struct told *start_read(enum reader_kind kind)
+{
+    const struct slice script[] = {slice_str("r"), slice_str("1"),
+                                   slice_str(Y)};
+    struct operation o = on_key(OP_GET, Y);
+    struct sim_node *n = leader_of(Y);
+    char line[16];
+
+    buf_clear(&room);
+    snprintf(line, sizeof line, "mget %s %s", other, Y);
+    if (kind == STALE) {
+        o.flags = OPERATION_STALE;
+        n = trial_other(&sim, n);
+    } else if (kind == LOOK) {
+        o = typed_call(line, &room);
+    } else if (kind == EXEC || kind == ROUND) {
+        o = multi("%s", line);
+        o.key = slice_str(other);
+        o.flags = kind == ROUND ? OPERATION_ANY_GROUP : 0;
+    } else if (kind == SCRIPT) {
+        assert_null(eval_encode(script, 3, false, &room, &o));
+    } else if (kind == SCAN) {
+        scan_encode(&(struct scan){.group = group_of(Y)}, &room);
+        o = (struct operation){.op = OP_SCAN, .value = buf_slice(&room)};
+    }
+    return ask(n, 1 + kind, o, 0);
+}
+
+static void every_read_waits_for_its_open_slot(void **state UNUSED)
+{
+    become_standby();
+    for (unsigned kind = 0; kind < READER_KINDS; kind++) {
+        struct told *x;
+        assert_string_equal(text_of(send_page(0, string("66"), true)), "");
+        trial_run(&sim, 300);
+        assert_string_equal(done(Y, on_key(OP_GET, other))->text, "!NOT_FOUND");
+        x = start_read(kind);
+        trial_run(&sim, 50);
+        assert_string_equal(text_of(send_page(0, string("66"), true)), "");
+        assert_false(x->answered);
+        send_page(0, string("77"), false);
+        text_of(x);
+        assert_int_equal(x->r.status, STATUS_OK);
+        assert_true(kind == SCAN || strstr(x->text, "77"));
+    }
+}
+
+/* A slot may open while a read is on its way to the store. */
+static void no_read_races_with_a_page(void **state UNUSED)
+{
+    unsigned served = 0;
+
+    become_standby();
+    sim.c.store_max = 20;
+    for (unsigned i = 0; i < 12; i++)
+        for (unsigned kind = 0; kind < SCAN; kind++) {
+            struct told *page = send_page(0, string("66"), true), *x;
+            trial_run(&sim, 3 * i);
+            x = start_read(kind);
+            text_of(page);
+            text_of(send_page(0, string("77"), false));
+            assert_null(strstr(text_of(x), "66"));
+            served += x->r.status == STATUS_OK;
+        }
+    assert_true(served > 50);
+}
+
+static struct told *await_streams(uint64_t after)
+{
+    const struct await a = {.kind = AWAIT_CHANGE, .id = 1, .key = slice_str(Y),
+                            .type = LAYOUT_TYPE_STREAM, .after = after};
+    uint8_t value[AWAIT_BYTES];
+    struct operation o = await_encode(&a, value);
+
+    buf_clear(&room);
+    buf_append(&room, value, sizeof value);
+    await_append_key(&room, slice_str(other));
+    o.value = buf_slice(&room);
+    return ask(leader_of(Y), 1, o, 0);
+}
+
+/* The primary's versions are below those of this group. */
+static void an_import_wakes_a_reader_of_several_streams(void **state UNUSED)
+{
+    const struct layout_value stream = {.type = LAYOUT_TYPE_STREAM,
+                                        .bytes = slice_of("\0\0\0", 4)};
+    uint64_t after = 0;
+
+    become_standby();
+    for (unsigned i = 0; i < 3; i++) {
+        struct told *x = await_streams(after);
+        trial_run(&sim, 100);
+        assert_false(x->answered);
+        text_of(send_page(0, stream, false));
+        assert_string_equal(text_of(x), "");
+        after = x->r.version;
+    }
+}
+
+static void a_page_is_counted_in_a_new_keyspace(void **state UNUSED)
+{
+    const struct keyspace_change c = {.action = KEYSPACE_CREATE, .keys_max = 9,
+                                      .set = KEYSPACE_SET_KEYS};
+    struct operation o = on_key(OP_KEYSPACE, "counted");
+    uint32_t id;
+
+    keyspace_change_encode(&c, &room);
+    o.value = buf_slice(&room);
+    id = (uint32_t)done(Y, o)->r.argument;
+    become_standby();
+    assert_string_equal(text_of(send_page(id, string("v"), false)), "");
+    assert_int_equal(
+        keyspaces_counted(&replica_of(Y)->machine.keyspaces, id)->keys, 1);
+    assert_string_equal(text_of(send_page(id + 1, string("v"), false)),
+                        "!UNAVAILABLE");
+}
+
+static void a_bad_page_never_enters_the_log(void **state UNUSED)
+{
+    const struct layout_value huge = {.version = INT64_MAX};
+    uint64_t applied = replica_of(Y)->applied;
+
+    assert_string_equal(text_of(send_page(0, string("v"), false)), "!NOT_MET");
+    assert_int_equal(replica_of(Y)->applied, applied);
+    become_standby();
+    applied = replica_of(Y)->applied;
+    assert_string_equal(text_of(send_page(0, huge, false)), "!CORRUPT");
+    assert_int_equal(replica_of(Y)->applied, applied);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, crossing_start, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(every_read_waits_for_its_open_slot),
+        TEST(no_read_races_with_a_page),
+        TEST(an_import_wakes_a_reader_of_several_streams),
+        TEST(a_page_is_counted_in_a_new_keyspace),
+        TEST(a_bad_page_never_enters_the_log),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

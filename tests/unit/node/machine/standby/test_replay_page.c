@@ -1,0 +1,392 @@
+/* test_replay_page.c - one group follows another through its images. */
+#include "tests/unit/node/machine/history/archiving.h"
+
+#include "node/machine/history/image_read.h"
+#include "node/machine/standby/replay_page.h"
+#include "node/machine/state/reclaim.h"
+#include "proto/archive/images.h"
+#include "proto/backup/restore.h"
+#include "proto/base/rng.h"
+#include "proto/standby/replay_split.h"
+
+enum { WHOLE = 1 << 22, PAGES_MAX = 1024 };
+
+static struct side sides[2], *primary, *standby;
+static uint64_t now, epoch, cut;
+static struct buf pages[PAGES_MAX];
+static unsigned page_count;
+
+static void run(struct side *g)
+{
+    rig_close(&g->r, ++now);
+    side_run(g);
+}
+
+static const char *says(struct side *g, const char *line)
+{
+    rig_call(&g->r, line);
+    run(g);
+    return rig_said(&g->r, 0);
+}
+
+static void set_mode(struct side *g, enum gate_mode mode)
+{
+    uint8_t value[GATE_COMMAND_BYTES];
+    const struct operation o =
+        gate_operation(value, (struct gate_command){mode, epoch});
+
+    assert_int_equal(side_do(g, now, &o)->status, STATUS_OK);
+}
+
+static void switch_roles(void)
+{
+    epoch++;
+    primary = &sides[epoch % 2];
+    standby = &sides[1 - epoch % 2];
+    set_mode(standby, GATE_STANDBY);
+    set_mode(primary, GATE_OPEN);
+    add_cut(primary, ++cut);
+    run(primary);
+}
+
+/* Both groups have the same ID, so their tree IDs could collide. */
+static int setup(void **state UNUSED)
+{
+    now = 1000;
+    epoch = cut = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        side_init(&sides[i], 1, 1 + 5000 * i);
+        sides[i].r.level = FEATURE_LEVEL;
+        keyspaces_limit(&sides[i].r.m.keyspaces,
+                        &(struct keyspace_limits){.evict = EVICT_TTL});
+    }
+    switch_roles();
+    return 0;
+}
+
+static void free_pages(void)
+{
+    while (page_count)
+        buf_release(&pages[--page_count]);
+}
+
+static int teardown(void **state UNUSED)
+{
+    free_pages();
+    side_release(&sides[0]);
+    side_release(&sides[1]);
+    return 0;
+}
+
+static void on_page(void *user UNUSED, unsigned target UNUSED, struct buf value)
+{
+    struct restore_request request;
+    struct copy_head head;
+
+    assert_true(page_count < PAGES_MAX);
+    assert_int_equal(restore_request_decode(buf_slice(&value), &request), 0);
+    assert_true(value.size <= OPERATION_PAGE_BYTES_MAX);
+    head = replay_page_head(request.version);
+    copy_head_write(&head, buf_grow(&pages[page_count], COPY_HEAD_BYTES));
+    buf_append(&pages[page_count++], request.items.data, request.items.size);
+    buf_release(&value);
+}
+
+/* Takes a cut, and splits its changes into `pages`. */
+static void archive(size_t page_bytes)
+{
+    static struct cluster_map map = {.n_groups = 1};
+    const struct archive_request request = {
+        .kind = ARCHIVE_IMAGES, .from = cut, .to = cut + 1, .bytes = WHOLE};
+    struct table_walk walk = {.t = &primary->r.store};
+    const struct copy_source store = table_source(&walk);
+    struct replay_split split = {.epoch = epoch, .page_bytes = page_bytes,
+                                 .on_page = on_page};
+    struct buf reply = {0}, items = {0};
+    struct archive_image image;
+    struct archive_page page;
+
+    free_pages();
+    add_cut(primary, ++cut);
+    run(primary);
+    assert_int_equal(image_read(&store, &request, &reply), STATUS_OK);
+    assert_int_equal(archive_page_decode(buf_slice(&reply), &page), STATUS_OK);
+    assert_int_equal(page.next.size, 0);
+    for (struct reader in = reader_of(page.rows); reader_left(&in);) {
+        assert_int_equal(archive_image_read(&in, &image), STATUS_OK);
+        image.item.mark = image.slot;
+        copy_item_append(&image.item, &items);
+    }
+    replay_split_init(&split, &map);
+    split.targets[0].group = 1;
+    replay_split_resume(&split, 0, standby->r.m.replay.position);
+    replay_split_file(&split, 1, &(struct archive_log){.sequence = cut});
+    assert_int_equal(replay_split_part(&split, buf_slice(&items)), STATUS_OK);
+    replay_split_flush(&split);
+    replay_split_release(&split);
+    buf_release(&reply);
+    buf_release(&items);
+}
+
+static enum status send_page(struct side *g, unsigned i)
+{
+    return side_import(g, now, buf_slice(&pages[i]));
+}
+
+static void follow(size_t page_bytes)
+{
+    archive(page_bytes);
+    for (unsigned i = 0; i < page_count; i++)
+        assert_int_equal(send_page(standby, i), STATUS_OK);
+}
+
+/* Runs one batch of the scan "z" (dead trees) or "w" (the audit). Returns true
+ * if the scan has finished. */
+static bool reclaim(struct side *g, const char *scan)
+{
+    struct table_walk walk = {.t = &g->r.store};
+    const struct copy_source store = table_source(&walk);
+    struct buf lines = {0}, next = {0};
+    bool finished;
+
+    assert_int_equal(reclaim_run(&store, slice_str(scan), &lines, &next), 0);
+    add_encoded(g, OP_RECLAIM, 0, &lines);
+    run(g);
+    finished = !next.size;
+    buf_release(&next);
+    return finished;
+}
+
+static void list_data(const struct side *g, struct buf *out)
+{
+    const struct group_keyspace *usage = keyspaces_find(&g->r.m.keyspaces, 0);
+
+    buf_u64(out, usage->keys);
+    buf_u64(out, usage->bytes);
+    for (unsigned i = 0; i < g->r.store.n; i++) {
+        const struct copy_item row = {COPY_RECORD, 0,
+                                      mem_row_key(&g->r.store.v[i]),
+                                      mem_row_value(&g->r.store.v[i])};
+        if (strchr("dfnotwxz", row.key.data[0]))
+            copy_item_append(&row, out);
+    }
+}
+
+/* Compares records, trees, indexes and usage. */
+static void must_be_equal(void)
+{
+    struct buf expected = {0}, got = {0};
+
+    while (!reclaim(primary, "z") || !reclaim(standby, "z"))
+        continue;
+    while (standby->r.m.blind && !reclaim(standby, "w"))
+        continue;
+    standby->r.m.blind = 0;
+    list_data(primary, &expected);
+    list_data(standby, &got);
+    assert_true(slice_equal(buf_slice(&got), buf_slice(&expected)));
+    buf_release(&expected);
+    buf_release(&got);
+}
+
+/* @ is one of four keys in a slot, # a digit, and ~ 3,000 bytes. */
+static void write_randomly(struct rng *rng)
+{
+    static const char *const commands[] = {
+        "set @ #", "set @ ~~~", "hset @ # ~ # ~", "rpush @ ~ ~ ~", "lpop @",
+        "xadd @ * f ~", "hpexpire @ 1## fields 1 #", "pexpire @ 1##", "del @",
+        "persist @", "rename @ @", "rename @ @", "copy @ @ replace"};
+    const char *p = commands[rng_next(rng) % ARRAY_LEN(commands)];
+    const char tag = "ab"[rng_next(rng) % 2];
+    struct buf line = {0};
+
+    for (; *p; p++) {
+        const char digit = "0123"[rng_next(rng) % 4];
+        if (*p == '@')
+            buf_append(&line, (char[]){'{', tag, '}', digit}, 4);
+        else if (*p == '~')
+            memset(buf_grow(&line, 3000), digit, 3000);
+        else
+            buf_u8(&line, (uint8_t)(*p == '#' ? digit : *p));
+    }
+    buf_u8(&line, 0);
+    says(primary, (const char *)line.data);
+    buf_release(&line);
+}
+
+static void both_groups_stay_equal_over_many_switches(void **state UNUSED)
+{
+    struct rng rng;
+
+    rng_init(&rng, 1);
+    for (unsigned round = 1; round <= 90; round++) {
+        for (unsigned i = 0; i < 12; i++)
+            write_randomly(&rng);
+        archive(round % 2 ? WHOLE : rng_next(&rng) % 9000);
+        for (unsigned i = 0; i < page_count; i++) {
+            assert_int_equal(send_page(standby, i), STATUS_OK);
+            assert_int_equal(send_page(standby, i / 2), STATUS_OK);
+            side_restart(standby);
+            reclaim(standby, "z");
+        }
+        assert_false(round % 2 && standby->r.m.blind);
+        must_be_equal();
+        if (round % 3 == 0)
+            switch_roles();
+    }
+    assert_true(primary->r.m.trees > 50);
+}
+
+/* Records can have higher versions than their cut, which here has none. */
+static void versions_rise_slowly_over_many_switches(void **state UNUSED)
+{
+    struct layout_value v = {0};
+
+    for (uint64_t last = 0; epoch < 50; last = v.version) {
+        says(primary, "incr k");
+        assert_true(rig_record(&primary->r, "k", &v));
+        assert_in_range(v.version, last + 1, 6000 << 10);
+        follow(WHOLE);
+        side_restart(standby);
+        switch_roles();
+    }
+}
+
+/* Between two pages, a renamed tree belongs to no key. */
+static void the_audit_waits_for_an_open_slot(void **state UNUSED)
+{
+    rig_many(&primary->r, "rpush {a}1", 50, 200);
+    follow(WHOLE);
+    says(primary, "rename {a}1 {a}2");
+    archive(1);
+    for (unsigned i = 0; i < page_count; i++) {
+        assert_int_equal(send_page(standby, i), STATUS_OK);
+        assert_int_equal(reclaim(standby, "w"), i + 1 == page_count);
+    }
+    must_be_equal();
+}
+
+static void logged_reads_see_no_torn_tree(void **state UNUSED)
+{
+    rig_many(&primary->r, "rpush k", 50, 200);
+    archive(4000);
+    assert_int_equal(send_page(standby, 0), STATUS_OK);
+    side_restart(standby);
+    assert_string_equal(says(standby, "llen k"), "!BUSY");
+    assert_string_equal(says(standby, "llen other"), "0");
+    for (unsigned i = 1; i < page_count; i++)
+        rig_add(&standby->r, &(struct operation){
+                                 .op = OP_IMPORT, .key = slice_str(""),
+                                 .value = buf_slice(&pages[i])});
+    says(standby, "llen k");
+    assert_string_equal(rig_said(&standby->r, page_count - 1), "!BUSY");
+    assert_string_equal(says(standby, "llen k"), "50");
+}
+
+static void a_page_ends_the_locks_on_its_slots(void **state UNUSED)
+{
+    add_prepare(standby, 1, "k");
+    run(standby);
+    says(primary, "set other 1");
+    follow(WHOLE);
+    assert_non_null(locks_held(&standby->r.m.locks, 0));
+    says(primary, "set k 1");
+    follow(WHOLE);
+    assert_null(locks_held(&standby->r.m.locks, 0));
+}
+
+static void late_and_early_pages_change_nothing(void **state UNUSED)
+{
+    struct side *g = standby;
+
+    says(primary, "mset a 1 b 1");
+    archive(1);
+    assert_int_equal(send_page(g, 1), STATUS_NOT_MET);
+    for (unsigned i = 0; i < 2; i++) {
+        switch_roles();
+        side_restart(g);
+        assert_int_equal(send_page(g, 0), STATUS_NOT_MET);
+    }
+    assert_int_equal(rig_rows(&g->r, LAYOUT_DATA), 0);
+}
+
+static enum status increment(uint32_t client, uint64_t sequence)
+{
+    struct session q = {.sequence = sequence, .acknowledged = sequence,
+                        .not_after = now + 10000};
+    struct operation o = rig_op(OP_INCR, "n", "", 0);
+
+    put_u32(q.client, client);
+    o.argument = 1;
+    side_add(primary, 0, &o, &q);
+    run(primary);
+    return primary->r.results[0].status;
+}
+
+/* Each first write of a pair is acknowledged before its reply is archived. */
+static void a_retry_is_not_applied_again_after_a_switch(void **state UNUSED)
+{
+    for (uint64_t sequence = 1; sequence < 8; sequence += 2) {
+        assert_int_equal(increment(1, sequence), STATUS_OK);
+        assert_int_equal(increment(1, sequence + 1), STATUS_OK);
+        follow(1);
+        side_restart(standby);
+        switch_roles();
+        assert_int_equal(increment(1, sequence), STATUS_STALE_REQUEST);
+        assert_int_equal(increment(1, sequence + 1), STATUS_OK);
+    }
+    assert_true(rig_holds(&primary->r, "n", "8"));
+}
+
+static void replies_expire_as_fast_as_they_arrive(void **state UNUSED)
+{
+    for (uint32_t client = 1; client <= 600; client++) {
+        increment(client, 1);
+        if (client % 200)
+            continue;
+        follow(WHOLE);
+        assert_int_equal(standby->r.m.sessions.n_clients, 200);
+        now += 20000;
+    }
+}
+
+static void a_fence_keeps_one_row_in_the_index(void **state UNUSED)
+{
+    struct operation o = rig_op(OP_SET, "k", "v", OPERATION_IF_FENCE);
+
+    for (o.fence = 1; o.fence < 4; o.fence++) {
+        assert_int_equal(side_do(primary, ++now, &o)->status, STATUS_OK);
+        follow(WHOLE);
+        assert_int_equal(rig_lines(&standby->r), 1);
+    }
+    must_be_equal();
+}
+
+static void a_page_lists_the_keys_that_it_changes(void **state UNUSED)
+{
+    says(primary, "set {a}1 v");
+    follow(WHOLE);
+    says(primary, "mset {a}2 v {a}3 v");
+    says(primary, "del {a}1 {a}3");
+    follow(WHOLE);
+    assert_string_equal(rig_key_events(&standby->r), "D:{a}1::0 P:{a}2::0 ");
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(both_groups_stay_equal_over_many_switches),
+        TEST(versions_rise_slowly_over_many_switches),
+        TEST(the_audit_waits_for_an_open_slot),
+        TEST(logged_reads_see_no_torn_tree),
+        TEST(a_page_ends_the_locks_on_its_slots),
+        TEST(late_and_early_pages_change_nothing),
+        TEST(a_retry_is_not_applied_again_after_a_switch),
+        TEST(replies_expire_as_fast_as_they_arrive),
+        TEST(a_fence_keeps_one_row_in_the_index),
+        TEST(a_page_lists_the_keys_that_it_changes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
