@@ -18,6 +18,7 @@ void archive_request_encode(const struct archive_request *a, struct buf *out)
     buf_u64(out, a->newest_ms);
     buf_u64(out, a->from);
     buf_u64(out, a->to);
+    buf_u64(out, a->fence_ms);
     buf_u32(out, a->bytes);
     buf_append(out, a->at.data, a->at.size);
 }
@@ -28,6 +29,9 @@ static bool is_valid(const struct archive_request *a)
 
     if (a->interval_ms && (a->interval_ms < ARCHIVE_INTERVAL_MIN_MS ||
                            a->interval_ms > ARCHIVE_INTERVAL_MAX_MS))
+        return false;
+    if (a->fence_ms > ARCHIVE_FENCE_MAX_MS ||
+        (a->fence_ms > ARCHIVE_FENCE_OFF && a->fence_ms < ARCHIVE_FENCE_MIN_MS))
         return false;
     if ((a->kind == ARCHIVE_REPORT || a->kind == ARCHIVE_RESIGN) && !a->agent)
         return false;
@@ -53,6 +57,7 @@ enum status archive_request_decode(struct slice bytes,
     out->newest_ms = reader_u64(&in);
     out->from = reader_u64(&in);
     out->to = reader_u64(&in);
+    out->fence_ms = reader_u64(&in);
     out->bytes = reader_u32(&in);
     out->at = reader_bytes(&in, reader_left(&in));
     if (in.failed)
@@ -79,6 +84,7 @@ void archive_status_encode(const struct archive_status *s, struct buf *out)
     buf_u64(out, s->reported_ms);
     buf_u64(out, s->oldest_ms);
     buf_u64(out, s->newest_ms);
+    buf_u64(out, s->fence_ms);
     buf_u64(out, s->valid_cuts);
     buf_u64(out, s->void_cuts);
     buf_u64(out, s->hold_ms);
@@ -104,6 +110,7 @@ enum status archive_status_decode(struct slice bytes,
     out->reported_ms = reader_u64(&in);
     out->oldest_ms = reader_u64(&in);
     out->newest_ms = reader_u64(&in);
+    out->fence_ms = reader_u64(&in);
     out->valid_cuts = reader_u64(&in);
     out->void_cuts = reader_u64(&in);
     out->hold_ms = reader_u64(&in);

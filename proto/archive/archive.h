@@ -23,6 +23,9 @@ enum {
     LEVEL_OF_ARCHIVE = 7,
     ARCHIVE_INTERVAL_MIN_MS = 50,
     ARCHIVE_INTERVAL_MAX_MS = 3600000,
+    ARCHIVE_FENCE_OFF = 1,
+    ARCHIVE_FENCE_MIN_MS = 5000,
+    ARCHIVE_FENCE_MAX_MS = 3600000,
     ARCHIVE_LEASE_MS = 10000, /* from the agent's last REPORT */
     ARCHIVE_PAGE_BYTES = 1 << 20,
     ARCHIVE_STANDBY_BYTES_MAX = 2 << 20, /* fits the largest catalog */
@@ -36,7 +39,7 @@ enum archive_kind {
 
     /* Turns archiving on, or sets `interval_ms`. 0 keeps the current interval,
      * or else selects 1 s per 100 groups. The reply's argument is the
-     * interval. */
+     * interval. Also sets `fence_ms`, unless it is 0. */
     ARCHIVE_START = 1,
     /* Turns it off and forgets all cuts, the progress and the lease. Sequence
      * numbers continue after the next START. */
@@ -61,7 +64,10 @@ enum archive_kind {
 
     /* To group 0. `at` has the rest of a request of proto/standby/standby.h. */
     ARCHIVE_STANDBY,
-    ARCHIVE_KIND_LAST = ARCHIVE_STANDBY,
+    /* To a data group: the archive had no later marker after the group's clock
+     * showed `from`. The reply's argument is its clock now. */
+    ARCHIVE_RENEW,
+    ARCHIVE_KIND_LAST = ARCHIVE_RENEW,
 };
 
 struct archive_request {
@@ -72,6 +78,7 @@ struct archive_request {
     uint64_t sequence, id;
     uint64_t oldest_ms, newest_ms; /* the restorable window */
     uint64_t from, to;
+    uint64_t fence_ms; /* or ARCHIVE_FENCE_OFF */
     uint32_t bytes;  /* approximate page size; 0: ARCHIVE_PAGE_BYTES */
     struct slice at; /* borrowed */
 };
@@ -107,6 +114,7 @@ struct archive_status {
     uint64_t agent;                 /* holds the lease; 0: none does */
     uint64_t reported_ms;           /* the last REPORT, or 0 */
     uint64_t oldest_ms, newest_ms;  /* as reported, or 0 */
+    uint64_t fence_ms;              /* 0: none */
 
     /* The rest is local to the node that leads the meta group. */
     uint64_t valid_cuts, void_cuts; /* since the node started */
