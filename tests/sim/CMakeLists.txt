@@ -28,6 +28,7 @@ add_library(coat_sim STATIC
   ${root}/client/engine/order.c ${root}/client/engine/retry.c
   ${root}/client/engine/routes.c ${root}/client/stream/merge.c
   ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
+  ${root}/proto/standby/replay_split.c
   ${root}/proto/archive/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_core coat_checker)
 
@@ -101,6 +102,7 @@ planted_tests(
   node/machine/history/images node/machine/history/images_record
   node/machine/standby/gate node/machine/standby/read_only
   node/core/standby/demotion
+  node/core/standby/open_reads node/machine/standby/replay_page
   WITH tests/unit/node/machine/calls/caller.c)
 planted_tests(
   raft/group raft/group_forgot raft/group_receive raft/group_send
