@@ -138,6 +138,8 @@ restore:
   # For an archive: the options --at (required) and --timeline of `restore`.
   at: ""
   timeline: ""
+  # Instead of all those: create a standby, which follows `archive`.
+  standby: false
 
 # For the backup, restore and scale-down jobs, and the archive agent.
 jobResources:

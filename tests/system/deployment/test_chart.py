@@ -14,7 +14,10 @@ from harness import skip, test
 
 IMAGE = "--set=image.repository=coatcheck"
 SMALL = "groups=3,settings.segment-mib=32,settings.segment-fill-mib=1"
+STANDBY = ("archive.enabled=true,archive.existingClaim=coatcheck-archive,"
+           "auth.existingSecret=coatcheck-admin")
 ACCEPTED = (
+    f"{STANDBY},restore.standby=true",
     "replicas=3",
     "archive.enabled=true,archive.className=slow,archive.every=5s",
     "rclone.existingSecret=r,archive.enabled=true,archive.remote=vault:a,"
@@ -51,6 +54,9 @@ REJECTED = {
     "archive.enabled=true,archive.remote=a:b": "rclone.existingSecret",
     "archive.keep=14": "keep",
     "restore.at=14:03": "require restore.claim",
+    "restore.standby=true": "requires archive.enabled",
+    "restore.standby=true,restore.at=latest": "excludes",
+    f"{STANDBY},restore.standby=true,auth.existingSecret=": "primary's users",
     "restore.claim=a": "restore.directory",
     "restore.claim=a,restore.directory=b,replicas=65": "scale up after",
     f"fullnameOverride={'n' * 46}": "at most 45"}
@@ -363,21 +369,39 @@ def one_pod_grows_to_three_which_kubernetes_keeps_available():
             expect(codes == [201, 429], f"two evictions: {codes}")
 
 
+def leave_only_the_archive(r):
+    def has_base():
+        return glob.glob(r.kubelet.volume("coatcheck-archive") + "/*/*/*.ok")
+
+    r.helm("replicas=1")
+    r.settle(1)
+    r.ask("set", "key", "kept")
+    r.helm("replicas=1,archive.enabled=true,archive.every=500ms")
+    r.kubelet.wait(has_base, "the archive is restorable")
+    r.k.run("helm", "uninstall", "coatcheck")
+    r.kubectl("delete pvc -l app.kubernetes.io/component=node")
+
+
+@test(slow=True)
+def a_release_is_installed_as_a_standby_and_promoted():
+    """Breaks if the agent's pod cannot start or log in on a standby."""
+    with release(tls=False) as r:
+        leave_only_the_archive(r)
+        for values in f"{STANDBY},restore.standby=true", STANDBY:
+            r.helm(f"replicas=1,{values}")
+            r.settle(1)
+        expect(r.ask("get", "key").get("value") == "kept", "the key is lost")
+        r.ask("standby", "promote", "--force", "--yes")
+        r.ask("set", "key", "new")
+        expect(r.ask("get", "key").get("value") == "new", "it is read-only")
+
+
 @test(slow=True)
 def a_release_is_restored_from_the_archive_of_its_agent():
     """Breaks if the agent or the restore job cannot use the cluster, or their
     volume."""
-    def has_base():
-        return glob.glob(r.kubelet.volume("coatcheck-archive") + "/*/*/*.ok")
-
     with release(tls=False) as r:
-        r.helm("replicas=1")
-        r.settle(1)
-        r.ask("set", "key", "kept")
-        r.helm("replicas=1,archive.enabled=true,archive.every=500ms")
-        r.kubelet.wait(has_base, "the archive is restorable")
-        r.k.run("helm", "uninstall", "coatcheck")
-        r.kubectl("delete pvc -l app.kubernetes.io/component=node")
+        leave_only_the_archive(r)
         notes = r.helm("replicas=1,restore.claim=coatcheck-archive,"
                        "restore.directory=coatcheck-archive,restore.at=latest")
         r.wait_job(re.search(r"logs -f job/(\S+)", notes)[1])

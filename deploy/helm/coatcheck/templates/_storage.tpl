@@ -43,5 +43,5 @@ spec:
 
 {{/* Not empty if the cluster is formed from a backup or an archive. */}}
 {{- define "coatcheck.restoring" -}}
-{{ or .Values.restore.claim .Values.restore.remote "" }}
+{{ or .Values.restore.claim .Values.restore.remote .Values.restore.standby "" }}
 {{- end }}

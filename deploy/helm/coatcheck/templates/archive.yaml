@@ -9,7 +9,7 @@ metadata:
   {{- include "coatcheck.metadata" . | nindent 2 }}
 spec:
   # The agent must not prune an archive that is being restored.
-  replicas: {{ empty (include "coatcheck.restoring" .) | ternary 1 0 }}
+  replicas: {{ empty (or .Values.restore.claim .Values.restore.remote) | ternary 1 0 }}
   strategy: {type: Recreate}
   selector:
     matchLabels: {{ toJson $selector }}
@@ -25,7 +25,8 @@ spec:
             - sh
             - -ec
             - |
-              coatcheck --timeout=30000 archive start ${3:+--every="$3"}
+              # A standby refuses this, and uses its primary's settings.
+              coatcheck --timeout=30000 archive start ${3:+--every="$3"} || [ $? = 4 ]
               exec coatcheck archive run "$1" ${2:+--keep="$2"}
             - archive
             - {{ .Values.archive.remote | default (print "/mnt/" $name) | quote }}

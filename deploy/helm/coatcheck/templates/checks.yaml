@@ -25,6 +25,17 @@
 {{- if and $v.restore.claim $v.restore.remote }}
 {{- fail "set restore.claim or restore.remote, not both" }}
 {{- end }}
+{{- if $v.restore.standby }}
+{{- if or $v.restore.claim $v.restore.remote $v.restore.at $v.restore.timeline }}
+{{- fail "restore.standby excludes the other restore values" }}
+{{- end }}
+{{- if not (and ($v.archive).enabled (or ($v.archive).remote ($v.archive).existingClaim)) }}
+{{- fail "restore.standby requires archive.enabled, and the primary's archive as archive.remote or archive.existingClaim" }}
+{{- end }}
+{{- if and $v.auth.enabled (not $v.auth.existingSecret) }}
+{{- fail "restore.standby requires auth.existingSecret with the primary's password: a standby has the primary's users" }}
+{{- end }}
+{{- end }}
 {{- if and (or $v.restore.at $v.restore.timeline) (not (include "coatcheck.restoring" .)) }}
 {{- fail "restore.at and restore.timeline require restore.claim or restore.remote" }}
 {{- end }}

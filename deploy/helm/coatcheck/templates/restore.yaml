@@ -1,4 +1,4 @@
-{{- if include "coatcheck.restoring" . -}}
+{{- if or .Values.restore.claim .Values.restore.remote -}}
 # While `restore` is set, the nodes do not form a cluster by themselves.
 apiVersion: batch/v1
 kind: Job
