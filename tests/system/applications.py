@@ -116,8 +116,8 @@ class Writer:
 class Queue(Writer):
     """Queues a job for each number, which a worker appends to a file."""
 
-    def __init__(self, c, name, driver):
-        super().__init__(c, name, driver)
+    def __init__(self, c, name, driver, code=None):
+        super().__init__(c, name, driver, code)
         self.done = pathlib.Path(c.folder, f"{name}.done")
         self.done.touch()
         self.held = False
