@@ -32,6 +32,9 @@ add_library(coat_proto STATIC
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
   backup/restore_split.c
   archive/images.c archive/shipper.c
+  standby/follower.c standby/follow/fetcher.c standby/follow/log_run.c
+  standby/follow/overview.c standby/follow/page_sender.c
+  standby/follow/transfers.c
   standby/replay.c standby/replay_split.c
   archive/archive_file.c archive/archive_name.c archive/lineage.c
   base/crc.c base/decimal.c base/glob.c

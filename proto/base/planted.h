@@ -260,6 +260,10 @@
     X(DEMOTED_DROPS_COMMIT, "a demoted group refuses a decided round")         \
     X(PROMOTED_VERSIONS_LOW, "a promotion does not raise versions")            \
     X(STREAM_SPANS_STANDBY, "a stream skips the changes that were imported")   \
+    /* the follower */                                                         \
+    X(FOLLOWER_IGNORES_CHAIN, "a log file of another history is applied")      \
+    X(FOLLOWER_IGNORES_MARKER, "a standby passes the cut of a promotion")      \
+    X(FOLLOWER_ENDS_EARLY, "a run ends before all groups have it")             \
     /* role changes */                                                         \
     X(PROMOTION_WITHIN_FILE, "a standby is promoted within a log file")        \
     X(ROLE_EPOCH_IGNORED, "a delayed request changes the role")                \

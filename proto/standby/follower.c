@@ -1,0 +1,292 @@
+/* follower.c - the follower's dialogue with the meta group; see follower.h.
+ *
+ * One request is outstanding at a time. Each change is followed by a status,
+ * and only the status is believed, so lost replies and rival agents need no
+ * special handling. */
+#include "proto/standby/follower.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "proto/base/planted.h"
+#include "proto/standby/follow/fetcher.h"
+#include "proto/standby/follow/page_sender.h"
+
+enum {
+    META_TICKET = PAGE_SENDER_TICKETS,
+    STATUS_MS = 200,
+    RENEW_MS = ARCHIVE_LEASE_MS / 5,
+    RETRY_MS = 100,
+    RETRY_MAX_MS = 10000,
+    REFUSAL_MS = 3000, /* an election may cause shorter refusals */
+    STALL_MS = 10000,
+};
+
+struct follower {
+    struct follower_options options;
+    uint8_t cluster[ID_BYTES];
+    struct standby_status status;
+    bool has_status, is_fresh; /* fresh: no change was sent since */
+    bool over;
+    bool applied;            /* all groups have the run in progress */
+    enum standby_kind asked; /* the outstanding request, or 0 */
+    struct buf request;
+    instant now, status_at, renew_at, retry_at, resend_at;
+    instant ready_at; /* since when the next step is up to the cluster */
+    struct transfers transfers;
+    struct fetcher fetcher;
+    struct page_sender *sender;
+    struct follow_trouble refusal; /* by the meta group */
+    struct follow_trouble trouble;
+};
+
+struct follower *follower_new(const struct cluster_map *map,
+                              const struct follower_options *options)
+{
+    struct follower *f = xcalloc(1, sizeof *f);
+
+    assert(options->agent && options->poll.ms);
+    f->options = *options;
+    memcpy(f->cluster, map->cluster, ID_BYTES);
+    f->fetcher.status = &f->status;
+    f->fetcher.poll = options->poll;
+    f->fetcher.run.transfers = &f->transfers;
+    f->fetcher.run.spool = &f->options.spool;
+    f->sender = page_sender_new(map, options->page_bytes);
+    return f;
+}
+
+void follower_free(struct follower *f)
+{
+    if (!f)
+        return;
+    page_sender_free(f->sender);
+    fetcher_release(&f->fetcher);
+    transfers_release(&f->transfers);
+    buf_release(&f->request);
+    free(f);
+}
+
+/* ---- progress ---- */
+
+static bool has_lease(const struct follower *f)
+{
+    return !f->over && f->status.archive.agent == f->options.agent;
+}
+
+static instant next_attempt(const struct follower *f)
+{
+    uint64_t ms = RETRY_MS + instant_since(f->now, f->ready_at).ms / 4;
+
+    return instant_add(f->now, MS(MIN_OF(ms, (uint64_t)RETRY_MAX_MS)));
+}
+
+static void restart(struct follower *f)
+{
+    f->applied = false;
+    page_sender_reset(f->sender);
+    fetcher_start(&f->fetcher, f->now);
+}
+
+static void send_run(struct follower *f)
+{
+    enum page_sender_result rv = page_sender_advance(
+        f->sender, &f->fetcher.run, f->status.role.epoch, f->now);
+
+    f->applied = rv == PAGE_SENDER_DONE || PLANTED(FOLLOWER_ENDS_EARLY);
+    if (rv == PAGE_SENDER_FAILED) {
+        f->resend_at = next_attempt(f);
+        restart(f);
+    }
+}
+
+static void update_trouble(struct follower *f)
+{
+    const struct follow_trouble *refusal =
+        f->refusal.kind ? &f->refusal : page_sender_trouble(f->sender);
+
+    f->trouble = f->fetcher.trouble;
+    if (f->trouble.kind)
+        return;
+    if (f->fetcher.state < FETCHER_READY &&
+        transfers_are_stalled(&f->transfers, MS(STALL_MS)))
+        follow_fail(&f->trouble, STANDBY_TROUBLE_UNREACHABLE,
+                    "the archive's storage does not answer");
+    else if (instant_since(f->now, f->ready_at).ms >= REFUSAL_MS)
+        f->trouble = *refusal;
+}
+
+void follower_advance(struct follower *f, instant now)
+{
+    bool begun = f->status.state.file.cut.id;
+
+    f->now = f->transfers.now = now;
+    if (!has_lease(f))
+        return;
+    if (!fetcher_is_current(&f->fetcher)) {
+        f->ready_at = f->resend_at = f->retry_at = now;
+        f->refusal.kind = STANDBY_TROUBLE_NONE;
+        restart(f);
+    }
+    if (!begun && f->fetcher.state < FETCHER_READY)
+        f->ready_at = now;
+    fetcher_advance(&f->fetcher, now);
+    if (begun && f->fetcher.state == FETCHER_READY &&
+        instant_reached(now, f->resend_at))
+        send_run(f);
+    update_trouble(f);
+}
+
+/* ---- requests ---- */
+
+/* Sets the kind and its fields if the cluster can take a step. */
+static void choose_step(const struct follower *f, struct standby_request *r)
+{
+    const struct fetcher *x = &f->fetcher;
+
+    r->previous = x->run.from.cut;
+    r->position = x->run.to;
+    if (x->state == FETCHER_READY && !f->status.state.file.cut.id) {
+        r->kind = STANDBY_BEGIN;
+        r->catalog = buf_slice(&x->run.catalog);
+    } else if (f->applied) {
+        r->kind = STANDBY_END;
+    } else if (x->state == FETCHER_JUMP) {
+        r->kind = STANDBY_JUMP;
+        r->position = x->target;
+    } else if (x->state == FETCHER_DRAINED) {
+        r->kind = STANDBY_DRAINED;
+        r->generation = x->marker.generation;
+    } else if (x->state == FETCHER_OUTBID) {
+        r->kind = STANDBY_RESUME;
+    }
+}
+
+static void choose_change(const struct follower *f, struct standby_request *r)
+{
+    bool may_retry = instant_reached(f->now, f->retry_at);
+    bool has_news = !has_lease(f) || f->trouble.kind != f->status.state.trouble;
+
+    r->epoch = f->status.role.epoch;
+    r->agent = f->options.agent;
+    r->generation = f->fetcher.generation;
+    r->trouble = f->trouble.kind;
+    if (r->trouble)
+        snprintf(r->text, sizeof r->text, "%s", f->trouble.text);
+    if (instant_reached(f->now, f->renew_at) || (has_news && may_retry))
+        r->kind = STANDBY_REPORT;
+    /* Steps renew the lease too, unless they are refused. */
+    if (may_retry && has_lease(f) && fetcher_is_current(&f->fetcher))
+        choose_step(f, r);
+}
+
+bool follower_next_request(struct follower *f, struct follower_request *out)
+{
+    struct standby_request r = {0};
+
+    if (f->over)
+        return false;
+    if (!f->asked && f->is_fresh)
+        choose_change(f, &r);
+    if (!f->asked && !r.kind && instant_reached(f->now, f->status_at))
+        r = (struct standby_request){.kind = STANDBY_STATUS};
+    if (!r.kind)
+        return page_sender_next(f->sender, out);
+    f->asked = r.kind;
+    buf_clear(&f->request);
+    standby_request_encode(&r, &f->request);
+    *out = (struct follower_request){.ticket = META_TICKET, .op = OP_ARCHIVE,
+                                     .value = buf_slice(&f->request)};
+    return true;
+}
+
+static void on_status(struct follower *f, enum status status,
+                      struct slice value)
+{
+    struct standby_status s;
+
+    f->status_at = instant_add(f->now, MS(STATUS_MS));
+    if (status != STATUS_OK || standby_status_decode(value, &s) != STATUS_OK)
+        return;
+    f->over = s.role.kind != CLUSTER_STANDBY || s.loading ||
+              memcmp(s.cluster, f->cluster, ID_BYTES) != 0 ||
+              (f->has_status && s.role.epoch != f->status.role.epoch) ||
+              (s.archive.agent && s.archive.agent != f->options.agent);
+    f->status = s;
+    f->has_status = f->is_fresh = true;
+}
+
+static void on_change(struct follower *f, enum status status, struct slice text)
+{
+    enum standby_trouble kind = STANDBY_TROUBLE_REFUSED;
+
+    f->is_fresh = false;
+    f->status_at = f->now;
+    if (status == STATUS_OK) {
+        f->renew_at = instant_add(f->now, MS(RENEW_MS));
+        if (f->asked != STANDBY_REPORT)
+            f->refusal.kind = STANDBY_TROUBLE_NONE;
+        return;
+    }
+    if (f->asked == STANDBY_REPORT) {
+        f->status_at = instant_add(f->now, MS(RETRY_MS));
+        return;
+    }
+    f->retry_at = next_attempt(f);
+    if (status == STATUS_WRONG_VERSION)
+        kind = STANDBY_TROUBLE_LEVEL;
+    else if (status == STATUS_CORRUPT)
+        kind = STANDBY_TROUBLE_DAMAGE;
+    if (!text.size)
+        text = slice_str(status_text(status));
+    follow_fail(&f->refusal, kind, "the meta group does not accept the next "
+                "step: %.*s", (int)text.size, (const char *)text.data);
+}
+
+void follower_reply(struct follower *f, unsigned ticket, enum status status,
+                    struct slice value)
+{
+    if (ticket != META_TICKET) {
+        page_sender_reply(f->sender, ticket, status, value);
+        return;
+    }
+    assert(f->asked);
+    if (f->asked == STANDBY_STATUS)
+        on_status(f, status, value);
+    else
+        on_change(f, status, value);
+    f->asked = 0;
+}
+
+/* ---- transfers and state ---- */
+
+bool follower_next_transfer(struct follower *f, struct follower_transfer *out)
+{
+    return !f->over && transfers_next(&f->transfers, out);
+}
+
+void follower_transferred(struct follower *f, unsigned ticket,
+                          enum status status, struct slice bytes)
+{
+    transfers_finish(&f->transfers, ticket, status, bytes);
+}
+
+bool follower_is_over(const struct follower *f)
+{
+    return f->over;
+}
+
+bool follower_is_applying(const struct follower *f)
+{
+    return f->fetcher.state == FETCHER_READY;
+}
+
+const char *follower_trouble(const struct follower *f)
+{
+    return f->trouble.kind ? f->trouble.text : NULL;
+}
+
+const struct standby_status *follower_status(const struct follower *f)
+{
+    return &f->status;
+}
