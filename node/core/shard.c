@@ -389,6 +389,7 @@ static void turn(struct shard *s, struct effects *fx)
     verify_turn(s, fx);
     mover_turn(s, fx);
     users_turn(s, fx);
+    role_driver_turn(s, fx);
     cut_driver_turn(s, fx);
     archive_replies_turn(&s->jobs->archive_replies);
     requests_follow(s, fx);

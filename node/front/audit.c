@@ -13,6 +13,7 @@
 #include "proto/call/function.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
+#include "proto/standby/standby.h"
 
 struct audit {
     uv_mutex_t lock;
@@ -199,6 +200,19 @@ static void describe_map_change(const struct map_change *c, char *text,
                  PRIu64, (int)c->kind, c->node, c->group, c->value);
 }
 
+/* Returns NULL unless `value` requests a change of the cluster's role. */
+static const char *standby_verb(struct slice value)
+{
+    static const char *const verbs[STANDBY_KIND_LAST + 1] = {
+        [STANDBY_DEPOSE] = "depose",   [STANDBY_DEMOTE] = "demote",
+        [STANDBY_RESUME] = "resume",   [STANDBY_YIELD] = "yield",
+        [STANDBY_PROMOTE] = "promote", [STANDBY_FORCE] = "promote_forced",
+        [STANDBY_FORCE_NOW] = "promote_forced"};
+    struct standby_request r;
+
+    return standby_request_decode(value, &r) ? NULL : verbs[r.kind];
+}
+
 /* Describes `o` for the log. Returns false if the operation is not audited. */
 static bool describe(const struct operation *o, char *text, size_t size)
 {
@@ -227,6 +241,8 @@ static bool describe(const struct operation *o, char *text, size_t size)
              (archive.kind == ARCHIVE_START || archive.kind == ARCHIVE_STOP))
         snprintf(text, size, "archive_%s",
                  archive.kind == ARCHIVE_START ? "start" : "stop");
+    else if (o->op == OP_ARCHIVE && standby_verb(o->value))
+        snprintf(text, size, "standby_%s", standby_verb(o->value));
     else if (eval_is_of_libraries(o) && eval_decode(o, &e) == STATUS_OK &&
              e.kind == EVAL_LIBRARIES_CHANGE)
         snprintf(text, size, "function_%s",

@@ -15,7 +15,7 @@ add_library(coat_machine STATIC
   history/image_row.c history/images.c history/images_record.c
   history/leader_ids.c
   history/event_log.c history/event_row.c
-  history/cut_log.c
+  history/cut_log.c standby/catalog.c standby/role_log.c
   history/image_read.c history/trim.c
   standby/replay_page.c standby/replay_state.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c

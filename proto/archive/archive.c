@@ -135,6 +135,8 @@ static const char *blocker_predicate(enum archive_blocker blocker)
         return "cannot commit writes";
     case BLOCKER_RECOVERING:
         return "is being recovered";
+    case BLOCKER_ROLE:
+        return "has not applied the new role yet";
     default:
         return "prevents restore points";
     }
@@ -215,6 +217,9 @@ void archive_catalog_encode(const struct cluster_map *map, struct slice access,
     /* A manifest is valid only if its groups cover all slots. */
     m.groups->group = m.groups->chunks = 1;
     memset(m.groups->slots.bits, UINT8_MAX, SLOT_SET_BYTES);
+    m.groups->keys = map->archive_interval_ms;
+    m.groups->bytes = map->archive_fence_ms;
+    m.groups->version = map->role.forced;
     buf_append(&m.access, access.data, access.size);
     backup_manifest_encode(&m, out);
     backup_manifest_release(&m);
@@ -228,4 +233,12 @@ enum status archive_catalog_decode(struct slice bytes,
 
     out->n_groups = 0;
     return st;
+}
+
+struct archive_settings
+archive_catalog_settings(const struct backup_manifest *catalog)
+{
+    return (struct archive_settings){.interval_ms = catalog->groups->keys,
+                                     .fence_ms = catalog->groups->bytes,
+                                     .forced = catalog->groups->version};
 }

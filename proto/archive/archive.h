@@ -99,7 +99,8 @@ enum archive_blocker {
     BLOCKER_UNCONFIRMED, /* it did not commit the cut, or lost its term */
     BLOCKER_RECOVERING,
     BLOCKER_BACKLOG,     /* too many cuts await the agent */
-    BLOCKER_LAST = BLOCKER_BACKLOG,
+    BLOCKER_ROLE,        /* it has yet to apply the cluster's new role */
+    BLOCKER_LAST = BLOCKER_ROLE,
 };
 
 struct archive_status {
@@ -170,12 +171,21 @@ static inline uint32_t archive_cut_group(const struct archive_cut *c,
 
 /* Appends the catalog of a cluster with this map and these users (access.h).
  * It is encoded as a backup manifest in which only these fields count: cluster,
- * recovered, keyspaces, next_keyspace, next_together, notify and access. */
+ * recovered, keyspaces, next_keyspace, next_together, notify and access. Its
+ * only group is a placeholder that carries the archive_settings. */
 void archive_catalog_encode(const struct cluster_map *map, struct slice access,
                             struct buf *out);
 /* `out` has no groups; free it with backup_manifest_release(). Fails like
  * backup_manifest_decode(). */
 MUST_CHECK enum status archive_catalog_decode(struct slice bytes,
                                               struct backup_manifest *out);
+
+/* What a standby inherits from the primary's map. */
+struct archive_settings {
+    uint64_t interval_ms, fence_ms;
+    uint64_t forced; /* as in struct map_role */
+};
+struct archive_settings
+archive_catalog_settings(const struct backup_manifest *catalog);
 
 #endif

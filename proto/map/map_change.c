@@ -408,6 +408,23 @@ static bool moves_slots(enum map_change_kind kind)
            (kind >= MAP_GROUP_ADD && kind <= MAP_GROUP_REMOVE);
 }
 
+/* A standby's agent splits files by the slot owners, and its catalog is the
+ * primary's. A deposed cluster finishes the moves that it had planned. */
+static const char *role_refusal(const struct cluster_map *map,
+                                enum map_change_kind kind)
+{
+    if (map->role.kind == CLUSTER_PRIMARY)
+        return NULL;
+    if (kind == MAP_NOTIFY)
+        return "change this setting on the primary";
+    if (kind == MAP_RESTORED)
+        return "a standby is loaded by `coatcheck archive run`";
+    if (moves_slots(kind) && kind != MAP_GROUP_REMOVE &&
+        map->role.kind != CLUSTER_DEPOSED)
+        return "only a primary can move slots or change its groups";
+    return NULL;
+}
+
 unsigned map_change_level(enum map_change_kind kind)
 {
     if (kind == MAP_BACKUP_DONE)
@@ -434,6 +451,8 @@ enum status map_change_apply(struct cluster_map *map,
         rv = refuse(&o, STATUS_BUSY, "the map has changed in the meantime");
     else if ((unsigned)c->kind >= MAP_NODE_LOST)
         rv = map_recover_change(map, c, &o.id, &o.same, &o.why);
+    else if (role_refusal(map, c->kind))
+        rv = refuse(&o, STATUS_READONLY, role_refusal(map, c->kind));
     else if (map->restoring && moves_slots(c->kind))
         rv = refuse(&o, STATUS_INVALID,
                     "this new cluster is waiting for `coatcheck restore`");

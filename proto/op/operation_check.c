@@ -15,6 +15,7 @@
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/round.h"
+#include "proto/standby/standby.h"
 
 static bool several(uint32_t flags)
 {
@@ -216,11 +217,12 @@ static enum status check_backup(const struct operation *o, const char **why)
 static enum status check_archive(const struct operation *o, const char **why)
 {
     struct archive_request request;
+    struct standby_request standby;
+    enum status st = archive_request_decode(o->value, &request);
 
-    return invalid(archive_request_decode(o->value, &request)
-                       ? "a malformed archive request"
-                       : NULL,
-                   why);
+    if (st == STATUS_OK && request.kind == ARCHIVE_STANDBY)
+        st = standby_request_decode(o->value, &standby);
+    return invalid(st ? "a malformed archive request" : NULL, why);
 }
 
 static enum status check_restore(const struct operation *o, const char **why)

@@ -104,7 +104,7 @@ enum standby_kind {
     /* Stops writes for at most `timeout_ms`, to hand over to `cluster`. While
      * demoting for the same successor, sets a new deadline. */
     STANDBY_DEMOTE,
-    STANDBY_RESUME,
+    STANDBY_RESUME, /* cancels a DEMOTE, or a standby's FORCE */
     /* Commits the switch to `cluster`, which will have `generation`. `position`
      * is the successor's, and must be the final cut. */
     STANDBY_YIELD,

@@ -148,6 +148,7 @@ const char *standby_refusal(const struct standby_status *s,
     case STANDBY_DEMOTE:
         return check_demote(s, r);
     case STANDBY_RESUME:
+        return s->state.draining ? NULL : check_demoting(s, r);
     case STANDBY_YIELD:
         return check_demoting(s, r);
     default:

@@ -480,7 +480,11 @@ static int judge(struct cli *cli, const struct survey *s,
     }
     foreseen = recover_predict(q, &said) ? &said : NULL;
     needed = fine < map->n_groups || is_begun(map);
-    if (needed && map->restoring)
+    if (needed && map->role.kind == CLUSTER_STANDBY)
+        code = cli_error(cli, EXIT_REFUSED,
+                         "recover: refused: a recovered standby could lack "
+                         "changes: create a new standby instead");
+    else if (needed && map->restoring)
         code = cli_error(cli, EXIT_REFUSED,
                          "recover: refused: the restore did not finish, so "
                          "groups may hold only part of the backup: create a "
@@ -534,7 +538,8 @@ static int refresh(struct cli *cli, struct found *f)
 static int read_stores(struct cli *cli, struct found *f)
 {
     struct buf why = {0};
-    bool refused = !recover_possible(&f->q, &why) || f->s.map->restoring;
+    bool refused = !recover_possible(&f->q, &why) || f->s.map->restoring ||
+                   f->s.map->role.kind == CLUSTER_STANDBY;
     struct recover_store *stores;
     unsigned n;
     int code;

@@ -241,6 +241,10 @@ static enum status admit(struct shard *s, const struct replica *r,
     if (is_internal_change(&c))
         return refuse(s, STATUS_DENIED,
                       "only the cluster itself can make this change");
+    if (map->role.kind == CLUSTER_STANDBY && (unsigned)c.kind >= MAP_NODE_LOST)
+        return refuse(s, STATUS_DENIED,
+                      "a recovered standby could lack changes: create a new "
+                      "standby instead");
     if (map->restoring && (unsigned)c.kind >= MAP_NODE_LOST)
         return refuse(s, STATUS_DENIED,
                       "its groups may hold only part of the backup: create a "

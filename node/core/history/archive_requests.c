@@ -33,6 +33,18 @@ void archive_replies_release(struct archive_replies *replies)
         archive_replies_turn(replies);
 }
 
+static bool is_write(struct slice value)
+{
+    struct archive_request request;
+    struct standby_request standby;
+
+    if (standby_request_decode(value, &standby) == STATUS_OK)
+        return standby.kind != STANDBY_STATUS;
+    return archive_request_decode(value, &request) == STATUS_OK &&
+           request.kind != ARCHIVE_STATUS && request.kind != ARCHIVE_CUTS &&
+           request.kind != ARCHIVE_STANDBY;
+}
+
 bool archive_requests_write(struct shard *s, struct replica *r,
                             const struct routed *q, struct effects *fx)
 {
@@ -40,10 +52,8 @@ bool archive_requests_write(struct shard *s, struct replica *r,
     const struct operation o = {.op = OP_CUT_LOG, .argument = CUT_LOG_REQUEST,
                                 .value = q->operation->value};
     struct routed write = *q;
-    struct archive_request request;
 
-    if (r->group || archive_request_decode(o.value, &request) != STATUS_OK ||
-        request.kind == ARCHIVE_STATUS || request.kind == ARCHIVE_CUTS)
+    if (r->group || !is_write(o.value))
         return false;
     write.operation = &o;
     write.session = &none;
@@ -59,16 +69,19 @@ static enum status read_value(struct shard *s, const struct replica *r,
                               struct slice bytes, struct buf *out)
 {
     struct archive_request request;
-    struct archive_status status;
+    struct standby_status status;
     enum status st = archive_request_decode(bytes, &request);
 
     if (st != STATUS_OK || r->group)
         return STATUS_INVALID;
     if (request.kind == ARCHIVE_CUTS)
         return cut_log_page(&r->machine, &request, out);
-    if (!cut_driver_status(s, &status))
+    if (!role_driver_status(s, &status))
         return STATUS_NOT_LEADER;
-    archive_status_encode(&status, out);
+    if (request.kind == ARCHIVE_STANDBY)
+        standby_status_encode(&status, out);
+    else
+        archive_status_encode(&status.archive, out);
     return STATUS_OK;
 }
 

@@ -7,6 +7,7 @@
 #include "node/core/jobs/recover.h"
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
+#include "node/machine/standby/role_log.h"
 
 enum {
     POLL_MS = 100,
@@ -65,6 +66,8 @@ static instant next_attempt(const struct cut_driver *d, const struct machine *m)
     uint64_t spacing =
         SPACING_FACTOR * MIN_OF(d->answer_ms[0], d->answer_ms[1]);
 
+    if (role_log_awaits_cut(m))
+        return instant_add(d->began, MS(d->failures ? RETRY_MS : 0));
     if (d->failures)
         ms = MIN_OF(ms, (uint64_t)RETRY_MS << MIN_OF(
                             d->failures - 1, (unsigned)RETRY_DOUBLINGS_MAX));
@@ -96,14 +99,19 @@ static void set_blocker(struct cut_driver *d, enum archive_blocker blocker,
     d->blocking = member;
 }
 
+static void cancel(struct shard *s)
+{
+    if (s->jobs->cuts.phase == CUT_HOLDING)
+        broadcast(s, (struct cut_message){.type = CUT_CANCEL});
+    s->jobs->cuts.phase = CUT_IDLE;
+}
+
 static void fail(struct shard *s, enum archive_blocker blocker,
                  struct cut_member member)
 {
     struct cut_driver *d = &s->jobs->cuts;
 
-    if (d->phase == CUT_HOLDING)
-        broadcast(s, (struct cut_message){.type = CUT_CANCEL});
-    d->phase = CUT_IDLE;
+    cancel(s);
     d->next = s->now;
     d->void_cuts++;
     d->failures++;
@@ -198,6 +206,7 @@ static void start(struct shard *s, struct replica *r)
     d->phase = CUT_HOLDING;
     d->began = s->now;
     d->term = r->term;
+    d->role_epoch = r->machine.map->role.epoch;
     d->sequence = log->state.last + 1;
     d->number = MAX_OF(d->number, number_of(log, log->state.last));
     d->number = MAX_OF(d->number + 1, clock_ms);
@@ -207,6 +216,14 @@ static void start(struct shard *s, struct replica *r)
                      .type = CUT_HOLD, .hold_ms = (uint16_t)d->hold_ms,
                      .number = d->number,
                      .archived = number_of(log, log->state.archived)});
+}
+
+/* A cut for a role change must follow that change in every group's log. */
+static bool role_allows_cut(const struct shard *s, const struct machine *m)
+{
+    return m->map->role.kind == CLUSTER_PRIMARY ||
+           (role_log_awaits_cut(m) && (!role_driver_lagging_group(s, m->map) ||
+                                       PLANTED(FINAL_CUT_EARLY)));
 }
 
 static void start_if_due(struct shard *s, struct replica *r)
@@ -230,7 +247,8 @@ static bool propose(struct shard *s, struct replica *r,
     const struct cut_driver *d = &s->jobs->cuts;
     struct archive_cut cut = {.sequence = d->sequence, .number = d->number,
                               .id = d->id};
-    struct operation o = {.op = OP_CUT_LOG, .argument = command};
+    struct operation o = {.op = OP_CUT_LOG,
+                          .argument = cut_log_argument(command, d->role_epoch)};
     struct buf groups = {0}, value = {0};
     bool begins = command == CUT_LOG_BEGIN, proposed;
 
@@ -290,9 +308,12 @@ static void step(struct shard *s, struct effects *fx)
 {
     struct cut_driver *d = &s->jobs->cuts;
     struct replica *r = meta_leader(s);
-    bool drives = r && !s->stopping && r->machine.map->archive_interval_ms;
+    bool drives = r && !s->stopping && r->machine.map->archive_interval_ms &&
+                  role_allows_cut(s, &r->machine);
 
     d->next = drives ? instant_add(s->now, MS(POLL_MS)) : INSTANT_NEVER;
+    if (r && r->machine.map->role.epoch != d->role_epoch)
+        cancel(s);
     if (d->phase != CUT_IDLE && (!drives || r->term != d->term))
         fail(s, BLOCKER_NO_LEADER, meta_member(s));
     if (!drives) {

@@ -11,7 +11,9 @@
  * - The bound of a hold follows the time that the leaders need to answer.
  * - If they are repeatedly slow, cuts are spaced so that holds take at most a
  *   tenth of the time.
- * - The interval doubles for each eighth of the cut log that is in use. */
+ * - The interval doubles for each eighth of the cut log that is in use.
+ *
+ * The cut that a role change awaits (role_driver.h) is not delayed. */
 #ifndef NODE_CORE_HISTORY_CUT_DRIVER_H
 #define NODE_CORE_HISTORY_CUT_DRIVER_H
 
@@ -38,6 +40,7 @@ struct cut_driver {
     /* The current or latest attempt. */
     enum cut_phase phase;
     uint64_t term, sequence, number, id;
+    uint64_t role_epoch;
     instant began;
     struct cut_member *members; /* sorted by group */
     unsigned n_members, n_waiting;

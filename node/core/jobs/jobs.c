@@ -24,6 +24,7 @@ struct jobs *jobs_new(void)
     j->mover.next = INSTANT_NEVER;
     j->users.next = INSTANT_NEVER;
     j->cuts.next = INSTANT_NEVER;
+    j->role.next = INSTANT_NEVER;
     j->pacing.next = INSTANT_NEVER;
     j->fitness = fitness_new();
     return j;
@@ -82,6 +83,7 @@ void jobs_role(struct shard *s, struct replica *r)
     verify_role(s, r);
     mover_role(s, r);
     cut_driver_wake(s);
+    role_driver_wake(s);
     spread_again(s);
 }
 
@@ -95,6 +97,7 @@ void jobs_map(struct shard *s)
     verify_map(s);
     mover_map(s);
     cut_driver_wake(s);
+    role_driver_wake(s);
     spread_again(s);
 }
 
@@ -112,6 +115,7 @@ instant jobs_wake_at(const struct shard *s)
     t = instant_min(t, j->mover.next);
     t = instant_min(t, j->users.next);
     t = instant_min(t, j->cuts.next);
+    t = instant_min(t, j->role.next);
     t = instant_min(t, j->pacing.next);
     return instant_min(t, j->leaving.next);
 }

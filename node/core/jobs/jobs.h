@@ -24,6 +24,7 @@
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/move/mover.h"
+#include "node/core/standby/role_driver.h"
 #include "node/machine/state/keyspaces.h"
 
 struct jobs {
@@ -40,6 +41,7 @@ struct jobs {
     struct mover mover;
     struct users_job users;
     struct cut_driver cuts;
+    struct role_driver role;
     struct archive_replies archive_replies;
     struct slowdown slowdown;
     struct log_pacing pacing;
@@ -55,13 +57,14 @@ struct group_jobs {
     struct group_trimmer trimmer;
     struct footprint footprint;
     struct keyspaces told; /* keyspace settings that this leader has proposed */
-    /* The group has applied the keyspace changes up to this map epoch. */
+    /* The group has applied the keyspaces and the role of this map epoch. */
     uint64_t knows;
     struct buf leaving;    /* IDs of ended clients, not yet proposed */
     struct group_members_job members;
     struct group_verify verify;
     struct group_mover mover;
     struct cut_hold cut;
+    struct group_role_job role;
     struct {
         uint64_t term, after, last;
     } keyless; /* the latest run of entries from propose_own_now() */

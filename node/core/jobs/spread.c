@@ -73,6 +73,8 @@ static bool knows_all(struct shard *s, struct replica *r, struct effects *fx)
 {
     bool all = true;
 
+    if (!role_driver_update_group(s, r, fx))
+        return false;
     for (unsigned i = 0; i < s->map->n_keyspaces; i++) {
         const struct map_keyspace *k = &s->map->keyspaces[i];
         if (epoch_of(k) <= r->jobs->knows || has(r, k))
@@ -156,19 +158,20 @@ void spread_heard(struct shard *s, uint32_t group, uint64_t epoch)
     if (place == NO_PLACE || epoch <= s->hints[place].knows)
         return;
     s->hints[place].knows = epoch;
+    role_driver_wake(s);
     if (h->n)
         shard_wake_by(&h->next, s->now);
 }
 
 /* One that is being born has no slots, and gets none before its leader has a
  * map that is younger than this change. */
-static bool all_know(const struct shard *s, uint64_t epoch)
+uint32_t spread_lagging_group(const struct shard *s, uint64_t epoch)
 {
     for (unsigned i = 1; epoch && i < s->map->n_groups; i++)
         if (s->hints[i].knows < epoch &&
             map_group_is_created(&s->map->groups[i]))
-            return false;
-    return true;
+            return s->map->groups[i].id;
+    return 0;
 }
 
 static bool nodes_have(const struct shard *s, uint64_t epoch)
@@ -212,7 +215,7 @@ bool spread_holds(struct shard *s, const struct replica *r,
         PLANTED(CHANGE_TOLD_EARLY))
         return false;
     epoch = epoch_for(r->machine.map, reply);
-    if (all_know(s, epoch) && nodes_have(s, reply->version))
+    if (!spread_lagging_group(s, epoch) && nodes_have(s, reply->version))
         return false;
     if (h->n == HELD_MAX) {
         reply->status = STATUS_UNKNOWN;
@@ -239,7 +242,7 @@ static void answer(struct shard *s, struct effects *fx)
 
     for (unsigned i = 0; i < h->n; i++) {
         struct held_answer a = h->held[i];
-        bool known = all_know(s, a.epoch);
+        bool known = !spread_lagging_group(s, a.epoch);
         bool given = known && (instant_reached(s->now, a.polite_until) ||
                                nodes_have(s, a.map_epoch));
         if (!given && !instant_reached(s->now, a.until)) {
@@ -258,12 +261,12 @@ static void answer(struct shard *s, struct effects *fx)
 }
 
 /* They may have told a node that was not there. */
-static void ask(struct shard *s)
+void spread_ask(struct shard *s)
 {
     struct spread *h = &s->jobs->spread;
     struct buf body = {0};
 
-    if (!h->n || !instant_reached(s->now, h->ask_at))
+    if (!instant_reached(s->now, h->ask_at))
         return;
     h->ask_at = instant_add(s->now, MS(ASK_MS));
     quota_use_begin(&body, true);
@@ -284,9 +287,10 @@ void spread_turn(struct shard *s, struct effects *fx)
     if (h->tell)
         tell(s);
     answer(s, fx);
-    ask(s);
-    if (h->n)
+    if (h->n) {
+        spread_ask(s);
         shard_wake_by(&h->next, h->ask_at);
+    }
 }
 
 void spread_release(struct spread *x)

@@ -23,8 +23,12 @@ void spread_release(struct spread *x);
  * delayed. If too many are delayed, sets its status to UNKNOWN instead. */
 bool spread_holds(struct shard *s, const struct replica *r,
                   const struct waiter *w, struct reply *reply);
-/* Records that `group` has all keyspace changes up to `epoch`. */
+/* Records that `group` has all keyspace and role changes up to `epoch`. */
 void spread_heard(struct shard *s, uint32_t group, uint64_t epoch);
+/* Returns a data group that has not reported `epoch`, or 0. */
+uint32_t spread_lagging_group(const struct shard *s, uint64_t epoch);
+/* Asks all peers for their groups' epochs, unless that was just done. */
+void spread_ask(struct shard *s);
 /* Called when a peer requests the epochs of the groups led here. */
 void spread_asked(struct shard *s);
 /* Called when a node has reported its map's epoch. */

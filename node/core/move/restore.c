@@ -179,13 +179,17 @@ bool restore_refuses(struct shard *s, const struct request *q,
                      struct effects *fx)
 {
     enum op op = q->operation.op;
+    const bool standby = s->map->role.kind == CLUSTER_STANDBY;
     const struct reply r = {
         .status = STATUS_UNAVAILABLE,
-        .detail = "this new cluster is waiting for `coatcheck restore`"};
+        .detail = standby
+                      ? "this standby has not loaded the archive yet"
+                      : "this new cluster is waiting for `coatcheck restore`"};
 
     /* Keyspace changes are refused too: the backup assigns the keyspace IDs,
      * and a dropped ID can never hold records again. */
     if (!s->map->restoring || op == OP_RESTORE ||
+        (standby && op == OP_ARCHIVE) ||
         (operation_is(op, KIND_META) && op != OP_KEYSPACE))
         return false;
     replies_send(s, q->from, op, &r, fx);

@@ -6,6 +6,8 @@
 #include "node/core/history/archive_requests.h"
 #include "node/core/jobs/backup_marks.h"
 #include "node/core/move/restore.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
@@ -94,12 +96,30 @@ static bool serve_plan(struct shard *s, struct replica *r,
     return true;
 }
 
+/* A view of a standby could end within a log file. */
+static bool standby_refuses_backup(struct shard *s, const struct replica *r,
+                                   const struct routed *q, struct effects *fx)
+{
+    const struct reply reply = {
+        .status = STATUS_READONLY,
+        .detail = "a standby takes no backups: back up the primary"};
+    struct backup_request request;
+
+    if (r->machine.gate.mode != GATE_STANDBY ||
+        backup_request_decode(q->operation->value, &request) != STATUS_OK ||
+        (request.what != BACKUP_PIN && request.what != BACKUP_HOLD))
+        return false;
+    replies_send(s, q->from, OP_BACKUP, &reply, fx);
+    return true;
+}
+
 /* Serves a backup's write pauses and marker keys. Returns false for its other
  * requests, which take the read path. */
 static bool serve_backup(struct shard *s, struct replica *r,
                          const struct routed *q, struct effects *fx)
 {
-    return backup_barrier_serve(s, r, q, fx) || backup_marks_serve(s, r, q, fx);
+    return standby_refuses_backup(s, r, q, fx) ||
+           backup_barrier_serve(s, r, q, fx) || backup_marks_serve(s, r, q, fx);
 }
 
 static bool serve_restore(struct shard *s, struct replica *r,

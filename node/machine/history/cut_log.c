@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/machine/machine_state.h"
+#include "node/machine/standby/role_log.h"
 #include "proto/archive/archive.h"
 #include "proto/auth/access.h"
 #include "proto/map/map_group.h"
@@ -253,6 +254,17 @@ enum status cut_log_page(const struct machine *m,
 
 /* ---- the operator's and the agent's commands ---- */
 
+void cut_log_restart(struct doing *d, uint64_t last)
+{
+    struct cut_log_state *state = &d->m->cuts.state;
+
+    delete_rows(d, 0, UINT64_MAX, 0);
+    *state = (struct cut_log_state){.dropped = last, .last = last,
+                                    .started_ms = d->s->clock_ms,
+                                    .agent = state->agent,
+                                    .reported_ms = state->reported_ms};
+}
+
 static void set_interval(struct doing *d, uint64_t interval_ms)
 {
     struct cluster_map *map = d->m->map;
@@ -271,7 +283,7 @@ static void set_interval(struct doing *d, uint64_t interval_ms)
     machine_map_changed(d->m, d->s);
 }
 
-static uint64_t default_interval(const struct cluster_map *map)
+uint64_t cut_log_default_interval(const struct cluster_map *map)
 {
     if (map->archive_interval_ms)
         return map->archive_interval_ms;
@@ -318,15 +330,20 @@ static enum status report(struct doing *d, const struct archive_request *a)
 
 static enum status apply_request(struct doing *d, struct slice value)
 {
+    struct standby_request standby;
     struct archive_request a;
 
+    if (standby_request_decode(value, &standby) == STATUS_OK)
+        return role_log_apply(d, &standby);
     if (archive_request_decode(value, &a) != STATUS_OK)
         assert(!"a request that cut_log_known() did not let pass");
     if (a.kind == ARCHIVE_REPORT)
         return report(d, &a);
+    if (a.kind != ARCHIVE_RESIGN && d->m->map->role.kind != CLUSTER_PRIMARY)
+        return STATUS_READONLY;
     if (a.kind == ARCHIVE_START)
         set_interval(d, a.interval_ms ? a.interval_ms
-                                      : default_interval(d->m->map));
+                                      : cut_log_default_interval(d->m->map));
     else if (a.kind == ARCHIVE_STOP)
         set_interval(d, 0);
     else if (a.kind == ARCHIVE_RESIGN && d->m->cuts.state.agent == a.agent)
@@ -348,6 +365,7 @@ static bool may_begin(const struct machine *m, const struct archive_cut *cut)
     buf_release(&groups);
     return complete && (!last || last->number < cut->number) &&
            cut_log_fullness(&m->cuts) < CUT_LOG_FULL &&
+           (m->map->role.kind == CLUSTER_PRIMARY || role_log_awaits_cut(m)) &&
            /* After a recovery, the users may still have to be repaired. */
            access_epoch(buf_slice(&m->access)) == m->map->access_epoch;
 }
@@ -367,7 +385,9 @@ static void begin(struct doing *d, struct archive_cut cut)
     cut.previous_id = last ? last->id : 0;
     cut.catalog = buf_slice(&catalog);
     cut.catalog_sequence = cut.sequence;
-    if (full && slice_equal(full->catalog, cut.catalog) &&
+    /* A promotion's first cut has no log file to hold its catalog. */
+    if (full && last->id != role_log_state(d->m)->first_cut.id &&
+        slice_equal(full->catalog, cut.catalog) &&
         slice_equal(full->groups, cut.groups)) {
         cut.catalog_sequence = full->sequence;
         cut.catalog = cut.groups = slice_of(NULL, 0);
@@ -385,31 +405,40 @@ static enum status apply_cut(struct doing *d, const struct operation *o)
 {
     struct cut_log *log = &d->m->cuts;
     const struct archive_cut *begun = find_row(log, log->state.last + 1);
+    const uint64_t epoch = d->m->map->role.epoch;
     struct archive_cut cut;
 
     if (!decode(o->value, &cut))
         assert(!"a cut that cut_log_known() did not let pass");
     if (!d->m->map->archive_interval_ms || cut.sequence != log->state.last + 1)
         return STATUS_NOT_MET;
-    if (o->argument == CUT_LOG_BEGIN && may_begin(d->m, &cut))
+    if (o->argument == cut_log_argument(CUT_LOG_BEGIN, epoch) &&
+        may_begin(d->m, &cut)) {
         begin(d, cut);
-    else if (o->argument == CUT_LOG_COMMIT && begun && begun->id == cut.id)
-        log->state.last++;
-    else
+        return STATUS_OK;
+    }
+    if (o->argument != cut_log_argument(CUT_LOG_COMMIT, epoch) || !begun ||
+        begun->id != cut.id)
         return STATUS_NOT_MET;
+    log->state.last++;
+    role_log_on_cut(d, begun);
     return STATUS_OK;
 }
 
 enum status cut_log_known(const struct machine *m, const struct operation *o)
 {
+    const uint8_t command = (uint8_t)o->argument;
     struct archive_request request;
+    struct standby_request standby;
     struct archive_cut cut;
     bool known = false;
 
     (void)m;
     if (o->argument == CUT_LOG_REQUEST)
-        known = archive_request_decode(o->value, &request) == STATUS_OK;
-    else if (o->argument == CUT_LOG_BEGIN || o->argument == CUT_LOG_COMMIT)
+        known = archive_request_decode(o->value, &request) == STATUS_OK &&
+                (request.kind != ARCHIVE_STANDBY ||
+                 standby_request_decode(o->value, &standby) == STATUS_OK);
+    else if (command == CUT_LOG_BEGIN || command == CUT_LOG_COMMIT)
         known = decode(o->value, &cut);
     return known ? STATUS_OK : STATUS_WRONG_VERSION;
 }

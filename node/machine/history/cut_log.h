@@ -19,6 +19,7 @@
 struct archive_cut;
 struct archive_request;
 struct archive_status;
+struct cluster_map;
 struct doing;
 struct machine;
 struct map_group;
@@ -31,9 +32,10 @@ enum {
     CUT_LOG_FULL = 8, /* see cut_log_fullness() */
 };
 
-/* The `argument` of OP_CUT_LOG. Stored in logs: never renumber. */
+/* The low byte of the `argument` of OP_CUT_LOG. Never renumber. */
 enum cut_log_command {
-    /* `value` is an archive_request: START, STOP, REPORT or RESIGN. */
+    /* `value` is an archive_request: START, STOP, REPORT, RESIGN or
+     * STANDBY. */
     CUT_LOG_REQUEST = 1,
     /* `value` is an archive_cut with sequence, number, ID and groups. NOT_MET
      * unless it is the next cut and has all groups of the map. */
@@ -41,6 +43,14 @@ enum cut_log_command {
     /* The same without groups. NOT_MET unless this cut was begun last. */
     CUT_LOG_COMMIT,
 };
+
+/* Returns the `argument` of BEGIN or COMMIT for a cut that was started in this
+ * role epoch. They get NOT_MET in any other. */
+static inline uint64_t cut_log_argument(enum cut_log_command command,
+                                        uint64_t role_epoch)
+{
+    return role_epoch << 8 | command;
+}
 
 struct cut_log_state {
     uint64_t dropped, last; /* the cuts in (dropped, last] are listed */
@@ -73,6 +83,8 @@ const struct archive_cut *cut_log_find(const struct cut_log *log,
 bool cut_log_needs(const struct cut_log *log, const struct map_group *g);
 /* Returns the share of the limits that is used, from 0 to CUT_LOG_FULL. */
 unsigned cut_log_fullness(const struct cut_log *log);
+/* Returns the interval that ARCHIVE_START selects if it is given none. */
+uint64_t cut_log_default_interval(const struct cluster_map *map);
 
 /* The following take the meta group's machine. */
 
@@ -85,6 +97,10 @@ void cut_log_status(const struct machine *m, uint64_t now_ms,
 MUST_CHECK enum status cut_log_page(const struct machine *m,
                                     const struct archive_request *request,
                                     struct buf *out);
+
+/* Forgets all cuts and the agent's progress, but not its lease. The next cut
+ * follows the sequence number `last`. Only for use within OP_CUT_LOG. */
+void cut_log_restart(struct doing *d, uint64_t last);
 
 /* OP_CUT_LOG; see operations.h. */
 enum status cut_log_known(const struct machine *m, const struct operation *o);

@@ -1,8 +1,11 @@
 /* history.c - see history.h. */
 #include "node/machine/history/history.h"
 
+#include <stdlib.h>
+
 #include "node/machine/history/image_row.h"
 #include "node/machine/history/leader_ids.h"
+#include "node/machine/standby/role_log.h"
 
 void history_clear(struct machine *m)
 {
@@ -10,6 +13,8 @@ void history_clear(struct machine *m)
     m->gate = (struct gate){0};
     m->replay = (struct replay_state){0};
     cut_log_release(&m->cuts);
+    free(m->standby);
+    m->standby = NULL;
     event_logs_release(&m->events);
     leader_ids_free(m->leader_ids);
     m->leader_ids = NULL;
@@ -33,6 +38,8 @@ enum status history_load(struct machine *m, struct slice key,
         return replay_state_load(&m->replay, value);
     case HISTORY_LEADER:
         return leader_ids_load(&m->leader_ids, key, value);
+    case HISTORY_ROLE:
+        return role_log_load(m, value);
     default:
         return STATUS_WRONG_VERSION;
     }

@@ -43,6 +43,16 @@ static enum status check_level(const struct machine *m,
                : STATUS_OK;
 }
 
+/* Only a primary changes users, but nodes must be able to join and to repair
+ * the document in any role. A new standby may protect itself until it has
+ * loaded the primary's users. */
+static bool role_allows(const struct cluster_map *map,
+                        enum access_change_kind kind)
+{
+    return map->role.kind == CLUSTER_PRIMARY || map->restoring ||
+           kind == ACCESS_TICKET || kind == ACCESS_REPLACE;
+}
+
 void machine_access(struct doing *d, const struct operation *o,
                     struct result *r)
 {
@@ -53,7 +63,8 @@ void machine_access(struct doing *d, const struct operation *o,
 
     if (access_change_decode(o->value, &c) != STATUS_OK)
         assert(!"a change that machine_needs() did not let pass");
-    r->status = check_level(m, &c);
+    r->status =
+        role_allows(m->map, c.kind) ? check_level(m, &c) : STATUS_READONLY;
     if (r->status == STATUS_OK)
         r->status =
             access_change_apply(buf_slice(&m->access), &c, epoch, &after, NULL);

@@ -61,6 +61,9 @@ static void change_map(struct doing *d, const struct operation *o,
     uint32_t id = 0;
 
     r->status = keyspace_change_decode(o->value, false, &c);
+    if (r->status == STATUS_OK && map->role.kind != CLUSTER_PRIMARY &&
+        c.action != KEYSPACE_PURGED)
+        r->status = STATUS_READONLY;
     if (r->status == STATUS_OK)
         r->status = keyspace_apply(map, o->key, &c, &id);
     r->argument = id;

@@ -19,7 +19,7 @@ coat_unit_tests(
   codec/slot_ranges
   map/claims map/founding
   map/map map/map_change map/map_group map/map_initial map/map_move
-  map/map_recover map/map_zones map/recover map/slot_balance
+  map/map_recover map/map_zones map/recover map/slot_balance standby/standby
   op/await op/keyspace op/operation op/operation_check op/round op/scan
   op/scan_cover op/watch
   rdb/rdb rdb/rdb_io

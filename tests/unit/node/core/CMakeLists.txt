@@ -9,7 +9,7 @@ coat_unit_tests(
   jobs/reclaimer jobs/recover jobs/spread jobs/tenancy jobs/users jobs/verify
   jobs/eviction/evictor
   history/cut_driver history/cut_hold
-  history/trimmer
+  history/trimmer standby/role_driver
   move/mover move/restore
   order/backlog order/parked order/proposed_writes order/wait_script
   order/wait_slot

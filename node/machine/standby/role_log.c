@@ -1,0 +1,324 @@
+/* role_log.c - see role_log.h. */
+#include "node/machine/standby/role_log.h"
+
+#include "node/machine/machine_state.h"
+#include "node/machine/standby/catalog.h"
+#include "proto/backup/restore.h"
+
+enum { ROW_FORMAT = 1 };
+
+/* ---- the row ---- */
+
+const struct standby_state *role_log_state(const struct machine *m)
+{
+    static const struct standby_state none;
+
+    return m->standby ? m->standby : &none;
+}
+
+static void keep(struct machine *m, const struct standby_state *state)
+{
+    m->standby = xrealloc(m->standby, sizeof *state);
+    *m->standby = *state;
+}
+
+static void store(struct doing *d, const struct standby_state *state)
+{
+    static const uint8_t key[] = {LAYOUT_HISTORY, HISTORY_KEPT, HISTORY_ROLE};
+    struct buf row = {0};
+
+    buf_u8(&row, ROW_FORMAT);
+    standby_state_encode(state, &row);
+    write_set_put(&d->s->set, slice_of(key, sizeof key), buf_slice(&row));
+    buf_release(&row);
+    keep(d->m, state);
+}
+
+enum status role_log_load(struct machine *m, struct slice value)
+{
+    struct reader in = reader_of(value);
+    struct standby_state state;
+
+    if (reader_u8(&in) != ROW_FORMAT && !in.failed)
+        return STATUS_WRONG_VERSION;
+    standby_state_read(&in, &state);
+    if (in.failed || reader_left(&in))
+        return STATUS_CORRUPT;
+    keep(m, &state);
+    return STATUS_OK;
+}
+
+/* ---- queries ---- */
+
+static bool slots_are_moving(const struct cluster_map *map)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].placing || map->groups[i].state == GROUP_BORN)
+            return true;
+    return map->n_moves;
+}
+
+void role_log_status(const struct machine *m, uint64_t now_ms,
+                     struct standby_status *out)
+{
+    *out = (struct standby_status){.role = m->map->role,
+                                   .level = m->map->level,
+                                   .loading = m->map->restoring,
+                                   .moving = slots_are_moving(m->map),
+                                   .state = *role_log_state(m)};
+    memcpy(out->cluster, m->map->cluster, ID_BYTES);
+    memcpy(out->role.lineage, map_lineage(m->map), ID_BYTES);
+    cut_log_status(m, now_ms, &out->archive);
+}
+
+bool role_log_awaits_cut(const struct machine *m)
+{
+    enum cluster_role role = m->map->role.kind;
+
+    if (role == CLUSTER_DEMOTING || role == CLUSTER_DEPOSED)
+        return !role_log_state(m)->final_cut.id;
+    return role == CLUSTER_PROMOTING;
+}
+
+bool role_log_is_recovered(const struct machine *m)
+{
+    return m->map->recovered > m->map->role.epoch;
+}
+
+/* ---- role changes ---- */
+
+/* Call this last: it stores the map. */
+static void set_role(struct doing *d, struct standby_state *state,
+                     enum cluster_role role)
+{
+    struct cluster_map *map = d->m->map;
+
+    memmove(map->role.lineage, map_lineage(map), ID_BYTES);
+    map->role.kind = role;
+    map->role.epoch = ++map->epoch;
+    state->changed_ms = d->s->clock_ms;
+    machine_map_changed(d->m, d->s);
+}
+
+static void set_successor(struct standby_state *state, uint64_t generation,
+                          const uint8_t *cluster)
+{
+    state->successor.generation = generation;
+    memcpy(state->successor.cluster, cluster, ID_BYTES);
+    state->known_generation = MAX_OF(state->known_generation, generation);
+    state->deadline_ms = 0;
+}
+
+static void demote(struct doing *d, struct standby_state *state,
+                   const struct standby_request *r)
+{
+    if (d->m->map->role.kind != CLUSTER_DEMOTING) {
+        set_successor(state, 0, r->cluster);
+        state->final_cut = (struct archive_point){0};
+        set_role(d, state, CLUSTER_DEMOTING);
+    }
+    state->deadline_ms = d->s->clock_ms + r->timeout_ms;
+}
+
+static void resume(struct doing *d, struct standby_state *state)
+{
+    static const uint8_t nobody[ID_BYTES];
+
+    set_successor(state, 0, nobody);
+    state->final_cut = (struct archive_point){0};
+    set_role(d, state, CLUSTER_PRIMARY);
+}
+
+static void depose(struct doing *d, struct standby_state *state,
+                   const struct standby_request *r)
+{
+    set_successor(state, r->generation, r->cluster);
+    state->final_cut = (struct archive_point){0};
+    set_role(d, state, CLUSTER_DEPOSED);
+}
+
+static void yield(struct doing *d, struct standby_state *state,
+                  const struct standby_request *r)
+{
+    struct cluster_map *map = d->m->map;
+
+    *state = (struct standby_state){.known_generation = state->known_generation,
+                                    .interval_ms = map->archive_interval_ms,
+                                    .fence_ms = map->archive_fence_ms,
+                                    .final_cut = state->final_cut,
+                                    .position = r->position,
+                                    .advanced_ms = d->s->clock_ms};
+    set_successor(state, r->generation, r->cluster);
+    cut_log_restart(d, r->position.cut.sequence);
+    map->archive_interval_ms = map->archive_fence_ms = 0;
+    set_role(d, state, CLUSTER_STANDBY);
+}
+
+static void promote(struct doing *d, struct standby_state *state,
+                    uint64_t generation, bool forced)
+{
+    struct cluster_map *map = d->m->map;
+    const struct standby_position parent = state->position;
+
+    map->archive_interval_ms =
+        state->interval_ms ? state->interval_ms : cut_log_default_interval(map);
+    map->archive_fence_ms = state->fence_ms;
+    map->role.generation = generation;
+    map->role.clock_ms = parent.clock;
+    map->role.version = parent.version;
+    if (forced) { /* the old primary may have issued more versions */
+        map->role.forced = generation;
+        map->role.version =
+            restore_version(parent.version, parent.clock, d->s->clock_ms);
+    }
+    *state = (struct standby_state){.known_generation = generation,
+                                    .parent = parent};
+    /* The first cut repeats the parent's number, and is not dated earlier. */
+    cut_log_restart(d, parent.cut.sequence - 1);
+    d->s->next_clock_ms = MAX_OF(d->s->next_clock_ms, parent.cut.time_ms);
+    set_role(d, state, CLUSTER_PROMOTING);
+}
+
+void role_log_on_cut(struct doing *d, const struct archive_cut *cut)
+{
+    const struct archive_point point = {cut->sequence, cut->id, cut->time_ms};
+    struct standby_state state = *role_log_state(d->m);
+
+    if (!role_log_awaits_cut(d->m))
+        return;
+    if (!state.first_cut.id && role_log_is_recovered(d->m))
+        state.parent = (struct standby_position){0}; /* the data may differ */
+    if (!state.first_cut.id && state.parent.cut.id)
+        state.first_cut = point;
+    if (d->m->map->role.kind == CLUSTER_PROMOTING)
+        set_role(d, &state, CLUSTER_PRIMARY);
+    else
+        state.final_cut = point;
+    store(d, &state);
+}
+
+/* ---- following ---- */
+
+static void advance(struct doing *d, struct standby_state *state,
+                    struct standby_position to)
+{
+    to.version = MAX_OF(to.version, state->position.version);
+    to.clock = MAX_OF(to.clock, state->position.clock);
+    state->position = to;
+    state->file = (struct standby_position){0};
+    state->advanced_ms = d->s->clock_ms;
+}
+
+static void note_report(struct doing *d, struct standby_state *state,
+                        const struct standby_request *r)
+{
+    static const uint8_t none[ID_BYTES];
+    struct cluster_map *map = d->m->map;
+
+    d->m->cuts.state.agent = r->agent;
+    d->m->cuts.state.reported_ms = d->s->clock_ms;
+    state->known_generation = MAX_OF(state->known_generation, r->generation);
+    state->trouble = r->trouble;
+    memcpy(state->text, r->text, sizeof state->text);
+    if (!memcmp(r->cluster, none, ID_BYTES) ||
+        !memcmp(r->cluster, map->role.lineage, ID_BYTES))
+        return;
+    memcpy(map->role.lineage, r->cluster, ID_BYTES);
+    map->epoch++;
+    machine_map_changed(d->m, d->s);
+}
+
+static enum status take_catalog(struct doing *d, struct standby_state *state,
+                                struct slice catalog)
+{
+    struct archive_settings settings = {0};
+    enum status st = catalog_apply(d, catalog, &settings);
+
+    state->interval_ms = settings.interval_ms;
+    state->fence_ms = settings.fence_ms;
+    return st;
+}
+
+static void finish_loading(struct doing *d)
+{
+    d->m->map->restoring = false;
+    d->m->map->epoch++;
+    machine_map_changed(d->m, d->s);
+}
+
+/* ---- requests ---- */
+
+static void carry_out(struct doing *d, struct standby_state *state,
+                      const struct standby_request *r)
+{
+    switch (r->kind) {
+    case STANDBY_STATUS:
+    case STANDBY_REPORT:
+        break;
+    case STANDBY_OPEN:
+        advance(d, state, r->position);
+        finish_loading(d);
+        break;
+    case STANDBY_BEGIN:
+        if (!standby_same_cut(r->previous, state->position.cut))
+            advance(d, state, state->file);
+        state->file = r->position;
+        break;
+    case STANDBY_END:
+        if (state->file.cut.id)
+            advance(d, state, state->file);
+        break;
+    case STANDBY_JUMP:
+        advance(d, state, r->position);
+        break;
+    case STANDBY_DEPOSE:
+        depose(d, state, r);
+        break;
+    case STANDBY_DEMOTE:
+        demote(d, state, r);
+        break;
+    case STANDBY_RESUME:
+        if (!state->draining)
+            resume(d, state);
+        state->draining = false;
+        break;
+    case STANDBY_YIELD:
+        yield(d, state, r);
+        break;
+    case STANDBY_FORCE:
+        if (!state->draining)
+            state->changed_ms = d->s->clock_ms;
+        state->draining = true;
+        break;
+    case STANDBY_PROMOTE:
+    case STANDBY_DRAINED:
+        promote(d, state, r->generation, r->kind == STANDBY_DRAINED);
+        break;
+    case STANDBY_FORCE_NOW:
+        promote(d, state, state->known_generation + 1, true);
+        break;
+    }
+}
+
+enum status role_log_apply(struct doing *d, const struct standby_request *r)
+{
+    struct standby_status status;
+    enum status st = STATUS_OK;
+
+    role_log_status(d->m, d->s->clock_ms, &status);
+    /* A recovered cluster may not have the data of its final cut. Its driver
+     * cancels the switch. */
+    if (standby_refusal(&status, r) ||
+        (r->kind == STANDBY_YIELD && role_log_is_recovered(d->m)))
+        return STATUS_NOT_MET;
+    if ((r->kind == STANDBY_OPEN || r->kind == STANDBY_BEGIN) &&
+        r->catalog.size)
+        st = take_catalog(d, &status.state, r->catalog);
+    if (st != STATUS_OK)
+        return st;
+    if (standby_kind_takes_lease(r->kind))
+        note_report(d, &status.state, r);
+    carry_out(d, &status.state, r);
+    store(d, &status.state);
+    return STATUS_OK;
+}

@@ -1,0 +1,87 @@
+/* test_standby.c - the encodings of a standby's requests, status and role. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/standby/standby.h"
+
+#define TEST cmocka_unit_test
+
+static void a_request_survives_encoding(void **state UNUSED)
+{
+    static const struct standby_request r = {
+        .kind = STANDBY_BEGIN, .epoch = 1, .agent = 2, .generation = 3,
+        .cluster = {4}, .timeout_ms = 5, .previous = {6, 7, 8},
+        .position = {"000001-00000000", {9, 10, 11}, 12, 13},
+        .trouble = STANDBY_TROUBLE_GAP, .text = "why"};
+    struct standby_request out;
+    struct buf b = {0};
+
+    standby_request_encode(&r, &b);
+    for (size_t n = 0; n < b.size; n++)
+        assert_int_equal(standby_request_decode(slice_of(b.data, n), &out),
+                         STATUS_BAD_MESSAGE);
+    assert_int_equal(standby_request_decode(buf_slice(&b), &out), STATUS_OK);
+    assert_memory_equal(&out.position, &r.position, sizeof r.position);
+    assert_int_equal(out.trouble, r.trouble);
+    assert_string_equal(out.text, r.text);
+    buf_release(&b);
+}
+
+static void incomplete_requests_are_invalid(void **state UNUSED)
+{
+    static const struct standby_request bad[] = {
+        {.kind = STANDBY_KIND_LAST + 1},
+        {.kind = STANDBY_REPORT},
+        {.kind = STANDBY_DEMOTE},
+        {.kind = STANDBY_YIELD},
+        {.kind = STANDBY_OPEN, .agent = 1, .position = {"t", {1, 1, 1}, 1, 1}},
+        {.kind = STANDBY_BEGIN, .agent = 1, .previous = {1, 1, 1},
+         .position = {"t", {1, 1, 1}, 1, 1}},
+    };
+    struct standby_request out;
+
+    for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+        struct buf b = {0};
+        standby_request_encode(&bad[i], &b);
+        assert_int_equal(standby_request_decode(buf_slice(&b), &out),
+                         STATUS_INVALID);
+        buf_release(&b);
+    }
+}
+
+static void a_status_survives_encoding(void **state UNUSED)
+{
+    static const struct standby_status s = {
+        .cluster = {1}, .role = {CLUSTER_DEPOSED, 2, 3, 4, 5, 6, {7}},
+        .level = 8, .moving = true, .archive.now_ms = 9,
+        .state = {.successor = {10, {11}}, .file.timeline = "t", .text = "why",
+                  .draining = true, .first_cut = {12, 13, 14}}};
+    struct standby_status out;
+    struct buf b = {0}, again = {0};
+
+    standby_status_encode(&s, &b);
+    for (size_t n = 0; n < b.size; n++)
+        assert_int_equal(standby_status_decode(slice_of(b.data, n), &out),
+                         STATUS_BAD_MESSAGE);
+    assert_int_equal(standby_status_decode(buf_slice(&b), &out), STATUS_OK);
+    assert_string_equal(cluster_role_name(out.role.kind), "deposed");
+    standby_status_encode(&out, &again);
+    assert_true(slice_equal(buf_slice(&b), buf_slice(&again)));
+    buf_release(&b);
+    buf_release(&again);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_request_survives_encoding),
+        TEST(incomplete_requests_are_invalid),
+        TEST(a_status_survives_encoding),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
