@@ -26,7 +26,7 @@ _Static_assert(sizeof(struct header) == ARCHIVE_HEADER_BYTES, "no padding");
 /* These are stored as they are in memory. */
 _Static_assert(sizeof(struct archive_label) == 24, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
-_Static_assert(sizeof(struct archive_timeline) == 88, "format");
+_Static_assert(sizeof(struct archive_timeline) == 104, "format");
 _Static_assert(sizeof(struct archive_base) == 72, "format");
 _Static_assert(sizeof(struct archive_log) == 104, "format");
 

@@ -110,6 +110,7 @@ struct archive_timeline {
     /* The cut that has the same data as `start`; zeroed if there is none. */
     char parent[16];
     struct archive_point parent_cut;
+    uint8_t lineage[ID_BYTES]; /* the label's cluster, in case that is lost */
 };
 void archive_timeline_encode(const struct archive_timeline *t, struct buf *out);
 MUST_CHECK enum status archive_timeline_decode(struct slice file,

@@ -4,6 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+struct archive_marker archive_marker_of(const struct cluster_map *map)
+{
+    struct archive_marker marker = {.generation = map->role.generation};
+
+    memcpy(marker.cluster, map->cluster, ID_BYTES);
+    return marker;
+}
+
 int archive_marker_compare(const struct archive_marker *a,
                            const struct archive_marker *b)
 {
@@ -99,6 +107,10 @@ uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
     uint64_t kept = order ? UINT64_MAX : w->later.parent_cut.sequence;
 
     if (order > 0)
+        return 0;
+    /* A primary that had a gap has an earlier timeline of its own. */
+    if (!w->later.parent[0] && file->start.id &&
+        archive_marker_compare(&file->primary, &w->later.primary) < 0)
         return 0;
     w->later = *file;
     return kept;

@@ -15,6 +15,7 @@
 
 #include "proto/archive/archive_file.h"
 
+struct archive_marker archive_marker_of(const struct cluster_map *map);
 /* Orders by generation, and rivals by cluster ID, as their names sort. */
 int archive_marker_compare(const struct archive_marker *a,
                            const struct archive_marker *b);

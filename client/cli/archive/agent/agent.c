@@ -193,6 +193,7 @@ int agent_run(struct cli *cli, const struct agent_options *options)
     signal(SIGINT, on_signal);
     signal(SIGALRM, on_signal);
     code = run(&a);
+    marker_watch_free(a.watch);
     if (a.lock_fd >= 0)
         close(a.lock_fd);
     munmap(a.shared, sizeof *a.shared);

@@ -14,6 +14,7 @@
 
 #include "client/cli/archive/agent/calls.h"
 #include "client/cli/archive/agent/location.h"
+#include "client/cli/archive/agent/marker_watch.h"
 #include "client/cli/archive/agent/trouble.h"
 
 struct agent_options {
@@ -51,7 +52,11 @@ struct agent {
     struct archive_status status; /* the latest */
     struct archive_name timeline;
     struct archive_point start; /* shipping begins after this cut */
-    struct archive_timeline origin; /* the file of a new timeline */
+    /* Describes the primary, and its last promotion if it had one. */
+    struct archive_timeline origin;
+    bool deposed;
+    uint64_t final_cut; /* the ID of a deposed cluster's, once archived */
+    struct marker_watch *watch;
     uint64_t dead_end_id;       /* a cut after which shipping broke */
     char fork_reason[512];
     instant compare_at; /* see stand_by() */

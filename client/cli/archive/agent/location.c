@@ -173,9 +173,13 @@ static enum location_claim check_timeline(struct location *l,
     struct archive_name folder;
     struct archive_base base;
     struct buf catalog = {0};
-    enum storage_result rv =
-        location_newest_base(l, timeline, &folder, &base, &catalog);
+    struct archive_timeline file;
+    enum storage_result rv = location_read_timeline(l, timeline, &file);
 
+    if (file.primary.generation)
+        return compare_owner(l, file.lineage, cluster);
+    if (rv != STORAGE_FAILED)
+        rv = location_newest_base(l, timeline, &folder, &base, &catalog);
     if (!rv && !archive_catalog_decode(buf_slice(&catalog), &manifest)) {
         claim = compare_owner(l, manifest.cluster, cluster);
         backup_manifest_release(&manifest);
@@ -251,6 +255,14 @@ static enum storage_result read_label(struct location *l,
                      archive_label_decode(buf_slice(&file), out));
     buf_release(&file);
     return rv;
+}
+
+bool location_has_label(struct location *l, const uint8_t cluster[ID_BYTES])
+{
+    struct archive_label label;
+
+    return !read_label(l, &(struct storage_list){0}, &label) &&
+           compare_owner(l, label.cluster, cluster) == LOCATION_OURS;
 }
 
 enum location_claim location_claim(struct location *l,
@@ -343,26 +355,65 @@ static enum storage_result find_last(struct location *l, const char *timeline,
     return rv;
 }
 
+/* A cluster that was rolled back may have forgotten its last promotion. */
+static bool is_own(const struct archive_marker *m,
+                   const struct archive_marker *own)
+{
+    return !archive_marker_compare(m, own) ||
+           (m->generation > own->generation &&
+            !memcmp(m->cluster, own->cluster, ID_BYTES));
+}
+
 static enum storage_result find_timeline(struct location *l,
+                                         const struct archive_timeline *own,
                                          struct location_tail *out)
 {
+    enum storage_result rv = missing(l, "the archive", "is empty");
     struct storage_list list;
     uint32_t generation;
 
     if (storage_list(l->storage, "", &list, &l->error))
         return STORAGE_FAILED;
-    for (size_t i = 0; i < list.count; i++) {
-        if (!archive_parse_timeline(list.entries[i].name, &generation))
+    for (size_t i = list.count; i--;) {
+        const char *name = list.entries[i].name;
+
+        if (!archive_parse_timeline(name, &generation))
             continue;
-        out->generation = generation;
-        snprintf(out->timeline.text, sizeof out->timeline.text, "%s",
-                 list.entries[i].name);
+        out->generation = MAX_OF(out->generation, generation);
+        if (strcmp(name, own->parent) > 0) {
+            snprintf(out->timeline.text, sizeof out->timeline.text, "%s", name);
+            rv = location_read_timeline(l, name, &out->file);
+            if (rv || is_own(&out->file.primary, &own->primary))
+                break;
+        }
+        out->file = (struct archive_timeline){0};
+        rv = missing(l, "the archive", "has no timeline of this cluster");
     }
     storage_list_release(&list);
-    return out->generation ? STORAGE_OK : missing(l, "the archive", "is empty");
+    return rv;
+}
+
+enum storage_result location_put_child(struct location *l,
+                                       const struct archive_timeline *own,
+                                       uint32_t generation)
+{
+    struct archive_name name;
+    struct buf file = {0};
+    enum storage_result rv;
+    uint32_t parent;
+
+    if (archive_parse_timeline(own->parent, &parent))
+        generation = MAX_OF(generation, parent + 1);
+    name = archive_timeline_name(generation, (uint32_t)own->start.id);
+    archive_timeline_encode(own, &file);
+    rv = storage_put(l->storage, archive_name_in(name.text, "timeline").text,
+                     buf_slice(&file), &l->error);
+    buf_release(&file);
+    return rv;
 }
 
 enum storage_result location_find_tail(struct location *l,
+                                       const struct archive_timeline *own,
                                        struct location_tail *out)
 {
     const char *timeline = out->timeline.text;
@@ -372,9 +423,7 @@ enum storage_result location_find_tail(struct location *l,
     enum storage_result rv;
 
     *out = (struct location_tail){0};
-    rv = find_timeline(l, out);
-    if (!rv)
-        rv = location_read_timeline(l, timeline, &out->file);
+    rv = find_timeline(l, own, out);
     out->last = out->file.start;
     if (!rv)
         rv = find_last(l, timeline, &last);

@@ -24,10 +24,12 @@ enum location_claim {
     LOCATION_FOREIGN, /* another cluster's archive, or other files */
     LOCATION_FAILED,
 };
-/* Checks that the location is the archive of `cluster`. Labels it if it is
- * empty or has lost its label. */
+/* Checks that the location is the archive that `cluster` began (map_lineage()).
+ * Labels it if it is empty or has lost its label. */
 enum location_claim location_claim(struct location *l,
                                    const uint8_t cluster[ID_BYTES]);
+/* Like location_claim(), but changes nothing. */
+bool location_has_label(struct location *l, const uint8_t cluster[ID_BYTES]);
 /* Replaces the label. The location must be ours. */
 MUST_CHECK enum storage_result
 location_put_label(struct location *l, const uint8_t cluster[ID_BYTES],
@@ -43,9 +45,9 @@ location_read_lineage(struct location *l, struct archive_lineage *lineage);
 MUST_CHECK enum storage_result
 location_put_marker(struct location *l, const struct archive_marker *marker);
 
-/* The end of the newest timeline. */
+/* The end of a primary's newest timeline. */
 struct location_tail {
-    uint32_t generation; /* 0: there is no timeline */
+    uint32_t generation; /* the highest of any timeline; 0: there is none */
     struct archive_name timeline;
     struct archive_timeline file;
     struct archive_point last; /* its last log file, or else its start */
@@ -53,9 +55,15 @@ struct location_tail {
     uint64_t complete; /* the last cut before any interrupted upload */
     bool has_base;
 };
-/* With STORAGE_MISSING, no timeline can continue, but `generation` is set. */
-MUST_CHECK enum storage_result location_find_tail(struct location *l,
-                                                  struct location_tail *out);
+/* Searches the timelines that `own->primary` began after `own->parent`. With
+ * STORAGE_MISSING, none can continue, but `generation` is set. */
+MUST_CHECK enum storage_result
+location_find_tail(struct location *l, const struct archive_timeline *own,
+                   struct location_tail *out);
+/* Starts the child timeline `own`. Rival agents choose the same name. */
+MUST_CHECK enum storage_result
+location_put_child(struct location *l, const struct archive_timeline *own,
+                   uint32_t generation);
 
 /* Reads the header of a log file. */
 MUST_CHECK enum storage_result location_read_cut(struct location *l,

@@ -54,6 +54,18 @@ static void pause_briefly(struct agent *a)
     session_sleep(a->calls.session, TICK_MS);
 }
 
+/* Asks the archive, because a primary that has just returned may not have been
+ * deposed yet. */
+static bool owns_archive(struct agent *a)
+{
+    struct archive_lineage markers = {0};
+
+    if (a->deposed || location_read_markers(&a->location, &markers))
+        return false;
+    a->deposed = lineage_deposes(&markers, &a->origin.primary);
+    return !a->deposed && agent_has_lease(a);
+}
+
 /* ---- retention ---- */
 
 /* Returns UINT64_MAX if it is unknown. The option applies even if it cannot be
@@ -78,14 +90,14 @@ static void save_retention(struct maintenance *m)
     struct location *l = &a->location;
     char from[32] = "unknown", to[32];
 
-    if (keep_ms(a) == l->keep_ms || !agent_has_lease(a))
+    if (keep_ms(a) == l->keep_ms || !owns_archive(a))
         return;
     if (l->keep_ms)
         duration_format(l->keep_ms, from);
     if (!a->options.keep_ms) {
         trouble_report(&m->keep_trouble, "keep_unknown", "the archive lost its "
                        "label; nothing expires until you run with --keep");
-    } else if (location_put_label(l, a->cluster, a->options.keep_ms)) {
+    } else if (location_put_label(l, a->origin.lineage, a->options.keep_ms)) {
         trouble_report(&m->keep_trouble, "storage_failed", l->error.text);
     } else {
         trouble_clear(&m->keep_trouble);
@@ -172,8 +184,8 @@ static const char *publish(struct agent *a, struct archive_base *base,
     if (!cluster_has_marks(
             a, archive_base_name(a->timeline.text, base->first, tag)))
         return "a group was rolled back or refused writes during the backup";
-    if (!agent_has_lease(a))
-        return "the lease has ended";
+    if (!owns_archive(a))
+        return "the lease has ended, or another cluster may own the archive";
     base->exact_id = exact.id;
     base->exact_ms = exact.time_ms;
     archive_base_encode(base, catalog, &record);
@@ -288,7 +300,7 @@ static bool maintain_base(struct maintenance *m)
 
 static bool has_lease(struct prune *p)
 {
-    return agent_has_lease(CONTAINER_OF(p, struct maintenance, prune)->agent);
+    return owns_archive(CONTAINER_OF(p, struct maintenance, prune)->agent);
 }
 
 /* Remembers the result, because a failed pruning asks again and again. */
@@ -334,7 +346,7 @@ static bool timeline_is_lost(struct agent *a)
     if (a->shared->timeline_exists &&
         location_read_timeline(l, a->timeline.text, &file) == STORAGE_MISSING)
         return true;
-    return location_claim(l, a->cluster) == LOCATION_FOREIGN;
+    return location_claim(l, a->origin.lineage) == LOCATION_FOREIGN;
 }
 
 static void maintain(struct agent *a)
@@ -351,10 +363,11 @@ static void maintain(struct agent *a)
         bool had_log = a->shared->shipped;
         instant next;
 
-        if (agent_call_status(&a->calls, &a->status) == STATUS_OK) {
+        if (!a->deposed &&
+            agent_call_status(&a->calls, &a->status) == STATUS_OK) {
             save_retention(&m);
             prune(&m);
-            if (had_log && maintain_base(&m))
+            if (had_log && !a->deposed && maintain_base(&m))
                 continue;
         }
         next = instant_add(agent_now(), MS(period_ms));
@@ -370,10 +383,14 @@ static void maintain(struct agent *a)
 pid_t agent_start_maintenance(struct agent *a)
 {
     struct location *l = &a->location;
-    pid_t parent = getpid(), child = fork();
+    pid_t parent = getpid(), child;
 
-    if (child)
+    marker_watch_pause(a->watch);
+    child = fork();
+    if (child) {
+        marker_watch_resume(a->watch);
         return child;
+    }
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
         _exit(1);
     signal(SIGTERM, SIG_IGN); /* sent to the whole group; the agent ends us */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "client/cli/archive/agent/agent.h"
+#include "proto/base/log.h"
 
 enum { COMPARE_MS = 60000 };
 
@@ -26,9 +27,11 @@ static bool storage_failed(struct agent *a)
 /* Warns if the other agent's files do not arrive in this location. */
 static bool stand_by(struct agent *a)
 {
+    marker_watch_allow_renewals(a->watch, false);
     if (a->status.newest_ms && instant_reached(agent_now(), a->compare_at)) {
         struct location_tail tail;
-        enum storage_result rv = location_find_tail(&a->location, &tail);
+        enum storage_result rv =
+            location_find_tail(&a->location, &a->origin, &tail);
 
         a->is_elsewhere = rv == STORAGE_MISSING ||
                           (!rv && tail.last.time_ms < a->status.newest_ms);
@@ -45,14 +48,9 @@ static bool take_lease(struct agent *a)
 {
     const struct archive_status *s = &a->status;
     enum status rv = STATUS_NOT_MET;
-    char blocker[128];
 
     if (!s->interval_ms)
         return waits(a, "archiving_off", "run `coatcheck archive start`");
-    if (s->first > s->last) {
-        archive_blocker_text(s, blocker, sizeof blocker);
-        return blocker[0] && waits(a, "no_cut_yet", blocker);
-    }
     if (!s->agent || s->agent == a->id)
         rv = agent_report(a, (struct archive_point){0});
     if (rv == STATUS_NOT_MET)
@@ -93,27 +91,53 @@ static enum status resume(struct agent *a, const struct location_tail *tail)
     return rv;
 }
 
-static bool choose_timeline(struct agent *a)
+/* A promoted cluster says at once where it began: other standbys wait for that.
+ * A deposed one must not take a higher number than its successor. */
+static enum storage_result create_child(struct agent *a,
+                                        struct location_tail *tail)
 {
-    struct location_tail tail;
-    enum storage_result found = location_find_tail(&a->location, &tail);
-    enum status rv = STATUS_COMPACTED;
+    enum storage_result rv = location_put_child(
+        &a->location, &a->origin, a->deposed ? 0 : tail->generation + 1);
 
+    if (!rv)
+        rv = location_find_tail(&a->location, &a->origin, tail);
+    if (!rv)
+        log_info("timeline_created", "timeline=%s parent=%s",
+                 tail->timeline.text, a->origin.parent);
+    return rv;
+}
+
+static bool choose_timeline(struct agent *a, struct location_tail *tail,
+                            enum storage_result found)
+{
+    enum status rv = STATUS_COMPACTED;
+    char blocker[128];
+
+    if (a->status.first > a->status.last) {
+        archive_blocker_text(&a->status, blocker, sizeof blocker);
+        return blocker[0] && waits(a, "no_cut_yet", blocker);
+    }
+    if (a->origin.start.id && !tail->file.start.id &&
+        a->status.archived <= a->origin.start.sequence)
+        found = create_child(a, tail);
     if (found == STORAGE_FAILED)
         return storage_failed(a);
     if (found == STORAGE_OK)
-        rv = resume(a, &tail);
-    else
-        snprintf(a->fork_reason, sizeof a->fork_reason, "%s",
-                 a->location.error.text);
-    a->timeline = tail.timeline;
+        rv = resume(a, tail);
+    if (rv == STATUS_COMPACTED && a->deposed)
+        return waits(a, "salvage_incomplete", "this deposed cluster's timeline "
+                     "cannot continue; copy its data with `coatcheck dump`");
+    a->timeline = tail->timeline;
     a->shared->timeline_exists = rv == STATUS_OK;
     a->shared->shipped = a->shared->oldest_ms = 0;
-    if (rv == STATUS_OK && tail.has_base) /* until the child has looked */
+    if (rv == STATUS_OK && tail->has_base) /* until the child has looked */
         a->shared->oldest_ms = a->status.oldest_ms;
     if (rv == STATUS_COMPACTED) {
-        a->timeline = archive_timeline_name(tail.generation + 1,
-                                            (uint32_t)agent_random());
+        uint32_t parent = 0;
+
+        archive_parse_timeline(a->origin.parent, &parent);
+        a->timeline = archive_timeline_name(
+            MAX_OF(tail->generation, parent) + 1, (uint32_t)agent_random());
         rv = start_at(a, a->status.last);
     }
     /* This also ends a backlog, during which the cluster takes no cuts. */
@@ -122,49 +146,113 @@ static bool choose_timeline(struct agent *a)
     return rv == STATUS_OK || cluster_failed(a);
 }
 
-/* ---- the main loop ---- */
+/* ---- the owner ---- */
 
-static enum location_claim claim(struct agent *a)
+static enum storage_result find_tail(struct agent *a,
+                                     struct location_tail *tail)
 {
     struct location *l = &a->location;
-    enum location_claim rv = LOCATION_FAILED;
     /* The directory may have been deleted. */
     struct storage *fresh =
         storage_open(a->options.location, STORAGE_CREATE, &l->error);
+    enum storage_result rv;
 
-    if (fresh) {
-        storage_close(l->storage);
-        l->storage = fresh;
-        rv = location_claim(l, a->cluster);
-    }
-    if (rv == LOCATION_FAILED)
-        storage_failed(a);
+    if (!fresh)
+        return STORAGE_FAILED;
+    storage_close(l->storage);
+    l->storage = fresh;
+    rv = location_find_tail(l, &a->origin, tail);
+    if (rv == STORAGE_MISSING)
+        snprintf(a->fork_reason, sizeof a->fork_reason, "%s", l->error.text);
     return rv;
+}
+
+/* With a fence, a fresh archive would hide the markers of the real one. */
+static bool may_claim(struct agent *a, const struct location_tail *tail)
+{
+    if (tail->generation || !a->status.fence_ms ||
+        (!a->status.newest_ms && !a->origin.primary.generation))
+        return true;
+    marker_watch_allow_renewals(a->watch, false);
+    agent_resign(a);
+    return waits(a, "archive_missing", "the location has no timeline, so the "
+                 "fence is not renewed; to begin a new archive, run `coatcheck "
+                 "archive start --fence off`");
+}
+
+/* Must follow the listing of timelines. An old primary that has not seen the
+ * marker then cannot number a timeline above its successor's. */
+static bool check_markers(struct agent *a)
+{
+    struct archive_marker *own = &a->origin.primary;
+    struct archive_lineage markers = {0};
+
+    if (location_read_markers(&a->location, &markers))
+        return storage_failed(a);
+    a->deposed |= lineage_deposes(&markers, own);
+    if (a->deposed)
+        return true;
+    if (archive_marker_compare(own, &markers.last) > 0)
+        return !location_put_marker(&a->location, own) || storage_failed(a);
+    own->generation = markers.last.generation; /* higher after a rollback */
+    return true;
+}
+
+/* Returns false if the cluster's role has nothing to ship. */
+static bool take_status(struct agent *a, const struct standby_status *s)
+{
+    struct archive_timeline *origin = &a->origin;
+
+    a->status = s->archive;
+    a->deposed = s->role.kind == CLUSTER_DEPOSED;
+    *origin = (struct archive_timeline){
+        .start = s->state.first_cut, .parent_cut = s->state.parent.cut,
+        .primary.generation = s->role.generation};
+    memcpy(a->cluster, s->cluster, ID_BYTES);
+    memcpy(origin->primary.cluster, s->cluster, ID_BYTES);
+    memcpy(origin->lineage, s->role.lineage, ID_BYTES);
+    memcpy(origin->parent, s->state.parent.timeline, sizeof origin->parent);
+    return s->role.kind != CLUSTER_STANDBY && s->role.kind != CLUSTER_PROMOTING;
 }
 
 int agent_primary_attempt(struct agent *a, bool *checked)
 {
-    enum status rv = agent_call_status(&a->calls, &a->status);
-    enum location_claim claimed;
+    struct standby_status status;
+    enum status rv = agent_call_role(&a->calls, &status);
+    enum location_claim claimed = LOCATION_FAILED;
+    struct location_tail tail = {0};
+    enum storage_result found;
     bool leased;
 
     if (!*checked && (rv == STATUS_DENIED || rv == STATUS_UNAUTHENTICATED))
         return cli_error(a->cli, EXIT_REFUSED, "archive run: %s", a->calls.why);
-    if (rv != STATUS_OK) {
+    if (rv != STATUS_OK)
         cluster_failed(a);
+    if (rv != STATUS_OK || !take_status(a, &status))
         return 0;
-    }
-    memcpy(a->cluster, agent_calls_map(&a->calls)->cluster, ID_BYTES);
+    if (!a->watch)
+        a->watch = marker_watch_new(a->cli, a->options.location);
+    if (!a->watch)
+        return EXIT_USAGE;
     leased = take_lease(a);
     if (!leased && *checked)
         return 0;
-    claimed = claim(a);
+    found = find_tail(a, &tail);
+    if (found != STORAGE_FAILED && !may_claim(a, &tail))
+        return 0;
+    if (found != STORAGE_FAILED)
+        claimed = location_claim(&a->location, a->origin.lineage);
     if (claimed == LOCATION_FOREIGN)
         return cli_error(a->cli, EXIT_REFUSED, "archive run: %s: %s; choose an "
                          "empty location", a->options.location,
                          a->location.error.text);
-    *checked |= claimed == LOCATION_OURS;
-    if (leased && claimed == LOCATION_OURS && choose_timeline(a))
+    if (claimed == LOCATION_FAILED)
+        storage_failed(a);
+    if (claimed == LOCATION_FAILED || !check_markers(a))
+        return 0;
+    *checked = true;
+    marker_watch_allow_renewals(a->watch, leased);
+    if (leased && choose_timeline(a, &tail, found))
         agent_ship(a);
     return 0;
 }

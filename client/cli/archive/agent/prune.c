@@ -54,7 +54,7 @@ static bool find_anchor(struct prune *p, struct timeline *t)
         }
         has_earlier = true;
     }
-    if (anchor.text[0] && p->verify(p, anchor.text)) {
+    if (anchor.text[0] && p->verify(p, anchor.text) && p->has_lease(p)) {
         t->anchored = true;
         t->keep_from = anchor_at;
         t->oldest_ms = anchor_ms;

@@ -17,7 +17,8 @@ struct prune {
     const char *timeline; /* the current one; later ones are left alone */
     uint64_t cutoff_ms;
     /* Asked after a timeline was listed. Without the lease, an unfinished base
-     * in the list may be one that another agent is writing. */
+     * in the list may be one that another agent is writing. Asked again after
+     * a verification, during which another cluster may have been promoted. */
     bool (*has_lease)(struct prune *p);
     /* Returns true if the backup in this folder is intact. */
     bool (*verify)(struct prune *p, const char *base);

@@ -66,6 +66,10 @@ static void on_reply(const struct coat_reply *reply, void *user)
     char why[400] = "a transaction keeps the cut from being sealed";
 
     call->id = 0;
+    if (reply->status == COAT_NOT_FOUND && !call->group) {
+        s->over = true; /* archiving was stopped, or the cluster has yielded */
+        return;
+    }
     if (reply->status && call->group && call->group < map->next_group &&
         !map_group_find(map, call->group)) {
         shipper_group_removed(s->shipper, ticket);
@@ -144,8 +148,12 @@ static void create_timeline(struct shipping *s, instant now)
 {
     struct agent *a = s->agent;
 
-    if (!s->timeline.bytes.size)
-        archive_point_encode(&a->start, &s->timeline.bytes);
+    if (!s->timeline.bytes.size) {
+        struct archive_timeline file = {a->start, a->origin.primary};
+
+        memcpy(file.lineage, a->origin.lineage, ID_BYTES);
+        archive_timeline_encode(&file, &s->timeline.bytes);
+    }
     if (!advance_upload(s, &s->timeline, now))
         return;
     a->shared->timeline_exists = true;
@@ -225,6 +233,28 @@ static void explain_stall(struct shipping *s, instant now)
         trouble_report(&s->stall, "stalled", blocker[0] ? blocker : s->refusal);
 }
 
+static enum status refresh_status(struct shipping *s)
+{
+    struct agent *a = s->agent;
+    struct standby_status status;
+    enum status rv = agent_call_role(&a->calls, &status);
+
+    if (rv != STATUS_OK)
+        return rv;
+    a->status = status.archive;
+    if (status.role.kind != CLUSTER_DEPOSED)
+        return rv;
+    s->over |= !a->deposed; /* ends a base in progress */
+    if (a->final_cut != status.state.final_cut.id &&
+        a->status.archived >= status.state.final_cut.sequence) {
+        a->final_cut = status.state.final_cut.id;
+        log_info("salvage_ready", "timeline=%s note=\"all changes are "
+                 "archived; see `coatcheck archive salvage`\"",
+                 a->timeline.text);
+    }
+    return rv;
+}
+
 static void report(struct shipping *s, instant now)
 {
     struct agent *a = s->agent;
@@ -235,7 +265,7 @@ static void report(struct shipping *s, instant now)
         (advanced ? REPORT_MIN_MS : REPORT_MAX_MS))
         return;
     if (agent_report(a, durable) != STATUS_OK ||
-        (!advanced && agent_call_status(&a->calls, &a->status) != STATUS_OK)) {
+        (!advanced && refresh_status(s) != STATUS_OK)) {
         if (agent_has_lease(a))
             trouble_report(&a->trouble, "cluster_failed", a->calls.why);
     } else if (advanced) {

@@ -2,6 +2,7 @@
 #include "tests/unit/client/cli/archive/agent/sample.h"
 
 static const uint8_t ours[ID_BYTES] = {1}, theirs[ID_BYTES] = {2};
+static const struct archive_timeline founder = {.primary.cluster = {1}};
 
 static void put_timeline(const char *timeline, uint64_t start)
 {
@@ -16,7 +17,7 @@ static void must_end(uint64_t complete, uint64_t last)
 {
     struct location_tail tail;
 
-    assert_int_equal(location_find_tail(&location, &tail), STORAGE_OK);
+    assert_false(location_find_tail(&location, &founder, &tail));
     assert_string_equal(tail.timeline.text, NEW);
     assert_int_equal(tail.complete, complete);
     assert_int_equal(tail.last.id, 100 * last);
@@ -88,12 +89,41 @@ static void only_a_new_archive_gets_the_default_retention(void **state UNUSED)
     assert_int_equal(keep_after_restart(), 0);
 }
 
+static void each_primary_continues_its_own_timeline(void **state UNUSED)
+{
+    struct archive_timeline west = {.start = {7, 0xbb}, .primary = {1, {2}},
+                                    .parent = OLD, .lineage = {1}};
+    const struct archive_timeline back = {.primary = {2, {1}}, .parent = NEW};
+    struct location_tail tail;
+
+    put_timeline(OLD, 1);
+    assert_int_equal(location_find_tail(&location, &west, &tail),
+                     STORAGE_MISSING);
+    assert_false(location_put_child(&location, &west, 0));
+    assert_false(location_find_tail(&location, &founder, &tail));
+    assert_string_equal(tail.timeline.text, OLD);
+    put_timeline("000002-000000ff", 9); /* the founder had a gap meanwhile */
+    assert_false(location_find_tail(&location, &west, &tail));
+    assert_string_equal(tail.timeline.text, NEW);
+    assert_int_equal(location_find_tail(&location, &back, &tail),
+                     STORAGE_MISSING);
+    assert_int_equal(tail.generation, 2);
+
+    /* The child knows what the lost label said. */
+    assert_false(location_has_label(&location, ours));
+    assert_int_equal(location_claim(&location, theirs), LOCATION_FOREIGN);
+    assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
+    assert_true(location_has_label(&location, ours));
+    assert_false(location_has_label(&location, theirs));
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_archive_belongs_to_one_cluster),
+        TEST(each_primary_continues_its_own_timeline),
         TEST(a_foreign_file_is_not_replaced_by_a_label),
         TEST(the_log_ends_at_an_interrupted_upload),
         TEST(a_pruned_folder_is_not_a_hole),
