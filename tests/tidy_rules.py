@@ -247,6 +247,8 @@ TESTED_BY = {
     "node/core/move/move_cleanup.c": "mover",
     "node/core/move/move_source.c": "mover",
     "node/core/move/move_transport.c": "mover",
+    "node/core/standby/replay_requests.c": "open_reads",
+    "proto/standby/replay.c": "replay_split",
     "node/core/request/blocked_queues.c": "blocked",
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",

@@ -6,7 +6,6 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
-#include "node/core/standby/replay_requests.h"
 #include "node/machine/move/copy_page.h"
 #include "proto/backup/restore.h"
 
@@ -154,8 +153,6 @@ void restore_serve(struct shard *s, struct replica *r, const struct routed *q,
 
     if (restore_request_decode(q->operation->value, &ask) != STATUS_OK)
         answer(s, q, STATUS_INVALID, NULL, fx);
-    else if (ask.what == RESTORE_POSITION || ask.what == RESTORE_CHANGES)
-        replay_requests_serve(s, r, q, &ask, fx);
     else if (!s->map->restoring)
         answer(s, q, STATUS_DENIED, "the cluster was not created with `cluster "
                "init --for-restore`, or has already been restored", fx);

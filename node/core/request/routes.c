@@ -10,6 +10,7 @@
 #include "node/core/request/requests.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/replay_requests.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/participant.h"
 #include "proto/archive/archive.h"
@@ -125,7 +126,13 @@ static bool serve_backup(struct shard *s, struct replica *r,
 static bool serve_restore(struct shard *s, struct replica *r,
                           const struct routed *q, struct effects *fx)
 {
-    restore_serve(s, r, q, fx);
+    struct restore_request request;
+
+    if (restore_request_decode(q->operation->value, &request) == STATUS_OK &&
+        (request.what == RESTORE_POSITION || request.what == RESTORE_CHANGES))
+        replay_requests_serve(s, r, q, &request, fx);
+    else
+        restore_serve(s, r, q, fx);
     return true;
 }
 
