@@ -14,6 +14,7 @@ add_library(coat_cli STATIC
   archive/cmd_archive.c archive/agent/agent.c archive/agent/calls.c
   archive/agent/location.c archive/agent/maintenance.c archive/agent/prune.c
   archive/agent/primary.c archive/agent/shipping.c archive/agent/trouble.c
+  archive/follow/following.c archive/follow/loading.c archive/follow/spool.c
   auth/cert.c auth/cert_file.c auth/cmd_cert.c auth/cmd_cert_show.c
   auth/cmd_role.c auth/cmd_user.c auth/user_list.c auth/users.c
   backup/backup_chain.c backup/backup_create.c backup/backup_dir.c

@@ -25,8 +25,9 @@ enum {
 struct follower {
     struct follower_options options;
     uint8_t cluster[ID_BYTES];
+    uint64_t epoch; /* of the role, during which no slot moves */
     struct standby_status status;
-    bool has_status, is_fresh; /* fresh: no change was sent since */
+    bool is_fresh; /* no change was sent since */
     bool over;
     bool applied;            /* all groups have the run in progress */
     enum standby_kind asked; /* the outstanding request, or 0 */
@@ -48,6 +49,7 @@ struct follower *follower_new(const struct cluster_map *map,
     assert(options->agent && options->poll.ms);
     f->options = *options;
     memcpy(f->cluster, map->cluster, ID_BYTES);
+    f->epoch = map->role.epoch;
     f->fetcher.status = &f->status;
     f->fetcher.poll = options->poll;
     f->fetcher.run.transfers = &f->transfers;
@@ -210,10 +212,10 @@ static void on_status(struct follower *f, enum status status,
         return;
     f->over = s.role.kind != CLUSTER_STANDBY || s.loading ||
               memcmp(s.cluster, f->cluster, ID_BYTES) != 0 ||
-              (f->has_status && s.role.epoch != f->status.role.epoch) ||
+              s.role.epoch != f->epoch ||
               (s.archive.agent && s.archive.agent != f->options.agent);
     f->status = s;
-    f->has_status = f->is_fresh = true;
+    f->is_fresh = true;
 }
 
 static void on_change(struct follower *f, enum status status, struct slice text)

@@ -42,7 +42,8 @@ struct follower_options {
 
 struct follower;
 
-/* Borrows the standby's `map`. */
+/* Borrows the standby's `map`. It is over at once if that is from before the
+ * last role change, because slots may have moved since. */
 struct follower *follower_new(const struct cluster_map *map,
                               const struct follower_options *options);
 void follower_free(struct follower *f);

@@ -21,6 +21,7 @@ void archive_plan_release(struct archive_plan *p)
 {
     backup_chain_close(&p->chain);
     backup_manifest_release(&p->catalog);
+    buf_release(&p->catalog_bytes);
 }
 
 /* Prints the index's last error. */
@@ -284,20 +285,19 @@ static int try_base(struct archive_plan *p, const struct indexed_base *b,
                     uint64_t *reach)
 {
     struct archive_base record;
-    struct buf catalog = {0};
+    struct buf *catalog = &p->catalog_bytes;
     int code = archive_index_base(p->index, b->record_name.text, &record,
-                                  &catalog) == ARCHIVE_READ_OK
-                   ? verify_log(p, &record, reach, &catalog)
+                                  catalog) == ARCHIVE_READ_OK
+                   ? verify_log(p, &record, reach, catalog)
                    : report(p);
 
     if (!code && record.exact <= *reach && verify_base(p, b)) {
         p->base = b;
-        if (archive_catalog_decode(buf_slice(&catalog), &p->catalog) !=
+        if (archive_catalog_decode(buf_slice(catalog), &p->catalog) !=
             STATUS_OK)
             code = cli_error(p->cli, EXIT_REFUSED, "restore: the archive's "
                              "list of keyspaces and users cannot be read");
     }
-    buf_release(&catalog);
     return p->chain.remote_failed ? EXIT_REFUSED : code;
 }
 

@@ -29,6 +29,7 @@ struct archive_plan {
     /* Set by archive_plan_verify(). */
     struct backup_chain chain;      /* the base */
     struct backup_manifest catalog; /* in force at the cut */
+    struct buf catalog_bytes;       /* the same, as it is stored */
     uint64_t changes;               /* puts and deletes since the base */
 };
 void archive_plan_release(struct archive_plan *p);

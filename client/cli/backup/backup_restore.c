@@ -439,8 +439,9 @@ static void prepare(struct restore_job *x)
     struct restore_split *s = &x->split;
 
     x->clock = MAX_OF(m->clock, p ? p->cut.clock : 0);
-    x->version = restore_version(MAX_OF(m->version, p ? p->cut.version : 0),
-                                 x->clock, x->g->clock_ms);
+    x->version = MAX_OF(m->version, p ? p->cut.version : 0);
+    if (!x->g->standby)
+        x->version = restore_version(x->version, x->clock, x->g->clock_ms);
     memcpy(s->id, m->id, ID_BYTES);
     if (p)
         put_u64(s->id, p->cut.id);

@@ -19,6 +19,7 @@ struct backup_restore {
     const struct archive_plan *plan;
     uint64_t clock_ms;          /* the new cluster's approximate time, or 0 */
     bool temporary;             /* the cluster is the node of `--only` */
+    bool standby;               /* it keeps the source's versions */
     /* Results. */
     uint64_t keys;    /* user keys sent or already present */
     unsigned groups;

@@ -133,6 +133,18 @@ static int read_cluster(struct cli *cli, struct survey *s)
     return code;
 }
 
+/* Like read_cluster(), for the command `restore`. */
+static int read_target(struct cli *cli, struct survey *s)
+{
+    int code = read_cluster(cli, s);
+
+    if (code || s->map->role.kind != CLUSTER_STANDBY)
+        return code;
+    return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is a "
+                     "standby, which gets its data from `coatcheck archive run "
+                     "LOCATION`");
+}
+
 static int refuse_in_use(struct cli *cli)
 {
     return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is in "
@@ -222,11 +234,11 @@ static int load(struct backup_restore *g, const struct backup_manifest *catalog,
 
     if (!code)
         code = restore_keyspaces(g->cli, catalog);
-    if (!code)
+    if (!code && !g->standby)
         code = restore_notify(g->cli, catalog);
     if (!code)
         code = backup_restore_run(g);
-    if (!code)
+    if (!code && !g->standby)
         code = start_serving(g->cli, catalog);
     out->began = true;
     out->resumed |= g->resumed;
@@ -251,7 +263,7 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
     struct backup_restore g = {.cli = cli, .chain = chain};
     uint64_t number = number_of(m, o->only);
     struct survey s;
-    int code = read_cluster(cli, &s);
+    int code = read_target(cli, &s);
 
     if (!code && !s.map->restoring)
         code = s.map->backup == number ? CHANGED_ALREADY : refuse_in_use(cli);
@@ -324,7 +336,7 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
 {
     struct backup_restore g = {.cli = p->cli, .chain = &p->chain, .plan = p};
     struct survey s;
-    int code = read_cluster(p->cli, &s);
+    int code = read_target(p->cli, &s);
 
     if (!code)
         code = choose_cut(p, s.map);
@@ -349,6 +361,24 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
     }
     archive_plan_release(p);
     return code;
+}
+
+int restore_read_ticket(struct cli *cli, uint64_t *ticket)
+{
+    struct survey s;
+    int code = read_cluster(cli, &s);
+
+    *ticket = code ? 0 : s.map->backup;
+    survey_release(&s);
+    return code;
+}
+
+int restore_load_standby(struct archive_plan *p)
+{
+    struct backup_restore g = {.cli = p->cli, .chain = &p->chain, .plan = p,
+                               .standby = true};
+
+    return load(&g, &p->catalog, p->ticket, &(struct restore_result){0});
 }
 
 static uint64_t wall_clock_ms(void)

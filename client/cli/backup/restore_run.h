@@ -33,4 +33,13 @@ struct restore_result {
 MUST_CHECK int restore_run(struct cli *cli, const struct restore_options *o,
                            struct restore_result *out);
 
+/* ---- for a new standby; these print errors and return an exit code ---- */
+
+struct archive_plan;
+
+/* Reads the ticket of the load that has begun, or 0 (archive_plan.h). */
+MUST_CHECK int restore_read_ticket(struct cli *cli, uint64_t *ticket);
+/* Restores a verified plan, but does not open the cluster to clients. */
+MUST_CHECK int restore_load_standby(struct archive_plan *p);
+
 #endif

@@ -26,10 +26,10 @@
 struct init_args {
     unsigned groups;   /* 0: by the nodes and their threads */
     unsigned replicas; /* 0: min(3, nodes) */
-    bool for_restore;
+    bool for_restore, standby;
 };
 
-enum { KEY_FOR_RESTORE = 300 };
+enum { KEY_FOR_RESTORE = 300, KEY_STANDBY };
 
 static const struct argp_option init_options[] = {
     {"groups", 'g', "N", 0,
@@ -41,6 +41,9 @@ static const struct argp_option init_options[] = {
     {"for-restore", KEY_FOR_RESTORE, NULL, 0,
      "Serve no clients until a backup has been restored into the cluster (see "
      "restore)", 0},
+    {"standby", KEY_STANDBY, NULL, 0,
+     "Make it a read-only copy of another cluster, which `archive run` keeps "
+     "up to date from that cluster's archive", 0},
     {0},
 };
 
@@ -68,6 +71,13 @@ static error_t init_take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_FOR_RESTORE:
         a->for_restore = true;
+        return 0;
+    case KEY_STANDBY:
+        a->standby = true;
+        return 0;
+    case ARGP_KEY_END:
+        if (a->standby && a->for_restore)
+            argp_error(state, "--standby cannot be used with --for-restore");
         return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "unexpected argument '%s': list the nodes with -e",
@@ -175,6 +185,10 @@ static int read_status(struct init *in, struct founder *f, const struct ask *a)
         return cli_error(in->cli, EXIT_REFUSED,
                          "cluster init: --for-restore: %s runs a release that "
                          "is too old: upgrade it", f->address);
+    if (in->args.standby && f->level < LEVEL_OF_STANDBY)
+        return cli_error(in->cli, EXIT_REFUSED,
+                         "cluster init: --standby: %s runs a release that is "
+                         "too old: upgrade it", f->address);
     return 0;
 }
 
@@ -349,7 +363,8 @@ static int propose(struct init *in, const struct founding_action *a)
 {
     const struct map_plan plan = {.data_groups = in->args.groups,
                                   .replicas = in->args.replicas,
-                                  .restoring = in->args.for_restore};
+                                  .restoring = in->args.for_restore,
+                                  .standby = in->args.standby};
     uint64_t uptime_ms = UINT64_MAX;
     int code = new_map(in, in->nodes, in->n, plan);
 
@@ -440,6 +455,18 @@ static void note_wishes(const struct init *in, const struct cluster_map *map)
     if (in->args.for_restore && !map->restoring)
         fputs("coatcheck: cluster init: --for-restore has no effect: the "
               "cluster is already serving\n", in->cli->err);
+    if (in->args.standby && map->role.kind != CLUSTER_STANDBY)
+        fputs("coatcheck: cluster init: --standby has no effect: the cluster "
+              "exists, and is not a standby\n", in->cli->err);
+}
+
+static const char *state_of(const struct cluster_map *map)
+{
+    if (map->role.kind == CLUSTER_STANDBY)
+        return map->restoring
+                   ? "is a standby, waiting for `coatcheck archive run`"
+                   : "is a standby";
+    return map->restoring ? "is waiting for `coatcheck restore`" : "is serving";
 }
 
 static void announce(struct init *in, const struct survey *s)
@@ -457,9 +484,7 @@ static void announce(struct init *in, const struct survey *s)
         return;
     }
     fprintf(in->cli->out, "cluster %s %s: %u nodes, %u groups\n", id,
-            s->map->restoring ? "is waiting for `coatcheck restore`"
-                              : "is serving",
-            s->map->n_nodes, s->map->n_groups - 1);
+            state_of(s->map), s->map->n_nodes, s->map->n_groups - 1);
 }
 
 static int init_run(struct cli *cli, int argc, char **argv)

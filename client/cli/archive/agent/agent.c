@@ -1,17 +1,21 @@
-/* agent.c - the process and its lease; see agent.h. */
+/* agent.c - the process, its lease and its main loop; see agent.h. */
 #include "client/cli/archive/agent/agent.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "client/cli/archive/follow/follow.h"
 #include "client/session.h"
 #include "proto/base/log.h"
 
@@ -51,6 +55,27 @@ static void print_line(enum log_level level, const char *line)
             level >= LOG_LEVEL_WARN ? "warn" : "info", line);
 }
 
+pid_t agent_fork(struct agent *a)
+{
+    pid_t parent = getpid(), child;
+
+    if (a->watch)
+        marker_watch_pause(a->watch);
+    child = fork();
+    if (child && a->watch)
+        marker_watch_resume(a->watch);
+    if (child)
+        return child;
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
+        _exit(1);
+    signal(SIGTERM, SIG_IGN); /* sent to the whole group; the agent ends us */
+    signal(SIGINT, SIG_IGN);
+    if (a->lock_fd >= 0)
+        close(a->lock_fd);
+    a->cli->err_is_terminal = false;
+    return 0;
+}
+
 /* ---- the lease ---- */
 
 uint64_t agent_random(void)
@@ -62,28 +87,28 @@ uint64_t agent_random(void)
     return number;
 }
 
-/* Only one process of this boot can lock the archive's directory. Each holder
- * uses the same ID, so it need not wait for a killed predecessor's lease. */
-static void choose_id(struct agent *a)
+/* Only one process of this boot and network namespace can bind an abstract
+ * socket name. Each holder uses the same ID, so it need not wait for a killed
+ * predecessor's lease. The socket accepts no connections. */
+static void choose_id(struct agent *a, const uint8_t cluster[ID_BYTES])
 {
     int boot = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    struct {
-        char boot[32];
-        uint64_t device, inode;
-    } lock;
-    struct stat st;
+    uint64_t name = XXH64(a->options.location, strlen(a->options.location),
+                          get_u64(cluster));
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    char boot_id[32];
+    struct stat net;
 
     a->id = agent_random() | 1;
-    a->lock_fd = open(a->options.location, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (boot < 0)
         return;
-    if (read(boot, lock.boot, sizeof lock.boot) == sizeof lock.boot &&
-        a->lock_fd >= 0 && !fstat(a->lock_fd, &st) &&
-        !flock(a->lock_fd, LOCK_EX | LOCK_NB)) {
-        lock.device = st.st_dev;
-        lock.inode = st.st_ino;
-        a->id = XXH64(&lock, sizeof lock, 0) | 1;
-    }
+    snprintf(address.sun_path + 1, sizeof address.sun_path - 1,
+             "coatcheck-agent-%016" PRIx64, name);
+    a->lock_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (read(boot, boot_id, sizeof boot_id) == sizeof boot_id &&
+        a->lock_fd >= 0 && !stat("/proc/self/ns/net", &net) &&
+        !bind(a->lock_fd, (struct sockaddr *)&address, sizeof address))
+        a->id = XXH64(boot_id, sizeof boot_id, name ^ net.st_ino) | 1;
     close(boot);
 }
 
@@ -113,23 +138,33 @@ enum status agent_report(struct agent *a, struct archive_point durable)
     return rv;
 }
 
-void agent_resign(struct agent *a)
+static void free_lease(struct agent *a)
 {
     const struct archive_request request = {.kind = ARCHIVE_RESIGN,
                                             .agent = a->id};
 
-    if (!agent_has_lease(a))
-        return;
     a->shared->lease_end_ms = 0;
     agent_call(&a->calls, &request);
 }
 
-static void sleep_for(struct agent *a, duration time)
+void agent_resign(struct agent *a)
+{
+    if (agent_has_lease(a))
+        free_lease(a);
+}
+
+void agent_sleep(struct agent *a, duration time)
 {
     instant end = instant_add(agent_now(), time);
 
     while (!stopping && !instant_reached(agent_now(), end))
         session_sleep(a->calls.session, RETRY_MIN_MS);
+}
+
+void agent_vacate_lease(struct agent *a)
+{
+    free_lease(a);
+    agent_sleep(a, MS(OFFER_MS));
 }
 
 void agent_offer_lease(struct agent *a)
@@ -139,8 +174,7 @@ void agent_offer_lease(struct agent *a)
     if (agent_call_status(&a->calls, &a->status) != STATUS_OK)
         return;
     reported_ms = a->status.reported_ms;
-    agent_resign(a);
-    sleep_for(a, MS(OFFER_MS));
+    agent_vacate_lease(a);
     if (agent_call_status(&a->calls, &a->status) == STATUS_OK &&
         a->status.reported_ms == reported_ms)
         agent_report(a, (struct archive_point){0});
@@ -148,29 +182,97 @@ void agent_offer_lease(struct agent *a)
 
 /* ---- the main loop ---- */
 
+static int reconnect(struct agent *a)
+{
+    agent_calls_close(&a->calls);
+    return agent_calls_open(&a->calls, a->cli, CALL_MS);
+}
+
+/* A standby's users change without its operator, so the agent tries again with
+ * a new login. */
+static int on_rejected(struct agent *a, const struct standby_status *last)
+{
+    char why[sizeof a->calls.why + 128];
+
+    if (!a->id)
+        return cli_error(a->cli, EXIT_REFUSED, "archive run: %s", a->calls.why);
+    snprintf(why, sizeof why, "%s; %suse the admin socket, or log in as an "
+             "administrator", a->calls.why,
+             last->role.kind == CLUSTER_STANDBY
+                 ? "a standby has the primary's users: "
+                 : "");
+    trouble_report(&a->trouble, "login_rejected", why);
+    return reconnect(a);
+}
+
+static int serve_standby(struct agent *a, const struct standby_status *s)
+{
+    const struct cluster_map *map = agent_calls_map(&a->calls);
+
+    if (map->role.epoch != s->role.epoch ||
+        memcmp(map->cluster, s->cluster, ID_BYTES) != 0)
+        return reconnect(a);
+    marker_watch_free(a->watch);
+    a->watch = NULL;
+    if (s->archive.agent && s->archive.agent != a->id)
+        trouble_report(&a->trouble, "standing_by",
+                       "another agent has the lease");
+    else if (s->loading)
+        agent_load_standby(a, s);
+    else
+        agent_follow(a, s);
+    return 0;
+}
+
+/* Updates `status`, and does what its role needs for as long as possible.
+ * Returns an exit code, or 0 to be called again. */
+static int attempt(struct agent *a, struct standby_status *status,
+                   bool *checked)
+{
+    enum status rv = agent_call_role(&a->calls, status);
+
+    if (rv == STATUS_DENIED || rv == STATUS_UNAUTHENTICATED)
+        return on_rejected(a, status);
+    if (rv != STATUS_OK) {
+        trouble_report(&a->trouble, "cluster_failed", a->calls.why);
+        return 0;
+    }
+    if (!a->id)
+        choose_id(a, status->cluster);
+    if (status->role.kind != CLUSTER_STANDBY)
+        return agent_primary_attempt(a, checked);
+    return serve_standby(a, status);
+}
+
 static int run(struct agent *a)
 {
+    struct standby_status status = {0};
     uint64_t retry_ms = RETRY_MIN_MS;
     bool checked = false;
     int code = 0;
 
     while (!code && !stopping) {
+        uint64_t epoch = status.role.epoch;
         instant began = agent_now();
 
-        code = agent_primary_attempt(a, &checked);
-        if (instant_since(agent_now(), began).ms > RETRY_MAX_MS)
+        code = attempt(a, &status, &checked);
+        if (instant_since(agent_now(), began).ms > RETRY_MAX_MS ||
+            status.role.epoch != epoch)
             retry_ms = RETRY_MIN_MS;
         if (!code)
-            sleep_for(a, MS(retry_ms));
+            agent_sleep(a, MS(retry_ms));
         retry_ms = MIN_OF(retry_ms * 5 / 4, (uint64_t)RETRY_MAX_MS);
     }
-    agent_resign(a);
+    /* Only a primary's agent tracks its lease. */
+    if (a->calls.session &&
+        (agent_has_lease(a) || status.role.kind != CLUSTER_PRIMARY))
+        free_lease(a);
     return code;
 }
 
 int agent_run(struct cli *cli, const struct agent_options *options)
 {
-    struct agent a = {.cli = cli, .options = *options,
+    struct agent a = {.cli = cli, .options = *options, .lock_fd = -1,
                       .location.keep_ms = options->keep_ms};
     struct location *l = &a.location;
     int code = agent_calls_open(&a.calls, cli, CALL_MS);
@@ -187,7 +289,6 @@ int agent_run(struct cli *cli, const struct agent_options *options)
                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (a.shared == MAP_FAILED)
         out_of_memory(sizeof *a.shared);
-    choose_id(&a);
     log_set(print_line, LOG_LEVEL_INFO);
     signal(SIGTERM, on_signal);
     signal(SIGINT, on_signal);

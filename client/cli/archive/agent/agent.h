@@ -6,7 +6,9 @@
  * (maintenance.c). If the lease or the timeline ends, it starts over.
  *
  * Shipping does not rely on the lease, because any agent writes the same files.
- * The deletion of unfinished bases does. */
+ * The deletion of unfinished bases does.
+ *
+ * On a standby, it applies the archive instead (follow/follow.h). */
 #ifndef CLIENT_CLI_ARCHIVE_AGENT_AGENT_H
 #define CLIENT_CLI_ARCHIVE_AGENT_AGENT_H
 
@@ -67,12 +69,18 @@ struct agent {
 
 bool agent_is_stopping(void);
 uint64_t agent_random(void);
+/* Returns early if the agent is stopping. */
+void agent_sleep(struct agent *a, duration time);
+/* Like fork(), but the child dies with the caller. It needs its own session and
+ * storage. No transfer may be active. */
+pid_t agent_fork(struct agent *a);
 bool agent_has_lease(const struct agent *a);
 /* Takes or renews the lease, and reports `durable` unless it is zeroed. */
 enum status agent_report(struct agent *a, struct archive_point durable);
 void agent_resign(struct agent *a);
-/* Frees the lease for a few seconds, and takes it back unless another agent has
- * had it meanwhile. */
+/* Frees the lease, and waits long enough for a spare to take it. */
+void agent_vacate_lease(struct agent *a);
+/* Likewise, but takes it back unless another agent has had it meanwhile. */
 void agent_offer_lease(struct agent *a);
 
 /* Ships for as long as possible. Returns an exit code, or 0 to be called again.

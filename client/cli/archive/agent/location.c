@@ -104,9 +104,8 @@ enum storage_result location_read_lineage(struct location *l,
 enum storage_result location_put_marker(struct location *l,
                                         const struct archive_marker *marker)
 {
-    /* Some remotes cannot store an empty file. */
     return storage_put(l->storage, archive_marker_name(marker).text,
-                       slice_str("promoted\n"), &l->error);
+                       slice_str(LOCATION_MARKER_TEXT), &l->error);
 }
 
 /* ---- bases ---- */

@@ -19,6 +19,9 @@ struct location {
 
 enum { LOCATION_KEEP_DEFAULT_MS = 14 * 86400000 };
 
+/* The contents of a marker. Some remotes cannot store an empty file. */
+#define LOCATION_MARKER_TEXT "promoted\n"
+
 enum location_claim {
     LOCATION_OURS,
     LOCATION_FOREIGN, /* another cluster's archive, or other files */

@@ -3,9 +3,7 @@
  * Both can take hours. As a process, it never delays shipping, and the agent
  * can end it at any point. It exits if the timeline has disappeared. */
 #include <inttypes.h>
-#include <signal.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -383,21 +381,10 @@ static void maintain(struct agent *a)
 pid_t agent_start_maintenance(struct agent *a)
 {
     struct location *l = &a->location;
-    pid_t parent = getpid(), child;
+    pid_t child = agent_fork(a);
 
-    marker_watch_pause(a->watch);
-    child = fork();
-    if (child) {
-        marker_watch_resume(a->watch);
+    if (child)
         return child;
-    }
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent)
-        _exit(1);
-    signal(SIGTERM, SIG_IGN); /* sent to the whole group; the agent ends us */
-    signal(SIGINT, SIG_IGN);
-    if (a->lock_fd >= 0)
-        close(a->lock_fd);
-    a->cli->err_is_terminal = false;
     l->storage = storage_open(a->options.location, 0, &l->error);
     if (!l->storage)
         log_warn("storage_failed", "why=\"%s\"", l->error.text);

@@ -1,0 +1,22 @@
+/* spool.h - a follower's spool: a private folder under $TMPDIR.
+ *
+ * The folder is named after the cluster, so that a restarted agent finds it. It
+ * exists only while it has files. They are not synced, because the follower
+ * checks each file that it reads. */
+#ifndef CLIENT_CLI_ARCHIVE_FOLLOW_SPOOL_H
+#define CLIENT_CLI_ARCHIVE_FOLLOW_SPOOL_H
+
+#include <limits.h>
+
+#include "proto/standby/follower.h"
+
+struct spool {
+    char path[PATH_MAX];
+    char why[STANDBY_TEXT_BYTES];
+};
+
+/* The result borrows `s`, which needs no release. */
+struct follower_spool spool_init(struct spool *s,
+                                 const uint8_t cluster[ID_BYTES]);
+
+#endif
