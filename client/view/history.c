@@ -38,6 +38,46 @@ json_t *history_archive_json(const struct survey *s)
     return j;
 }
 
+const struct standby_health *history_standby(const struct survey *s)
+{
+    const struct standby_health *best = NULL;
+
+    if (!s->map || s->map->role.kind != CLUSTER_STANDBY)
+        return NULL;
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        const struct standby_health *h = &n->status.health.standby;
+
+        if (n->answered && !status_is_foreign(n) &&
+            h->time_ms > (best ? best->time_ms : 0))
+            best = h;
+    }
+    return best;
+}
+
+json_t *history_standby_json(const struct survey *s)
+{
+    const struct standby_health *h = history_standby(s);
+
+    return h ? json_pack("{so so}", "lag_ms", json_u64(h->lag_ms), "time_ms",
+                         json_u64(h->time_ms))
+             : json_null();
+}
+
+const char *history_role_note(const struct cluster_map *map)
+{
+    static const char *const notes[CLUSTER_ROLE_LAST + 1] = {
+        [CLUSTER_DEMOTING] = "writes are paused for a switch",
+        [CLUSTER_STANDBY] = "the cluster is a standby, and refuses writes",
+        [CLUSTER_PROMOTING] = "writes are refused until the promotion ends",
+        [CLUSTER_DEPOSED] = "the cluster was deposed, and refuses writes",
+    };
+
+    return map->role.kind == CLUSTER_STANDBY && map->restoring
+               ? "the standby serves no clients until its agent has loaded it"
+               : notes[map->role.kind];
+}
+
 void history_linger_notes(const struct cluster_map *map, uint32_t group,
                           uint64_t linger_ms, json_t *notes)
 {

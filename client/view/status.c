@@ -79,7 +79,10 @@ json_t *status_notes(const struct survey *s)
 
     if (!s->map)
         return notes;
-    if (s->map->restoring)
+    if (history_role_note(s->map))
+        note(notes, "%s: see `coatcheck standby status`",
+             history_role_note(s->map));
+    else if (s->map->restoring)
         note(notes, "the cluster serves no clients: it is waiting for "
                     "`coatcheck restore`");
     if (map_is_recovering(s->map))
@@ -278,6 +281,8 @@ json_t *status_json(const struct survey *s, bool replicas)
         id_format(s->map->cluster, id);
         json_object_set_new(j, "cluster", json_string(id));
         json_object_set_new(j, "epoch", json_u64(s->map->epoch));
+        json_object_set_new(j, "role",
+                            json_string(cluster_role_name(s->map->role.kind)));
         json_object_set_new(j, "read_leases",
                             json_boolean(s->map->read_leases));
     } else {
@@ -290,6 +295,7 @@ json_t *status_json(const struct survey *s, bool replicas)
     json_object_set_new(j, "nodes", nodes);
     json_object_set_new(j, "groups", groups_json(s));
     json_object_set_new(j, "archive", history_archive_json(s));
+    json_object_set_new(j, "standby", history_standby_json(s));
     json_object_set_new(j, "locks", slot_locks_json(s, LOCK_SHOWN_MS));
     return j;
 }

@@ -5,7 +5,7 @@ import { Feed } from "./cluster/feed.js";
 import { healthOf } from "./cluster/health.js";
 import { hasMajority, isComplete, isUp } from "./cluster/model.js";
 import { h, patch } from "./dom.js";
-import { clock, plural } from "./format.js";
+import { capital, clock, plural } from "./format.js";
 import { icon } from "./icons.js";
 import * as keys from "./keys/page.js";
 import { brand } from "./login.js";
@@ -47,6 +47,8 @@ function summary({ cluster, error }) {
   return [
     cluster.cluster &&
       muted(`Cluster ${cluster.cluster.slice(0, 8)} via node ${cluster.self}`),
+    cluster.role && cluster.role !== "primary" &&
+      badge("info", `${capital(cluster.role)}: read-only`),
     badge(tone, label),
   ];
 }

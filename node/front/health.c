@@ -101,6 +101,8 @@ static void check_serving(const struct vitals *v, struct health *h)
     else if (v->cut_off)
         set_text(h->not_serving,
                  "it cannot reach a majority of any data group");
+    else if (v->restoring && v->shards.history.standby.role == CLUSTER_STANDBY)
+        set_text(h->not_serving, "the standby is still loading");
     else if (v->restoring)
         set_text(h->not_serving, "the cluster is waiting for a restore");
     else if (v->users_unknown)
@@ -162,6 +164,8 @@ static void check_history(const struct history_vitals *v, struct health *h)
         set_text(h->alarms[ALARM_ARCHIVE_BEHIND],
                  "the last %" PRIu64 " s cannot be restored: %s",
                  v->archive.lag_ms / 1000, v->archive.blocker);
+    if (v->standby.detail[0])
+        set_text(h->alarms[v->standby.alarm], "%s", v->standby.detail);
     report_groups(h->alarms[ALARM_ARCHIVE_GAP],
                   (struct troubled){v->gaps, v->gap_group},
                   "has discarded changes that were not archived");

@@ -248,6 +248,20 @@ static void print_archive(struct cli *cli, const struct survey *s)
                           "yet\n", lag);
 }
 
+static void print_role(struct cli *cli, const struct survey *s)
+{
+    const struct standby_health *h = history_standby(s);
+    char lag[32], moment[48];
+
+    fprintf(cli->out, "\nrole: %s", cluster_role_name(s->map->role.kind));
+    if (h) {
+        time_format(h->lag_ms, lag);
+        fprintf(cli->out, ", %s behind, with the data as of %s", lag,
+                local_time(h->time_ms, moment, sizeof moment));
+    }
+    fputc('\n', cli->out);
+}
+
 /* ---- what is not normal ---- */
 
 /* A line per note of the cluster, per node that does not answer, and per note
@@ -326,6 +340,8 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
     if (s->map && !memory) {
         fputc('\n', cli->out);
         print_groups(cli, s);
+        if (s->map->role.epoch || s->map->archive_interval_ms)
+            print_role(cli, s);
     }
     if (s->map && s->map->archive_interval_ms && !memory)
         print_archive(cli, s);

@@ -46,6 +46,8 @@ static int read_map(struct cli *cli, struct survey *s, struct target *out)
 
     if (!s->map)
         return cli_fail(cli, "restore", COAT_NOT_INITIALISED, "");
+    if (s->map->role.kind != CLUSTER_PRIMARY)
+        return cli_fail(cli, "restore", COAT_READONLY, "");
     if (s->map->restoring)
         return cli_error(cli, EXIT_REFUSED, "restore: --only needs a running "
                          "cluster, but this one waits for a full restore");

@@ -22,6 +22,12 @@ function onlyIn(items, others, id) {
 }
 
 /** @param {Cluster} before @param {Cluster} now @returns {Found} */
+function* roleChanges(before, now) {
+  if (before.role !== now.role)
+    yield ["info", `The cluster's role is now ${now.role}`, true];
+}
+
+/** @param {Cluster} before @param {Cluster} now @returns {Found} */
 function* nodeChanges(before, now) {
   for (const node of now.nodes) {
     const old = before.nodes.find((n) => n.node === node.node);
@@ -101,7 +107,7 @@ export function changesBetween(before, now) {
   if (before?.cluster !== now.cluster || !isComplete(before))
     return pastChanges(now);
   const time = Number(now.time_ms);
-  return [nodeChanges, groupChanges, alarmChanges]
+  return [roleChanges, nodeChanges, groupChanges, alarmChanges]
     .flatMap((find) => [...find(before, now)])
     .map(([tone, text, marked]) => ({ time, tone, text, marked }));
 }

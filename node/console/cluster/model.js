@@ -31,7 +31,8 @@ import { capital } from "../format.js";
  * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
  *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],
  *   groups: Group[], moves: Move[], needs_upgrade?: true,
- *   archive: Archive | null,
+ *   archive: Archive | null, role?: string,
+ *   standby: {lag_ms: string, time_ms: string} | null,
  *   plan: {lines: {when: string, text: string}[]} | null}} Cluster
  */
 

@@ -9,7 +9,7 @@ import {
   bytes, capital, clock, compact, count, date, named, plural,
 } from "../format.js";
 import { badge, card, dot, inline, muted, prose } from "../widgets.js";
-import { archiveCard } from "./archive.js";
+import { archiveCard, standbyCard } from "./archive.js";
 import { mountCharts } from "./charts.js";
 import { banner, live, moveProgress } from "./parts.js";
 
@@ -127,6 +127,7 @@ export function mount(root, context) {
     body.hidden = !cluster || !isComplete(cluster);
     if (cluster && !body.hidden)
       patch(side, nodeList(cluster, Boolean(error)),
+        !error && cluster.role === "standby" && standbyCard(cluster),
         !error && cluster.archive && archiveCard(cluster.archive),
         changeList(changes), planCard(cluster));
   });

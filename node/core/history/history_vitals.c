@@ -1,11 +1,14 @@
 /* history_vitals.c - see history_vitals.h. */
 #include "node/core/history/history_vitals.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/role_driver.h"
 #include "proto/map/map_group.h"
+#include "proto/standby/diagnosis.h"
 
 enum { LATE_MS = 30000, LATE_INTERVALS = 2 };
 
@@ -46,6 +49,39 @@ struct archive_vitals archive_vitals_of(const struct archive_status *status)
     return v;
 }
 
+struct standby_vitals standby_vitals_of(const struct standby_status *status)
+{
+    static const enum alarm alarms[] = {
+        [STANDBY_BEHIND] = ALARM_STANDBY_BEHIND,
+        [STANDBY_STOPPED] = ALARM_STANDBY_STOPPED,
+        [STANDBY_NO_PRIMARY] = ALARM_NO_PRIMARY,
+        [STANDBY_DEPOSED] = ALARM_DEPOSED,
+    };
+    const struct standby_diagnosis d = standby_diagnose(status);
+    struct standby_vitals v = {.has_lag = !status->loading,
+                               .time_ms = d.time_ms,
+                               .lag_ms = d.lag_ms,
+                               .alarm = alarms[d.condition]};
+
+    if (d.condition == STANDBY_BEHIND && d.time_ms)
+        snprintf(v.detail, sizeof v.detail,
+                 "the data is %" PRIu64 " s old: %.150s", d.lag_ms / 1000,
+                 d.text);
+    else if (d.condition != STANDBY_HEALTHY)
+        snprintf(v.detail, sizeof v.detail, "%.190s", d.text);
+    return v;
+}
+
+static void add_standby(const struct shard *s, struct standby_vitals *v)
+{
+    struct standby_status status;
+
+    if (role_driver_status(s, &status))
+        *v = standby_vitals_of(&status);
+    v->has_role = true;
+    v->role = s->map->role.kind;
+}
+
 static bool has_gap(const struct shard *s, const struct replica *r)
 {
     const struct map_group *g = map_group_find(s->map, r->group);
@@ -82,6 +118,9 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
 
     if (s->map->archive_interval_ms && cut_driver_status(s, &status))
         sum->archive = archive_vitals_of(&status);
+    if (s->map->role.kind != CLUSTER_PRIMARY) /* no cuts are due */
+        sum->archive.blocker[0] = 0;
+    add_standby(s, &sum->standby);
     for (unsigned i = 0; i < s->n_replicas; i++) {
         const struct replica *r = s->replicas[i];
 

@@ -5,10 +5,13 @@
 
 #include <stdint.h>
 
+#include "proto/alarm.h"
 #include "proto/limits.h"
+#include "proto/map/map_role.h"
 
 struct archive_status;
 struct shard;
+struct standby_status;
 
 struct archive_vitals {
     uint64_t interval_ms;          /* 0: off, or another node leads group 0 */
@@ -18,11 +21,23 @@ struct archive_vitals {
     char blocker[112];             /* why the lag is too high, or "" */
 };
 
+struct standby_vitals {
+    bool has_role; /* the node has a map */
+    enum cluster_role role;
+
+    /* The rest is known only to the meta group's leader. */
+    bool has_lag;
+    uint64_t time_ms, lag_ms; /* as in struct standby_diagnosis */
+    enum alarm alarm;
+    char detail[200];         /* "": no alarm */
+};
+
 /* Totals over any number of shards. Start from a zeroed struct. */
 struct history_vitals {
     uint64_t event_bytes, image_bytes, trimmed_bytes;
     uint64_t bytes_max; /* `history-mib`; set by the shell */
     struct archive_vitals archive;
+    struct standby_vitals standby;
 
     /* The rest covers the groups that are led here. */
     unsigned gaps;      /* groups that lack unarchived images */
@@ -38,5 +53,6 @@ struct history_vitals {
 void history_vitals_add(const struct shard *s, struct history_vitals *sum);
 
 struct archive_vitals archive_vitals_of(const struct archive_status *status);
+struct standby_vitals standby_vitals_of(const struct standby_status *status);
 
 #endif

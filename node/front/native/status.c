@@ -272,6 +272,8 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->has_health = true;
     s->health = probes_of(&health);
     s->health.archive = archive_of(&x->vitals.shards.history.archive);
+    s->health.standby.lag_ms = x->vitals.shards.history.standby.lag_ms;
+    s->health.standby.time_ms = x->vitals.shards.history.standby.time_ms;
     s->health.alarms = alarms;
     s->health.n_alarms = health_alarms(&health, alarms);
     status_reply_encode(&m, out);

@@ -24,6 +24,18 @@ static void write_archive(struct exposition *x, const struct archive_vitals *a)
     }
 }
 
+static void write_standby(struct exposition *x, const struct standby_vitals *v)
+{
+    expose_begin(x, "coatcheck_cluster_role", "gauge",
+                 "1 for the cluster's role, as this node knows it.");
+    for (enum cluster_role r = 0; v->has_role && r <= CLUSTER_ROLE_LAST; r++)
+        expose(x, LABELS("role", cluster_role_name(r)), r == v->role);
+    expose_begin(x, "coatcheck_standby_lag_seconds", "gauge",
+                 "Age of a standby's data; 0 in other roles.");
+    if (v->has_lag)
+        expose_us(x, NULL, v->lag_ms * 1000);
+}
+
 void history_metrics_write(const struct history_vitals *v, struct buf *out)
 {
     struct exposition x = {.out = out};
@@ -37,4 +49,5 @@ void history_metrics_write(const struct history_vitals *v, struct buf *out)
                  "Limit for streams and unarchived changes together.");
     expose(&x, NULL, v->bytes_max);
     write_archive(&x, &v->archive);
+    write_standby(&x, &v->standby);
 }
