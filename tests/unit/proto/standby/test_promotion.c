@@ -1,0 +1,126 @@
+/* test_promotion.c - when a forced promotion starts, waits or is refused. */
+#include "proto/standby/promotion.h"
+#include "tests/unit/proto/standby/statuses.h"
+
+static struct standby_status west;
+static struct promotion run;
+static struct role_step step;
+
+static int setup(void **state UNUSED)
+{
+    west = following_status();
+    run = (struct promotion){.name = "west"};
+    return 0;
+}
+
+static void next(enum role_action action, const char *text)
+{
+    step = promotion_next(&run, &west);
+    must_contain(step.text, text);
+    assert_int_equal(step.action, action);
+}
+
+static void sends(enum standby_kind kind)
+{
+    next(ROLE_SEND_TO, "promoting");
+    assert_int_equal(step.request.kind, kind);
+    assert_null(standby_refusal(&west, &step.request));
+}
+
+static void receive(uint64_t sequence)
+{
+    west.archive.now_ms += 1000;
+    west.state.advanced_ms = west.archive.now_ms;
+    west.state.position.cut = cut(sequence);
+}
+
+static void a_backlog_is_not_a_sign_of_life(void **state UNUSED)
+{
+    receive(50);
+    next(ROLE_WAIT, "may still be archiving");
+    receive(100);
+    next(ROLE_WAIT, "may still be archiving");
+    west.archive.now_ms += 3000;
+    sends(STANDBY_FORCE);
+    west.state.draining = true;
+    next(ROLE_WAIT, "rest of the archive");
+    west.state.draining = false;
+    west.role.generation = 1;
+    set_role(&west, CLUSTER_PROMOTING);
+    next(ROLE_WAIT, "preparing");
+    set_role(&west, CLUSTER_PRIMARY);
+    next(ROLE_DONE, "promoted");
+    run = (struct promotion){.name = "west"};
+    next(ROLE_DONE, "already");
+}
+
+static void a_live_primary_needs_an_option(void **state UNUSED)
+{
+    next(ROLE_WAIT, "may still be archiving");
+    receive(101);
+    next(ROLE_REFUSED, "alive");
+    run.without_archive = true;
+    next(ROLE_REFUSED, "alive");
+    run.even_if_alive = true;
+    sends(STANDBY_FORCE_NOW);
+}
+
+static void silence_counts_only_while_the_agent_works(void **state UNUSED)
+{
+    west.archive.now_ms += 60000;
+    west.archive.agent = 0;
+    next(ROLE_WAIT, "no agent");
+    must_contain(step.advice, "--without-archive");
+    west.archive.agent = 2;
+    next(ROLE_WAIT, "may still be archiving");
+}
+
+static void skipping_the_archive_needs_a_whole_file(void **state UNUSED)
+{
+    west.state.draining = true;
+    west.state.trouble = STANDBY_TROUBLE_DAMAGE;
+    next(ROLE_REFUSED, "damaged");
+    run.without_archive = true;
+    west.state.file.cut = cut(101);
+    next(ROLE_WAIT, "half a transaction");
+    west.state.file.cut.id = 0;
+    sends(STANDBY_FORCE_NOW);
+}
+
+/* Two commands would otherwise depose each other's clusters. */
+static void a_lost_race_is_not_repeated(void **state UNUSED)
+{
+    run.even_if_alive = true;
+    sends(STANDBY_FORCE);
+    west.state.changed_ms = west.archive.now_ms;
+    next(ROLE_REFUSED, "another standby");
+}
+
+static void other_roles_are_refused(void **state UNUSED)
+{
+    assert_int_equal(promotion_next(&run, NULL).action, ROLE_UNREACHABLE);
+    west.loading = true;
+    next(ROLE_REFUSED, "loading");
+    west = primary_status();
+    next(ROLE_REFUSED, "never been a standby");
+    set_role(&west, CLUSTER_DEMOTING);
+    next(ROLE_REFUSED, "switch");
+    set_role(&west, CLUSTER_DEPOSED);
+    next(ROLE_REFUSED, "another cluster");
+}
+
+#define TEST(f) cmocka_unit_test_setup(f, setup)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_backlog_is_not_a_sign_of_life),
+        TEST(a_live_primary_needs_an_option),
+        TEST(silence_counts_only_while_the_agent_works),
+        TEST(skipping_the_archive_needs_a_whole_file),
+        TEST(a_lost_race_is_not_repeated),
+        TEST(other_roles_are_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
