@@ -9,6 +9,7 @@ coat_unit_tests(
   backup/backup backup/backup_file backup/copy_item backup/restore
   backup/restore_split
   base/crc base/decimal base/glob
+  standby/diagnosis standby/promotion standby/switchover
   text/base64 text/json_scan text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
   call/function
