@@ -9,6 +9,7 @@
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
+#include "proto/standby/standby.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -84,6 +85,27 @@ static void archive_images(struct slice in)
     buf_release(&b);
 }
 
+/* Texts end at a NUL, so only the encoder's output must decode again. */
+static void standby_messages(struct slice in)
+{
+    struct standby_request request;
+    struct standby_status status;
+    struct buf b = {0};
+
+    if (standby_request_decode(in, &request) == STATUS_OK) {
+        standby_request_encode(&request, &b);
+        if (standby_request_decode(buf_slice(&b), &request) != STATUS_OK)
+            abort();
+    }
+    buf_clear(&b);
+    if (standby_status_decode(in, &status) == STATUS_OK) {
+        standby_status_encode(&status, &b);
+        if (standby_status_decode(buf_slice(&b), &status) != STATUS_OK)
+            abort();
+    }
+    buf_release(&b);
+}
+
 static void archive_messages(struct slice in)
 {
     struct reader r = reader_of(in);
@@ -92,6 +114,7 @@ static void archive_messages(struct slice in)
     struct archive_cut cut;
     struct buf b = {0};
 
+    standby_messages(in);
     if (archive_request_decode(in, &request) == STATUS_OK)
         archive_request_encode(&request, &b);
     must_start_with(in, &b);

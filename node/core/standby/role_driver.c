@@ -24,11 +24,14 @@ static enum gate_mode mode_of(enum cluster_role role)
 bool role_driver_update_group(struct shard *s, struct replica *r,
                               struct effects *fx)
 {
-    const struct map_role role = s->map->role;
+    struct map_role role = s->map->role;
     struct group_role_job *job = &r->jobs->role;
     uint8_t value[GATE_COMMAND_BYTES];
     struct operation o;
 
+    /* A recovered meta group may have lost the change that closed the group. */
+    if (r->machine.gate.mode == GATE_CLOSED && role.kind == CLUSTER_PRIMARY)
+        role.epoch = MAX_OF(role.epoch, s->map->recovered);
     if (r->machine.gate.epoch >= role.epoch)
         return true;
     if (r->sealed || recover_waits(s, r) ||

@@ -7,7 +7,7 @@ target_link_libraries(coat_caller PUBLIC coat_machine)
 coat_unit_tests(
   machine machine_needs
   history/event_log history/event_row history/leader_ids
-  history/cut_log standby/role_log
+  history/cut_log standby/catalog standby/role_log
   history/image_read history/trim standby/gate standby/read_only
   move/copy_run move/move_cleanup move/move_storm move/move_trees
   ops/machine_access ops/machine_condition ops/machine_copy ops/machine_expire

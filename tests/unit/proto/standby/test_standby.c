@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "proto/standby/standby.h"
+#include "tests/unit/proto/map_sample.h"
 
 #define TEST cmocka_unit_test
 
@@ -75,12 +76,35 @@ static void a_status_survives_encoding(void **state UNUSED)
     buf_release(&again);
 }
 
+/* Would break: a node of an earlier release takes a standby for a primary. */
+static void a_new_standby_needs_level_7(void **state UNUSED)
+{
+    struct cluster_map *sample = sample_map(3, 2, 3), *map, *decoded;
+    struct map_plan plan = {.cluster = {1}, .nodes = sample->nodes,
+                            .n_nodes = 3, .data_groups = 2, .level = 6,
+                            .standby = true};
+    struct buf b = {0};
+
+    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_INVALID);
+    plan.level = LEVEL_OF_STANDBY;
+    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
+    map_encode_for_clients(map, &b);
+    assert_int_equal(map_decode(buf_slice(&b), &decoded), STATUS_OK);
+    assert_int_equal(decoded->role.kind, CLUSTER_STANDBY);
+    assert_true(decoded->restoring);
+    buf_release(&b);
+    map_free(decoded);
+    map_free(map);
+    map_free(sample);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_request_survives_encoding),
         TEST(incomplete_requests_are_invalid),
         TEST(a_status_survives_encoding),
+        TEST(a_new_standby_needs_level_7),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
