@@ -115,6 +115,9 @@
     X(DEPOSED, deposed, critical,                                              \
       "another cluster was promoted, so this one refuses writes",              \
       "send applications to the new primary; salvage, then recreate this one") \
+    X(WRITES_FENCED, writes_fenced, critical,                                  \
+      "no agent has renewed the write fence, so writes are refused",           \
+      "check `coatcheck archive run` and its storage")                         \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \
       "see `coatcheck plan`; if nothing is planned, add nodes in other zones")

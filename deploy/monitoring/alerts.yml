@@ -229,6 +229,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: this standby cannot follow its archive"
           description: "see `coatcheck standby status` for the cause and the remedy"
+      - alert: CoatcheckWritesFenced
+        expr: coatcheck_alarm{alarm="writes_fenced"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: no agent has renewed the write fence, so writes are refused"
+          description: "check `coatcheck archive run` and its storage"
       - alert: CoatcheckNoPrimary
         expr: coatcheck_alarm{alarm="no_primary"} == 1
         for: 30s
@@ -245,7 +252,7 @@ groups:
           description: "send applications to the new primary; salvage, then recreate this one"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|stream_shortened|standby_behind|standby_stopped|no_primary|deposed"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

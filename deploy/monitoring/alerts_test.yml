@@ -40,6 +40,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="stream_shortened"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="standby_behind"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="standby_stopped"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="writes_fenced"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="no_primary"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="deposed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
@@ -88,6 +89,7 @@ tests:
           - {labels: '{alertname="CoatcheckStreamShortened", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckStandbyBehind", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckStandbyStopped", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckWritesFenced", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckNoPrimary", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckDeposed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}

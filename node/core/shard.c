@@ -27,6 +27,7 @@
 #include "node/core/request/requests.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/fence_keeper.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/participant.h"
 #include "node/core/watch/remember.h"
@@ -496,6 +497,7 @@ static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
         s->free_bytes = 0;
     fitness_on_disk(s, e);
     trimmer_on_disk(s, e, fx);
+    fence_keeper_check(s, fx);
     detector_on_disk(s, e->disk.write_age);
     large_write_on_disk(s, e->disk.sync_us);
     leader_transfer_on_disk(s, e->disk.write_age, fx);

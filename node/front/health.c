@@ -169,6 +169,9 @@ static void check_history(const struct history_vitals *v, struct health *h)
     report_groups(h->alarms[ALARM_ARCHIVE_GAP],
                   (struct troubled){v->gaps, v->gap_group},
                   "has discarded changes that were not archived");
+    report_groups(h->alarms[ALARM_WRITES_FENCED],
+                  (struct troubled){v->fenced, v->fenced_group},
+                  "refuses writes until the agent reaches the archive");
     if (s->group)
         set_text(h->alarms[ALARM_STREAM_SHORTENED],
                  "for lack of space, the stream of keyspace %s covers %" PRIu64

@@ -29,7 +29,7 @@ add_library(coat_machine STATIC
   ops/machine_recover.c ops/machine_remember.c ops/machine_round.c
   ops/machine_session.c ops/machine_sweep.c ops/machine_transact.c ops/machine_tree.c
   ops/machine_verify.c ops/machine_write.c
-  standby/gate.c standby/read_only.c
+  standby/gate.c standby/read_only.c standby/write_fence.c
   state/expiry.c state/keyspaces.c state/locks.c state/parts.c state/reclaim.c
   state/sessions.c state/sessions_import.c state/sessions_index.c
   state/tree_owner.c state/written.c

@@ -82,8 +82,10 @@ static enum standby_condition condition_of(const struct standby_status *s,
                                            uint64_t lag_ms)
 {
     const struct standby_state *state = &s->state;
-    const uint64_t fence_wait_ms = state->draining ? 2 * state->fence_ms : 0;
-    const bool stuck = age_ms(s, state->changed_ms) > LATE_MS + fence_wait_ms;
+    const uint64_t fence_end_ms =
+        s->role.kind == CLUSTER_PROMOTING ? state->deadline_ms : 0;
+    const bool stuck =
+        age_ms(s, MAX_OF(state->changed_ms, fence_end_ms)) > LATE_MS;
     const bool follows = s->archive.agent && !state->trouble;
 
     if (s->role.kind == CLUSTER_PRIMARY)
@@ -117,8 +119,7 @@ static void describe_standby(const struct standby_status *s,
                  "wait; the agent's log shows its progress");
     else if (state->draining)
         describe(d, "a forced promotion is applying the rest of the archive",
-                 state->fence_ms ? "it also waits for twice the --fence" : "",
-                 "if this lasts, see the agent's log");
+                 "", "if this lasts, see the agent's log");
     else if (standby_awaits_successor(s))
         describe(d, "this cluster has handed over its role, and its successor "
                  "has archived nothing yet", "",
@@ -178,8 +179,12 @@ struct standby_diagnosis standby_diagnose(const struct standby_status *s)
         describe_standby(s, &d);
         break;
     case CLUSTER_PROMOTING:
-        describe(&d, "a promotion is preparing the groups", blocker,
-                 see_status);
+        if (s->archive.now_ms < s->state.deadline_ms)
+            describe(&d, "a promotion is waiting for the old primary's fence",
+                     "", "wait; this takes twice the time of --fence");
+        else
+            describe(&d, "a promotion is preparing the groups", blocker,
+                     see_status);
         break;
     case CLUSTER_DEPOSED:
         describe(&d, "another cluster was promoted in place of this one", "",

@@ -157,7 +157,8 @@ struct standby_state {
      * until the cluster resumes or is promoted. */
     struct archive_marker successor;
     struct archive_point final_cut; /* zeroed until it is taken */
-    uint64_t deadline_ms;           /* while demoting */
+    /* While demoting. Also the end of a promotion's wait for the fence. */
+    uint64_t deadline_ms;
 
     /* A standby's; zeroed in other roles. */
     struct standby_position position; /* all groups have it; none if loading */

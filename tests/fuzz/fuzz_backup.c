@@ -11,6 +11,26 @@
 #include "proto/base/crc.h"
 #include "proto/standby/standby.h"
 
+/* Parses the input as the fields of a timeline, and as a marker's name. */
+static void archive_links(struct slice in)
+{
+    struct archive_timeline timeline = {0};
+    struct archive_marker marker;
+    struct buf file = {0};
+    char name[64] = "";
+
+    memcpy(&timeline, in.data, MIN_OF(in.size, sizeof timeline));
+    archive_timeline_encode(&timeline, &file);
+    if (!archive_timeline_decode(buf_slice(&file), &timeline) &&
+        !memchr(timeline.parent, 0, sizeof timeline.parent))
+        abort();
+    buf_release(&file);
+    memcpy(name, in.data, MIN_OF(in.size, sizeof name - 1));
+    if (archive_parse_marker(name, &marker) &&
+        !strstr(archive_marker_name(&marker).text, name))
+        abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void manifest(struct slice in)
@@ -159,6 +179,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!size)
         return 0;
     archive_files(slice_of(data, size));
+    archive_links(slice_of(data, size));
     archive_messages(slice_of(data, size));
     archive_images(slice_of(data, size));
     if (data[0] % 3 == 0)

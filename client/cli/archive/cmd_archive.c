@@ -14,6 +14,7 @@ enum {
     KEY_AROUND,
     KEY_SPAN,
     KEY_TIMELINE,
+    KEY_FENCE,
 };
 enum { SPAN_MS = 60000, SPAN_MAX_MS = 12 * 3600000 };
 enum { PERIOD_MIN_MS = 1000 };
@@ -25,7 +26,7 @@ struct archive_args {
     const struct verb *verb;
     const char *location, *timeline;
     unsigned given; /* OPTION_BIT() of each option */
-    uint64_t every_ms, keep_ms, base_every_ms, rate, span_ms;
+    uint64_t every_ms, keep_ms, base_every_ms, rate, span_ms, fence_ms;
     struct moment around;
 };
 
@@ -36,14 +37,17 @@ struct verb {
     unsigned options;
 };
 
-static void print_setting(struct cli *cli, uint64_t interval_ms)
+static void print_setting(struct cli *cli, uint64_t interval_ms,
+                          uint64_t fence_ms)
 {
-    char every[32];
+    char every[32], fence[32];
 
     duration_format(interval_ms, every);
+    duration_format(fence_ms, fence);
     if (cli->output == OUTPUT_JSON)
-        json_print(json_pack("{s:b, s:I}", "archiving", interval_ms != 0,
-                             "interval_ms", (json_int_t)interval_ms),
+        json_print(json_pack("{s:b, s:I, s:I}", "archiving", interval_ms != 0,
+                             "interval_ms", (json_int_t)interval_ms,
+                             "fence_ms", (json_int_t)fence_ms),
                    cli->out);
     else if (interval_ms)
         fprintf(cli->out, "archiving is on, with a restore point every %s\n"
@@ -52,20 +56,28 @@ static void print_setting(struct cli *cli, uint64_t interval_ms)
     else
         fputs("archiving is off; the archive can still be restored\n",
               cli->out);
+    if (cli->output != OUTPUT_JSON && fence_ms)
+        fprintf(cli->out, "writes stop if no agent reaches the archive for "
+                "%s\n", fence);
 }
 
 static int change_setting(struct cli *cli, const char *what,
                           struct archive_request request)
 {
     struct agent_calls calls;
+    struct archive_status status = {0};
     int code = agent_calls_open(&calls, cli, cli->timeout);
     enum status rv;
 
     if (code)
         return code;
     rv = agent_call(&calls, &request);
-    if (rv == STATUS_OK)
-        print_setting(cli, request.kind == ARCHIVE_START ? calls.argument : 0);
+    if (rv == STATUS_OK && request.kind == ARCHIVE_START &&
+        agent_call_status(&calls, &status) != STATUS_OK)
+        code = cli_error(cli, EXIT_UNKNOWN, "%s: done, but the settings cannot "
+                         "be read: %s", what, calls.why);
+    else if (rv == STATUS_OK)
+        print_setting(cli, status.interval_ms, status.fence_ms);
     else
         code = cli_error(cli, exit_code_of((enum coat_status)rv), "%s: %s",
                          what, calls.why);
@@ -77,7 +89,8 @@ static int start(struct cli *cli, const struct archive_args *a)
 {
     return change_setting(cli, "archive start",
                           (struct archive_request){.kind = ARCHIVE_START,
-                                                   .interval_ms = a->every_ms});
+                                                   .interval_ms = a->every_ms,
+                                                   .fence_ms = a->fence_ms});
 }
 
 static int stop(struct cli *cli, const struct archive_args *a UNUSED)
@@ -122,7 +135,7 @@ static int inspect(struct cli *cli, const struct archive_args *a)
 }
 
 static const struct verb verbs[] = {
-    {"start", start, false, OPTION_BIT(KEY_EVERY)},
+    {"start", start, false, OPTION_BIT(KEY_EVERY) | OPTION_BIT(KEY_FENCE)},
     {"stop", stop, false, 0},
     {"run", run, true,
      OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE)},
@@ -136,6 +149,10 @@ static const struct argp_option options[] = {
     {"every", KEY_EVERY, "TIME", 0,
      "start: The time between restore points, 50ms to 1h (default: 1s per 100 "
      "groups)", 0},
+    {"fence", KEY_FENCE, "TIME", 0,
+     "start: Refuse writes if no agent has reached the archive for this long, "
+     "so that a promoted standby is the only writer; 5s to 1h, or off "
+     "(default: as before, or off)", 0},
     {"keep", KEY_KEEP, "TIME", 0,
      "run: Keep every restore point for at least this long (default: as "
      "before, or 14d for a new archive)", 0},
@@ -208,6 +225,15 @@ static error_t take(int key, char *arg, struct argp_state *state)
             a->every_ms > ARCHIVE_INTERVAL_MAX_MS)
             argp_error(state, "--every must be a time from 50ms to 1h, not "
                               "'%.50s'", arg);
+        break;
+    case KEY_FENCE:
+        if (!strcmp(arg, "off"))
+            a->fence_ms = ARCHIVE_FENCE_OFF;
+        else if (!parse_duration(arg, &a->fence_ms) ||
+                 a->fence_ms < ARCHIVE_FENCE_MIN_MS ||
+                 a->fence_ms > ARCHIVE_FENCE_MAX_MS)
+            argp_error(state, "--fence must be a time from 5s to 1h, or off, "
+                              "not '%.50s'", arg);
         break;
     case KEY_KEEP:
         take_period("--keep", arg, &a->keep_ms, state);

@@ -308,7 +308,7 @@ static int run_promotion(struct change *c)
         if (state->draining && state->position.cut.sequence != sequence)
             c->phase_ms = meta_request_now();
         if (interrupts ||
-            has_waited(c, o->wait_ms + state->draining * 2 * state->fence_ms))
+            has_waited(c, o->wait_ms + 2 * c->to->status.archive.fence_ms))
             return sent || c->step.phase == ROLE_COMMITTED
                        ? fail(c, EXIT_UNKNOWN, "stopped waiting, but the "
                                                "promotion may still finish: ")

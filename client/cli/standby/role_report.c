@@ -119,6 +119,7 @@ void role_report_loss(const struct standby_status *s, const char *name,
     }
     if (without_archive && s->state.fence_ms)
         fputs("warning: without the archive, --fence does not ensure that the "
-              "old primary has stopped\n", out);
+              "old primary has stopped; this cluster inherits the fence, so "
+              "run `coatcheck archive start --fence off` afterwards\n", out);
     fflush(out);
 }

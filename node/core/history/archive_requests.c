@@ -8,6 +8,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/fence_keeper.h"
 
 enum { REPLY_BYTES_MAX = 4 * ARCHIVE_PAGE_BYTES }; /* per loop iteration */
 
@@ -53,7 +54,9 @@ bool archive_requests_write(struct shard *s, struct replica *r,
                                 .value = q->operation->value};
     struct routed write = *q;
 
-    if (r->group || !is_write(o.value))
+    if (r->group)
+        return fence_keeper_renew(s, r, q, fx);
+    if (!is_write(o.value))
         return false;
     write.operation = &o;
     write.session = &none;

@@ -203,6 +203,9 @@ static void start(struct shard *s, struct replica *r)
     list_members(s, &r->machine);
     if (!check_members(s) || !timekeeper_stamp(s, r, &clock_ms))
         return;
+    if (r->machine.map->role.kind == CLUSTER_PROMOTING &&
+        clock_ms < role_log_state(&r->machine)->deadline_ms)
+        return; /* the old primary's write fence may still be open */
     d->phase = CUT_HOLDING;
     d->began = s->now;
     d->term = r->term;

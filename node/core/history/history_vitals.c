@@ -6,6 +6,7 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/fence_keeper.h"
 #include "node/core/standby/role_driver.h"
 #include "proto/map/map_group.h"
 #include "proto/standby/diagnosis.h"
@@ -133,6 +134,8 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
             continue;
         if (has_gap(s, r) && !sum->gaps++)
             sum->gap_group = r->group;
+        if (fence_keeper_refuses(s, r) && !sum->fenced++)
+            sum->fenced_group = r->group;
         add_streams(s, r, &sum->shortened);
     }
 }

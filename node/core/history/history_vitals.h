@@ -42,6 +42,8 @@ struct history_vitals {
     /* The rest covers the groups that are led here. */
     unsigned gaps;      /* groups that lack unarchived images */
     uint32_t gap_group; /* one of them */
+    unsigned fenced;    /* groups whose write fence has expired */
+    uint32_t fenced_group;
     /* The shortest of the streams that lack changes within their retention. */
     struct shortened_stream {
         uint32_t group; /* 0: there is none */

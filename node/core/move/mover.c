@@ -7,6 +7,7 @@
 #include "node/core/move/move_message.h"
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/fence_keeper.h"
 #include "node/machine/move/copy_page.h"
 #include "node/machine/move/move_next.h"
 #include "proto/base/log.h"
@@ -260,6 +261,11 @@ static void carry_out(struct shard *s, struct replica *r,
         return; /* wait for the pages in flight */
     if (r->apply.state != APPLY_IDLE && applying_step(&r->apply)->moved) {
         pause_for(s, g, BUSY_MS); /* the slot change is not stored yet */
+        return;
+    }
+    if (own->last < m->id && !own->id && !m->cancelled &&
+        fence_keeper_awaits_agent(s, r)) {
+        pause_for(s, g, AGAIN_MS);
         return;
     }
     /* Report that this group now owns the slots, without waiting for the

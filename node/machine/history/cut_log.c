@@ -223,6 +223,7 @@ void cut_log_status(const struct machine *m, uint64_t now_ms,
         .reported_ms = state->reported_ms,
         .oldest_ms = state->oldest_ms,
         .newest_ms = state->newest_ms,
+        .fence_ms = m->map->archive_fence_ms,
     };
 }
 
@@ -291,6 +292,17 @@ uint64_t cut_log_default_interval(const struct cluster_map *map)
                   (unsigned)DEFAULT_INTERVAL_MS);
 }
 
+static void set_fence(struct doing *d, uint64_t fence_ms)
+{
+    struct cluster_map *map = d->m->map;
+
+    if (map->archive_fence_ms == fence_ms)
+        return;
+    map->archive_fence_ms = fence_ms;
+    map->epoch++;
+    machine_map_changed(d->m, d->s);
+}
+
 static void drop_archived(struct doing *d)
 {
     struct cut_log *log = &d->m->cuts;
@@ -341,6 +353,10 @@ static enum status apply_request(struct doing *d, struct slice value)
         return report(d, &a);
     if (a.kind != ARCHIVE_RESIGN && d->m->map->role.kind != CLUSTER_PRIMARY)
         return STATUS_READONLY;
+    if (a.kind == ARCHIVE_START && a.fence_ms)
+        set_fence(d, a.fence_ms == ARCHIVE_FENCE_OFF ? 0 : a.fence_ms);
+    if (a.kind == ARCHIVE_STOP)
+        set_fence(d, 0);
     if (a.kind == ARCHIVE_START)
         set_interval(d, a.interval_ms ? a.interval_ms
                                       : cut_log_default_interval(d->m->map));

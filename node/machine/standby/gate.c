@@ -2,6 +2,7 @@
 #include "node/machine/standby/gate.h"
 
 #include "node/machine/machine_state.h"
+#include "node/machine/standby/write_fence.h"
 #include "node/machine/standby/replay_page.h"
 
 enum { RECORD_FORMAT = 1, RECORD_BYTES = 18 };
@@ -44,6 +45,8 @@ struct operation gate_operation(uint8_t value[GATE_COMMAND_BYTES],
 enum status gate_known(const struct machine *m UNUSED,
                        const struct operation *o)
 {
+    if (o->argument)
+        return write_fence_known(o) ? STATUS_OK : STATUS_WRONG_VERSION;
     return o->value.size == GATE_COMMAND_BYTES &&
                    o->value.data[0] <= GATE_STANDBY
                ? STATUS_OK
@@ -81,10 +84,13 @@ static void change_mode(struct doing *d, enum gate_mode mode)
         d->s->anew = !PLANTED(STREAM_SPANS_STANDBY);
     if (mode == GATE_OPEN) /* sweep the keys that have expired meanwhile */
         expiry_add(&m->expiry, 1);
+    if (mode == GATE_STANDBY)
+        m->gate.writable_until_ms = 0;
     m->gate.mode = mode;
 }
 
-void gate_apply(struct doing *d, const struct operation *o, struct result *r)
+static void apply_role(struct doing *d, const struct operation *o,
+                       struct result *r)
 {
     const struct gate_command c = command_of(o);
     struct gate *g = &d->m->gate;
@@ -101,4 +107,20 @@ void gate_apply(struct doing *d, const struct operation *o, struct result *r)
     d->s->next_clock_ms = MAX_OF(d->s->next_clock_ms, c.clock_ms);
     g->epoch = c.epoch;
     gate_store(g, &d->s->set);
+}
+
+void gate_apply(struct doing *d, const struct operation *o, struct result *r)
+{
+    struct gate *g = &d->m->gate;
+    const bool was_open = gate_is_open(g, d->s->clock_ms);
+
+    if (!o->argument) {
+        apply_role(d, o, r);
+        return;
+    }
+    write_fence_apply(g, o);
+    if (!was_open && gate_is_open(g, d->s->clock_ms))
+        expiry_add(&d->m->expiry, 1);
+    gate_store(g, &d->s->set);
+    r->argument = d->s->clock_ms;
 }

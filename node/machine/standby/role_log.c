@@ -176,6 +176,9 @@ static void promote(struct doing *d, struct standby_state *state,
     /* The first cut repeats the parent's number, and is not dated earlier. */
     cut_log_restart(d, parent.cut.sequence - 1);
     d->s->next_clock_ms = MAX_OF(d->s->next_clock_ms, parent.cut.time_ms);
+    if (forced && map->archive_fence_ms)
+        state->deadline_ms = MAX_OF(d->s->clock_ms, d->s->next_clock_ms) +
+                             2 * map->archive_fence_ms;
     set_role(d, state, CLUSTER_PROMOTING);
 }
 
@@ -190,10 +193,12 @@ void role_log_on_cut(struct doing *d, const struct archive_cut *cut)
         state.parent = (struct standby_position){0}; /* the data may differ */
     if (!state.first_cut.id && state.parent.cut.id)
         state.first_cut = point;
-    if (d->m->map->role.kind == CLUSTER_PROMOTING)
+    if (d->m->map->role.kind == CLUSTER_PROMOTING) {
+        state.deadline_ms = 0;
         set_role(d, &state, CLUSTER_PRIMARY);
-    else
+    } else {
         state.final_cut = point;
+    }
     store(d, &state);
 }
 

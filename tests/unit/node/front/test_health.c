@@ -74,6 +74,9 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     v.shards.history = (struct history_vitals){.gaps = 1, .gap_group = 4};
     must_raise(ALARM_ARCHIVE_GAP,
                "group 4 has discarded changes that were not archived");
+    v.shards.history = (struct history_vitals){.fenced = 1, .fenced_group = 4};
+    must_raise(ALARM_WRITES_FENCED,
+               "group 4 refuses writes until the agent reaches the archive");
     v.shards.history.standby = (struct standby_vitals){
         .alarm = ALARM_STANDBY_STOPPED, .detail = "why"};
     must_raise(ALARM_STANDBY_STOPPED, "why");

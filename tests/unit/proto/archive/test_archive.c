@@ -32,6 +32,9 @@ static void requests_out_of_range_are_invalid(void **state UNUSED)
         {.kind = ARCHIVE_SEAL},
         {.kind = ARCHIVE_START, .interval_ms = ARCHIVE_INTERVAL_MIN_MS - 1},
         {.kind = ARCHIVE_START, .interval_ms = ARCHIVE_INTERVAL_MAX_MS + 1},
+        {.kind = ARCHIVE_START, .fence_ms = ARCHIVE_FENCE_MIN_MS - 1},
+        {.kind = ARCHIVE_START, .fence_ms = ARCHIVE_FENCE_MAX_MS + 1},
+        {.kind = ARCHIVE_RENEW},
         {.kind = ARCHIVE_REPORT},
         {.kind = ARCHIVE_CUTS, .bytes = ARCHIVE_PAGE_BYTES + 1},
     };
@@ -46,7 +49,8 @@ static void requests_out_of_range_are_invalid(void **state UNUSED)
 static void a_status_survives_encoding(void **state UNUSED)
 {
     static const struct archive_status sent = {
-        1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, BLOCKER_SLOW, 3, 2};
+        1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16,
+        BLOCKER_SLOW, 3, 2};
     static struct archive_status got;
     struct buf bytes = {0};
     char text[80];

@@ -165,10 +165,34 @@ static void the_deadline_cancels_a_switch(void **state UNUSED)
     expect_after(2000, GATE_OPEN);
 }
 
+/* Would break: both clusters take writes despite --fence. */
+static void only_a_forced_promotion_waits_for_the_fence(void **state UNUSED)
+{
+    const uint64_t fence_ms = ARCHIVE_FENCE_MIN_MS;
+
+    start();
+    archive_request_encode(
+        &(struct archive_request){ARCHIVE_START, .fence_ms = fence_ms}, &value);
+    assert_int_equal(send_value(OP_ARCHIVE, 0)->status, STATUS_OK);
+    for (int forced = 0; forced < 2; forced++) {
+        step(STANDBY_DEMOTE);
+        expect_after(PROMPT_MS, GATE_CLOSED);
+        step(STANDBY_YIELD);
+        expect_after(PROMPT_MS, GATE_STANDBY);
+        step(forced ? STANDBY_FORCE_NOW : STANDBY_PROMOTE);
+        if (forced)
+            expect_after(2 * fence_ms - 200, GATE_CLOSED);
+        expect_after(2000, GATE_OPEN);
+        assert_true(leader_of(1)->machine.gate.writable_until_ms >
+                    status().archive.now_ms);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(steps_wait_for_no_timer),
+        TEST(only_a_forced_promotion_waits_for_the_fence),
         TEST(steps_survive_the_loss_of_any_leader),
         TEST(the_final_cut_waits_for_every_group),
         TEST(the_deadline_cancels_a_switch),
