@@ -24,11 +24,16 @@ add_library(coat_sim STATIC
   rows/row_lock.c rows/row_pair.c rows/row_queue.c rows/row_scan.c
   rows/row_stream.c rows/row_tenant.c rows/row_token.c rows/row_watch.c
   rows/row_consumer.c rows/rows.c rows/stored_calls.c
+  standby/agent.c standby/bucket.c standby/cuts.c standby/loading.c
+  standby/operator.c standby/readers.c standby/roles.c standby/scenario.c
+  standby/shipping.c standby/world.c
   # Pure parts of the client library.
   ${root}/client/engine/order.c ${root}/client/engine/retry.c
   ${root}/client/engine/routes.c ${root}/client/stream/merge.c
   ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
-  ${root}/proto/standby/replay_split.c
+  ${root}/proto/standby/replay_split.c ${root}/proto/standby/standby_refusal.c
+  ${root}/proto/standby/follower.c ${root}/proto/standby/follow/fetcher.c
+  ${root}/proto/standby/follow/log_run.c
   ${root}/proto/archive/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_core coat_checker)
 

@@ -95,7 +95,10 @@ static void child(const struct course *x, const struct attempt_options *o,
         dup2(fileno(said), STDERR_FILENO);
     limit(o->seconds ? o->seconds : SECONDS);
     sim_on_fail(on_fail);
-    course_run(&trial, &mine);
+    if (mine.standby)
+        standby_run(&trial, &mine, result.standby);
+    else
+        course_run(&trial, &mine);
     fflush(NULL);
     report();
     trial_release(&trial);

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "tests/sim/course.h"
+#include "tests/sim/standby/scenario.h"
 
 struct attempt {
     bool failed;
@@ -21,6 +22,7 @@ struct attempt {
     uint64_t rows[ROW_KINDS];   /* outcomes of each row of the data API */
     uint64_t retries, repeated; /* of its writes; answered once more */
     uint64_t longest_ms[PHASES]; /* waits in a service trial */
+    uint64_t standby[STANDBY_COUNTS];
 };
 
 struct attempt_options {

@@ -11,6 +11,7 @@
 #include "tests/sim/faults/steward.h"
 #include "tests/sim/net/addresses.h"
 #include "tests/sim/service.h"
+#include "tests/sim/standby/scenario.h"
 
 enum {
     FIRST_MS = 1500,        /* leaders are elected */
@@ -314,6 +315,8 @@ struct course course_wandering(uint64_t seed, enum wanders what)
         return draw_streams(seed);
     if (what == WANDER_ARCHIVE)
         return draw_archive(seed);
+    if (what == WANDER_STANDBY)
+        return standby_course(seed);
     x.o.addresses = addresses;
     if (what == WANDER_EVICT) { /* a restored cache goes on evicting */
         x.askers[ROW_caches] = ASKERS_OF_ROW_MAX;

@@ -35,6 +35,7 @@ struct course {
     unsigned n_skip;
     const struct service_row *service; /* its fault replaces the storms */
     bool quiesced;                     /* when that fault begins */
+    bool standby;                      /* run by standby_run() */
 };
 
 /* The trial of this seed. */
@@ -51,6 +52,7 @@ enum wanders {
     WANDER_EVICT,  /* the same, and keyspaces evict */
     WANDER_STREAMS, /* as TYPES or ACROSS, and consumers read a change stream */
     WANDER_ARCHIVE, /* as EVICT, ACROSS or STREAMS, with an archive */
+    WANDER_STANDBY, /* as ACROSS, with standbys (standby/world.h) */
     WANDER_ADDRESSES, /* as NODES, and nodes change their addresses */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);

@@ -38,6 +38,7 @@ static const char usage[] =
     "  --evict          the same, and keyspaces evict\n"
     "  --streams        as --types or --across, with a change stream\n"
     "  --archive        as --evict, --across or --streams, with an archive\n"
+    "  --standby        a primary and its standbys, which change roles\n"
     "  --addresses      as --moves, and nodes change their addresses\n"
     "  --service ROW    no storms, but one fault and a bound on every wait:\n"
     "                   a row of service.c, or `all` for each in turn\n"
@@ -65,7 +66,7 @@ enum {
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
-    OPT_STREAMS, OPT_ARCHIVE, OPT_READS_STALL,
+    OPT_STREAMS, OPT_ARCHIVE, OPT_STANDBY, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
     OPT_HELP,
 };
@@ -101,6 +102,7 @@ static const struct option options[] = {
     {"evict", no_argument, NULL, OPT_EVICT},
     {"streams", no_argument, NULL, OPT_STREAMS},
     {"archive", no_argument, NULL, OPT_ARCHIVE},
+    {"standby", no_argument, NULL, OPT_STANDBY},
     {"addresses", no_argument, NULL, OPT_ADDRESSES},
     {"service", required_argument, NULL, OPT_SERVICE},
     {"verify", required_argument, NULL, OPT_VERIFY},
@@ -131,6 +133,7 @@ struct run {
     uint64_t ms, answered, steps;
     uint64_t faults[FAULT_KINDS];
     uint64_t rows[ROW_KINDS], retries, repeated;
+    uint64_t standby[STANDBY_COUNTS];
     double began;
 };
 
@@ -214,6 +217,7 @@ static void take(struct run *r, int option)
     case OPT_EVICT: r->wanders = WANDER_EVICT; break;
     case OPT_STREAMS: r->wanders = WANDER_STREAMS; break;
     case OPT_ARCHIVE: r->wanders = WANDER_ARCHIVE; break;
+    case OPT_STANDBY: r->wanders = WANDER_STANDBY; break;
     case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
@@ -275,6 +279,9 @@ static void print_tally(const struct run *r, FILE *out)
         fprintf(out, " %s %" PRIu64, row_names[i], r->rows[i]);
     fprintf(out, ", writes sent again %" PRIu64 ", answered again %" PRIu64,
             r->retries, r->repeated);
+    for (unsigned i = 0; r->wanders == WANDER_STANDBY && i < STANDBY_COUNTS;
+         i++)
+        fprintf(out, ", %s %" PRIu64, standby_count_names[i], r->standby[i]);
     fputc('\n', out);
 }
 
@@ -305,6 +312,8 @@ static void add(struct run *r, const struct attempt *a)
     }
     for (unsigned i = 0; i < FAULT_KINDS; i++)
         r->faults[i] += a->faults[i];
+    for (unsigned i = 0; i < STANDBY_COUNTS; i++)
+        r->standby[i] += a->standby[i];
 }
 
 static struct course course_for(const struct run *r, uint64_t seed)
@@ -327,6 +336,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
         [WANDER_TYPES] = " --types", [WANDER_ACROSS] = " --across",
         [WANDER_EVICT] = " --evict", [WANDER_ADDRESSES] = " --addresses",
         [WANDER_STREAMS] = " --streams", [WANDER_ARCHIVE] = " --archive",
+        [WANDER_STANDBY] = " --standby",
     };
     const char *large = r->large ? " --large" : wanders[r->wanders];
     char again[2048];

@@ -131,6 +131,7 @@ static bool read_row(const char *line, struct row *r)
                  : !strcmp(loss, "across")  ? WANDER_ACROSS
                  : !strcmp(loss, "streams") ? WANDER_STREAMS
                  : !strcmp(loss, "archive") ? WANDER_ARCHIVE
+                 : !strcmp(loss, "standby") ? WANDER_STANDBY
                  : !strcmp(loss, "address") ? WANDER_ADDRESSES
                                             : WANDER_SOME;
     r->service = service_find(loss, r->first);

@@ -22,6 +22,7 @@ struct trial {
     struct homes homes;
     struct leases leases;
     struct rows rows; /* nobody, until rows_init() */
+    struct region *region; /* only with standbys (standby/world.h) */
 };
 
 void trial_init(struct trial *t, const struct cluster_options *o);

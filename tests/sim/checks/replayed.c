@@ -7,6 +7,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
+#include "tests/sim/fail.h"
 
 static void must(const struct replayed *x, enum status st)
 {
@@ -81,6 +82,66 @@ void replayed_apply(struct replayed *x, struct slice file)
     apply_items(x, buf_slice(&items));
     buf_release(&catalog);
     buf_release(&items);
+}
+
+struct layout_value replayed_value(const struct replayed *x, struct slice name)
+{
+    uint8_t key[LAYOUT_KEY_BYTES_MAX];
+    const struct mem_row *row = mem_table_get(
+        &x->records, slice_of(key, layout_data_key(key, 0, name)));
+    struct layout_value v = {0};
+
+    if (row)
+        must(x, layout_value_parse(mem_row_value(row), &v));
+    return v;
+}
+
+/* ---- a cluster's stores ---- */
+
+static void must_parse(enum status st)
+{
+    if (st != STATUS_OK)
+        sim_fail("a store has a record that cannot be decoded");
+}
+
+struct images stored_images(const struct mem_table *t)
+{
+    const struct mem_row *row = mem_table_get(t, image_state_key());
+    struct images state = {0};
+
+    if (row)
+        must_parse(image_state_decode(mem_row_value(row), &state));
+    return state;
+}
+
+bool stored_seal(const struct mem_table *t, uint64_t number,
+                 struct image_seal *seal)
+{
+    uint8_t key[IMAGE_CUT_KEY_BYTES];
+    const struct mem_row *row =
+        mem_table_get(t, image_cut_key(key, HISTORY_SEAL, number));
+
+    if (row)
+        must_parse(image_seal_decode(mem_row_value(row), seal));
+    return row;
+}
+
+/* A frozen slot counts as its source's until another group owns it. */
+void group_stores_add(struct group_stores *stores, uint8_t group,
+                      const struct mem_table *t, const struct image_seal *seal)
+{
+    struct slot_set owned;
+
+    stores->tables[group] = t;
+    must_parse(
+        machine_load_slots(owned.bits, mem_table_single(t, LAYOUT_SLOTS)));
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(stores->owner[slot] ? &owned : &seal->slots, slot))
+            stores->owner[slot] = group;
+    for (unsigned i = 0; i < t->n; i++)
+        if (mem_row_key(&t->v[i]).data[0] == LAYOUT_LOCK)
+            must_parse(locks_load(&stores->locks[group], mem_row_key(&t->v[i]),
+                                  mem_row_value(&t->v[i])));
 }
 
 /* ---- comparison ---- */

@@ -3,6 +3,7 @@
 #ifndef TESTS_SIM_CHECKS_REPLAYED_H
 #define TESTS_SIM_CHECKS_REPLAYED_H
 
+#include "node/machine/history/image_row.h"
 #include "proto/archive/archive_file.h"
 #include "tests/sim/cluster/cluster.h"
 
@@ -18,6 +19,13 @@ void replayed_init(struct replayed *x, struct cluster *c, struct slice items,
                    struct slice catalog);
 void replayed_release(struct replayed *x);
 void replayed_apply(struct replayed *x, struct slice file);
+/* Returns the record of a key in "default", zeroed if there is none. */
+struct layout_value replayed_value(const struct replayed *x, struct slice name);
+
+/* Read a group's store. */
+struct images stored_images(const struct mem_table *t);
+bool stored_seal(const struct mem_table *t, uint64_t number,
+                 struct image_seal *seal);
 
 /* One store of each group. */
 struct group_stores {
@@ -26,6 +34,9 @@ struct group_stores {
     struct locks locks[CLUSTER_GROUPS_MAX];
     uint8_t owner[SLOT_COUNT];
 };
+/* Adds a group's store at the CUT entry of `seal`. Release its locks later. */
+void group_stores_add(struct group_stores *stores, uint8_t group,
+                      const struct mem_table *t, const struct image_seal *seal);
 
 /* Fails the trial unless both sides have the same keys, fencing tokens and
  * pages of live trees in the catalog's keyspaces. Skips locked slots, whose

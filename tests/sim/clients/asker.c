@@ -31,7 +31,7 @@ void asker_init(struct asker *x, struct rows *of, unsigned place,
     *x = (struct asker){.of = of, .kind = kind, .row = row,
                         .number = number, .place = place,
                         .process = process ? process : x};
-    rng_init(&x->rng, of->c->o.seed * 4096 + place);
+    rng_init(&x->rng, of->clients->c->o.seed * 4096 + place);
     if (process) {
         memcpy(x->session.client, process->session.client,
                sizeof x->session.client);
@@ -59,7 +59,7 @@ static void wake(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
     if (dropped || x->out || c->now < x->wake_at)
         return;
     if (x->busy)
-        go(c, x);
+        go(x->of->c, x);
     else
         next(c, x);
 }
@@ -148,7 +148,7 @@ static unsigned heard_of(const struct asker *x, uint32_t group, enum op op)
 {
     if (x->o.flags & OPERATION_ANY_GROUP)
         return x->keyspace.size ? HEARD_OTHER_COORDINATOR : HEARD_COORDINATOR;
-    if (!x->of->c->o.slots || !group)
+    if (!x->of->slots_move || !group)
         return group;
     if (is_of_group(op))
         return HEARD_IN_PAGES + group;
@@ -390,6 +390,8 @@ static void go(struct cluster *c, struct asker *x)
         return;
     }
     x->of->count.retries += x->attempts > 1;
+    if (x->of->read_only && (x->o.op == OP_TRANSACT || x->o.op == OP_EXEC))
+        x->floor_clock = 0; /* a standby may cache a reply, with its clock */
     x->generation++;
     x->out = true;
     x->twice = false;
@@ -521,6 +523,10 @@ static void refused(struct asker *x, const struct reply *r)
     case STATUS_MOVED: /* a door had a wrong map */
     case STATUS_WRONG_VERSION: /* see outcome() */
         break;
+    case STATUS_READONLY:
+        if (x->of->c->peer == x->of->c)
+            bad(x, r, "the cluster has always been the primary");
+        break;
     default:
         bad(x, r, "that is no answer to this");
     }
@@ -545,6 +551,19 @@ static bool outcome(const struct asker *x, enum status st)
     return status_retry(st) == RETRY_NO;
 }
 
+/* Handles a reply from a cluster that may not have been the primary. */
+static void discard(struct asker *x, const struct reply *r, bool current)
+{
+    if ((x->o.op == OP_INCR || x->o.op == OP_SET) && outcome(x, r->status))
+        same_as_first(x, r);
+    x->open |= status_retry(r->status) != RETRY_SAFE;
+    x->last = r->status;
+    if (!current)
+        return;
+    x->out = false;
+    again(x, 20 + asker_below(x, 300));
+}
+
 void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
 {
     const struct reply *r = &e->reply.reply;
@@ -558,6 +577,10 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
     if (e->reply.op != x->o.op &&
         (!is_of_group(x->o.op) || e->reply.op != OP_SCAN)) /* it is read so */
         bad(x, r, "an answer to something else");
+    if (x->of->read_only || e->reply.to.conn >> 32 <= x->lost_generation) {
+        discard(x, r, current);
+        return;
+    }
     if (!current && (!write || !outcome(x, r->status)))
         return;
     x->out = false;

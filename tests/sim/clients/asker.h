@@ -47,6 +47,7 @@ struct asker {
     unsigned number;       /* among its kind's askers */
     unsigned place;        /* of its connections */
     uint32_t generation;   /* of its connection: another one each time */
+    uint32_t lost_generation; /* replies up to this one count as lost */
     struct rng rng;
 
     bool busy, out;        /* asks something; waits for an answer */

@@ -18,7 +18,7 @@ static void choose_keys(struct clients *l)
     for (unsigned i = 0, found = 0; found < l->n_keys; i++) {
         char text[16];
         unsigned group;
-        snprintf(text, sizeof text, "key-%u", i);
+        snprintf(text, sizeof text, "key-%u", i + 1000 * l->c->o.region);
         group = l->c->initial->owner[slot_of(slice_str(text))];
         if (have[group] == KEYS_PER_GROUP)
             continue;

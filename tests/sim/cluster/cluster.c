@@ -18,6 +18,11 @@ void cluster_fail(struct cluster *c, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(what, sizeof what, fmt, args);
     va_end(args);
+    if (c->peer && c->peer != c) {
+        snprintf(text, sizeof text, "region %u at %" PRIu64 " ms: %s",
+                 c->o.region, c->now, what);
+        sim_fail(text);
+    }
     snprintf(text, sizeof text,
              "seed %" PRIu64 " (%u nodes, %u groups, %u replicas) at %" PRIu64
              " ms: %s",
@@ -33,6 +38,8 @@ void cluster_say(struct cluster *c, const char *fmt, ...)
         return;
     va_start(args, fmt);
     printf("%8" PRIu64 " ", c->now);
+    if (c->peer != c)
+        printf("region %u: ", c->o.region);
     vprintf(fmt, args);
     printf("\n");
     va_end(args);
@@ -102,7 +109,7 @@ uint64_t cluster_wall(const struct cluster *c, const struct sim_node *n)
 
     ppm = MAX_OF(ppm, -(int64_t)WALL_PPM_MAX);
     return (uint64_t)((int64_t)c->now + passed * ppm / MILLION +
-                      WALL_MS + n->wall_skew_ms);
+                      WALL_MS + c->o.wall_offset_ms + n->wall_skew_ms);
 }
 
 uint64_t cluster_wall_max(const struct cluster *c, const struct sim_node *n)
@@ -110,7 +117,8 @@ uint64_t cluster_wall_max(const struct cluster *c, const struct sim_node *n)
     /* Others advance its last known time by their own monotonic clocks. */
     uint64_t gain = c->now * (c->o.leases ? 15 : 2) / 100;
 
-    return (uint64_t)((int64_t)(c->now + gain) + WALL_MS + n->wall_skew_max);
+    return (uint64_t)((int64_t)(c->now + gain) + WALL_MS +
+                      c->o.wall_offset_ms + n->wall_skew_max);
 }
 
 void cluster_skew(struct sim_node *n, int64_t ms)
@@ -225,14 +233,29 @@ static void run_task(struct cluster *c, struct task *t)
     t->run(c, &n->loops[t->loop], t->arg, false);
 }
 
+static void set_time(struct cluster *c, uint64_t now)
+{
+    c->now = now;
+    for (struct cluster *p = c->peer; p != c; p = p->peer)
+        p->now = now;
+}
+
 void cluster_run(struct cluster *c, uint64_t until)
 {
-    while (c->n_tasks && c->heap[0].due <= until) {
-        struct task t = heap_pop(c);
-        c->now = t.due;
-        run_task(c, &t);
+    for (;;) {
+        struct cluster *next = c;
+        struct task t;
+        for (struct cluster *p = c->peer; p != c; p = p->peer)
+            if (p->n_tasks &&
+                (!next->n_tasks || p->heap[0].due < next->heap[0].due))
+                next = p;
+        if (!next->n_tasks || next->heap[0].due > until)
+            break;
+        t = heap_pop(next);
+        set_time(c, t.due);
+        run_task(next, &t);
     }
-    c->now = until;
+    set_time(c, until);
 }
 
 /* ---- nodes ---- */
@@ -317,10 +340,20 @@ void cluster_heal(struct cluster *c)
 
 /* ---- life ---- */
 
+static void join_as_standby(struct cluster *c, struct cluster *peer)
+{
+    c->peer = peer->peer;
+    peer->peer = c;
+    c->now = peer->now;
+    c->initial->cluster[1] = (uint8_t)c->o.region;
+    c->initial->role = (struct map_role){.kind = CLUSTER_STANDBY,
+                                         .epoch = c->initial->epoch};
+}
+
 void cluster_init(struct cluster *c, const struct cluster_options *o,
                   const struct cluster_judge *judge)
 {
-    *c = (struct cluster){.o = *o};
+    *c = (struct cluster){.o = *o, .peer = c};
     if (judge)
         c->judge = *judge;
     for (unsigned i = 0; i < STREAMS; i++)
@@ -334,7 +367,9 @@ void cluster_init(struct cluster *c, const struct cluster_options *o,
     assert(c->initial);
     if (o->level)
         c->initial->level = o->level;
-    if (o->restoring) {
+    if (o->peer)
+        join_as_standby(c, o->peer);
+    if (o->restoring || o->peer) {
         c->initial->restoring = true;
         c->initial->next_move = 2;
     }

@@ -247,6 +247,10 @@ struct cluster_options {
                                 `level` has to be the newest */
     size_t entry_bytes;      /* shard_options.entry_bytes_max; 0: half of
                                 SEGMENT_BYTES */
+    /* For trials with several clusters (standby/world.h). */
+    unsigned region;         /* 0: the first primary; others are standbys */
+    struct cluster *peer;    /* the new cluster shares its time */
+    int64_t wall_offset_ms;  /* of all its wall clocks */
 };
 
 /* Called by the world; any may be NULL. */
@@ -303,6 +307,7 @@ struct cluster {
     struct rng rng[STREAMS];
     uint64_t now;            /* ms */
     uint64_t hash;           /* of everything that happened */
+    struct cluster *peer;    /* in a ring of clusters; itself if it is alone */
     struct task *heap;
     unsigned n_tasks, cap_tasks;
     uint64_t next_seq, next_ahead;
@@ -339,7 +344,7 @@ struct cluster {
 void cluster_init(struct cluster *c, const struct cluster_options *o,
                   const struct cluster_judge *judge);
 void cluster_release(struct cluster *c);
-/* Let everything due up to `until` happen. */
+/* Let everything due up to `until` happen, also in its peers. */
 void cluster_run(struct cluster *c, uint64_t until);
 /* Print seed, time and what is wrong, and fail the test. */
 _Noreturn void cluster_fail(struct cluster *c, const char *fmt, ...)

@@ -222,34 +222,12 @@ void rows_stepped(struct rows *r, const struct sim_loop *l)
     buf_append(&cut->sightings, s->sightings.data, s->sightings.size);
 }
 
-static struct images state_of(const struct rows *r, const struct mem_table *t)
-{
-    const struct mem_row *row = mem_table_get(t, image_state_key());
-    struct images state = {0};
-
-    if (row)
-        must(r, image_state_decode(mem_row_value(row), &state));
-    return state;
-}
-
-static bool find_seal(const struct rows *r, const struct mem_table *t,
-                      uint64_t number, struct image_seal *seal)
-{
-    uint8_t key[IMAGE_CUT_KEY_BYTES];
-    const struct mem_row *row =
-        mem_table_get(t, image_cut_key(key, HISTORY_SEAL, number));
-
-    if (row)
-        must(r, image_seal_decode(mem_row_value(row), seal));
-    return row;
-}
-
 /* Checks that a step changes no image of a cut that its store had sealed. */
 static void on_applying(struct rows *r, void *row UNUSED, struct sim_node *n,
                         struct sim_replica *x)
 {
     struct replica *replica = shard_find(loop_of(n, x->group)->shard, x->group);
-    uint64_t sealed = state_of(r, &x->open->live).sealed;
+    uint64_t sealed = stored_images(&x->open->live).sealed;
     struct write_record w;
     struct image_key image;
     size_t at = 0;
@@ -264,38 +242,20 @@ static void on_applying(struct rows *r, void *row UNUSED, struct sim_node *n,
 }
 
 /* A CUT ends its step, so the first store with its seal is at that entry. */
-static void on_applied(struct rows *r, void *row, struct sim_replica *x)
+static void on_applied(struct rows *r UNUSED, void *row, struct sim_replica *x)
 {
     struct archive_row *s = row;
     const struct mem_table *t = &x->open->live;
-    uint64_t number = state_of(r, t).cut;
+    uint64_t number = stored_images(t).cut;
     struct image_seal seal;
 
-    if (number <= s->numbers[x->group] || !find_seal(r, t, number, &seal))
+    if (number <= s->numbers[x->group] || !stored_seal(t, number, &seal))
         return;
     s->numbers[x->group] = number;
     mem_table_copy(&cut_of(s, seal.id)->stores[x->group], t);
 }
 
 /* ---- checking a cut ---- */
-
-/* A frozen slot counts as its source's until another group owns it. */
-static void add_store(const struct rows *r, struct group_stores *stores,
-                      uint8_t group, const struct mem_table *t,
-                      const struct image_seal *seal)
-{
-    struct slot_set owned;
-
-    stores->tables[group] = t;
-    must(r, machine_load_slots(owned.bits, mem_table_single(t, LAYOUT_SLOTS)));
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (slot_set_has(stores->owner[slot] ? &owned : &seal->slots, slot))
-            stores->owner[slot] = group;
-    for (unsigned i = 0; i < t->n; i++)
-        if (mem_row_key(&t->v[i]).data[0] == LAYOUT_LOCK)
-            must(r, locks_load(&stores->locks[group], mem_row_key(&t->v[i]),
-                               mem_row_value(&t->v[i])));
-}
 
 static void check_stores(const struct rows *r, const struct true_cut *cut,
                          const struct replayed *x)
@@ -306,9 +266,9 @@ static void check_stores(const struct rows *r, const struct true_cut *cut,
     struct image_seal seal;
 
     for (unsigned g = 1; g < GROUPS; g++) {
-        if (!find_seal(r, &cut->stores[g], x->log.number, &seal))
+        if (!stored_seal(&cut->stores[g], x->log.number, &seal))
             continue;
-        add_store(r, &stores, (uint8_t)g, &cut->stores[g], &seal);
+        group_stores_add(&stores, (uint8_t)g, &cut->stores[g], &seal);
         versions[g] = seal.version;
     }
     if (!cut->moment || memchr(stores.owner, 0, sizeof stores.owner))
@@ -326,14 +286,7 @@ static void check_stores(const struct rows *r, const struct true_cut *cut,
 static int64_t number_in(const struct rows *r, const struct replayed *x,
                          struct slice name)
 {
-    uint8_t key[LAYOUT_KEY_BYTES_MAX];
-    const struct mem_row *row = mem_table_get(
-        &x->records, slice_of(key, layout_data_key(key, 0, name)));
-    struct layout_value v = {0};
-
-    if (row)
-        must(r, layout_value_parse(mem_row_value(row), &v));
-    return rows_number(r, v.bytes);
+    return rows_number(r, replayed_value(x, name).bytes);
 }
 
 static void check_numbers(const struct rows *r, const struct true_cut *cut,
@@ -375,7 +328,7 @@ static void check_base(struct rows *r, struct archive_row *s,
             continue;
         cut = cut_of(s, x.log.id);
         check_stores(r, cut, &x);
-        for (uint32_t g = 1; g <= r->c->o.groups; g++)
+        for (uint32_t g = 1; g <= r->groups; g++)
             check_numbers(r, cut, &x, g);
         b->checked = n;
     }

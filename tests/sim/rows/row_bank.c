@@ -122,7 +122,7 @@ static void created(struct asker *x, struct bank *s, const struct reply *r)
         rows_fail(x, "made it as %x, told %s and %x", s->keyspace,
                   status_name(r->status), id);
     s->keyspace = id;
-    s->home = x->of->c->initial->owner[slot_in(id, slice_of(NULL, 0))];
+    s->home = x->of->clients->c->initial->owner[slot_in(id, slice_str(""))];
 }
 
 static uint32_t group_for(struct asker *x, const struct bank *s,
@@ -271,7 +271,7 @@ static void quiet(struct rows *r, void *row)
     for (unsigned i = 0; s->keyspace && i < now.n; i++)
         if (now.v[i] != rows_owner(r, s->keyspace, slice_of(NULL, 0)))
             is_elsewhere(r, s, now.v[i]);
-    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
+    for (uint32_t g = 1; g <= r->groups; g++) {
         struct layout_value v[BANK_ACCOUNTS + 1], text;
         int64_t sum = 0;
         if (s->together && g != s->home)

@@ -62,7 +62,7 @@ static struct slice key_of(const struct rows *r, uint32_t group,
 
 static unsigned groups_of(const struct rows *r)
 {
-    return MIN_OF(r->c->o.groups, (unsigned)GROUPS);
+    return MIN_OF(r->groups, (unsigned)GROUPS);
 }
 
 /* ---- requests ---- */

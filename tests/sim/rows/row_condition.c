@@ -124,7 +124,7 @@ static void quiet(struct rows *r, void *row)
     struct conditions *s = row;
     struct layout_value v;
 
-    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
+    for (uint32_t g = 1; g <= r->groups; g++) {
         rows_stored(r, key_of(r, g), &v);
         tally_is(&s->tally[g], r, g, "steps by comparing",
                  (uint64_t)rows_number(r, v.bytes));

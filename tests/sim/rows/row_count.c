@@ -97,7 +97,7 @@ static void quiet(struct rows *r, void *row)
     struct counters *s = row;
     struct layout_value v;
 
-    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
+    for (uint32_t g = 1; g <= r->groups; g++) {
         rows_stored(r, key_of(s, r, g, false), &v);
         tally_is(&s->number[g], r, g, "additions",
                  (uint64_t)rows_number(r, v.bytes));

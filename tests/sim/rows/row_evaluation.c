@@ -97,7 +97,7 @@ static void quiet(struct rows *r, void *row)
     struct evaluations_row *s = row;
     struct layout_value v;
 
-    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
+    for (uint32_t g = 1; g <= r->groups; g++) {
         rows_stored(r, rows_key(r, g, "evaluated"), &v);
         tally_is(&s->counters[g], r, g, "additions by scripts",
                  r->c->o.lists ? marks_of(r, g)

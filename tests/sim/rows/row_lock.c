@@ -259,7 +259,7 @@ static void quiet(struct rows *r, void *row)
 
     for (unsigned i = 0; i < ASKERS_OF_ROW_MAX; i++)
         s->of[i].holds = false; /* `at` is about to move */
-    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
+    for (uint32_t g = 1; g <= r->groups; g++) {
         struct mutex *l = &s->of_group[g];
         if (l->n)
             qsort(l->taken, l->n, sizeof *l->taken, by_token);

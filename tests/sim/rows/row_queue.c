@@ -207,7 +207,7 @@ static void jobs_init(struct rows *r UNUSED, void *row)
 
 static struct slice done_key(const struct rows *r, uint64_t number)
 {
-    return rows_key(r, 1 + (uint32_t)(number % r->c->o.groups), "done");
+    return rows_key(r, 1 + (uint32_t)(number % r->groups), "done");
 }
 
 static void jobs_next(struct asker *x)
@@ -215,7 +215,7 @@ static void jobs_next(struct asker *x)
     struct queue_row *s = x->row;
     struct slice words[3 + CLUSTER_FIRST_GROUPS_MAX] = {
         slice_str("j"), slice_str("1"), key_of(x->of, s)};
-    unsigned groups = x->of->c->o.groups;
+    unsigned groups = x->of->groups;
     struct operation o;
 
     if (!x->number) {
@@ -243,7 +243,7 @@ static void note_done(struct rows *r, struct queue_row *s, unsigned list,
 
     for (count_of(r, &in); answer_read(&in, &item) == STATUS_OK;) {
         uint64_t n = (uint64_t)rows_number(r, item.bytes);
-        if (n <= last || n > s->fates.size || n % r->c->o.groups != list)
+        if (n <= last || n > s->fates.size || n % r->groups != list)
             cluster_fail(r->c, "jobs: %" PRIu64 " was done after %" PRIu64, n,
                          last);
         seen[n - 1] = true;
@@ -258,7 +258,7 @@ static void jobs_quiet(struct rows *r, void *row)
     struct queue_row *s = row;
     uint8_t *seen = xcalloc(s->fates.size + 1, 1);
 
-    for (unsigned i = 0; i < r->c->o.groups; i++)
+    for (unsigned i = 0; i < r->groups; i++)
         note_done(r, s, i, seen);
     for (size_t i = 0; i < s->fates.size; i++) {
         if (s->fates.data[i] == POPPED && !seen[i])

@@ -612,7 +612,7 @@ static void quiet(struct rows *r, void *row)
             if (s->dropped[i].at + SETTLED_MS <= r->c->now)
                 has_gone(r, now.v[g], t, &s->dropped[i]);
     }
-    for (uint32_t g = 1; g <= r->c->o.groups; g++)
+    for (uint32_t g = 1; g <= r->groups; g++)
         for (unsigned i = 0; i < ASKERS_OF_ROW_MAX; i++)
             if (s->of[i].life == LIFE_ACTIVE)
                 is_as_known(r, g, &s->of[i], i);

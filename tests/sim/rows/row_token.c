@@ -28,7 +28,7 @@ static void init(struct rows *r UNUSED, void *row)
 
 static unsigned names_of(const struct rows *r)
 {
-    return MIN_OF(r->c->o.groups, (unsigned)NAMES_MAX);
+    return MIN_OF(r->groups, (unsigned)NAMES_MAX);
 }
 
 /* Returns name number `name` of the key that is being renamed. Numbers of

@@ -37,6 +37,8 @@ void rows_init(struct rows *r, struct cluster *c, struct clients *clients,
                unsigned pause_max)
 {
     *r = (struct rows){.c = c, .clients = clients, .homes = homes,
+                       .groups = clients->c->o.groups,
+                       .slots_move = c->o.slots || c->peer != c,
                        .pause_max = pause_max};
     for (unsigned k = 0; k < ROW_KINDS; k++) {
         if (!askers[k])
@@ -73,6 +75,30 @@ void rows_run(struct rows *r)
 void rows_stop(struct rows *r)
 {
     r->running = false;
+}
+
+void rows_redirect(struct rows *r, struct homes *homes, bool read_only)
+{
+    for (struct asker *x = r->asker; x < r->asker + r->n; x++) {
+        x->lost_generation = x->generation;
+        if (homes == r->homes)
+            continue;
+        asker_died(x, &r->c->nodes[x->at]);
+        /* The meta group's clock and cached replies are not archived. */
+        r->heard[0] = (struct heard){0};
+        if (!x->group)
+            x->floor_clock = x->first.known = false;
+    }
+    r->homes = homes;
+    r->c = homes->c;
+    r->read_only = read_only;
+}
+
+void rows_abandon(struct rows *r)
+{
+    rows_stop(r);
+    for (unsigned i = 0; i < r->n; i++)
+        r->asker[i].busy = r->asker[i].out = false;
 }
 
 unsigned rows_waiting(const struct rows *r)
@@ -209,7 +235,8 @@ void rows_applied(struct rows *r, struct sim_node *n, struct sim_replica *x)
     r->clock[x->group] = MAX_OF(r->clock[x->group], clock);
     r->had_few_nodes |= n->map && has_few_nodes(n->map);
     bound = bound_of_clocks(r);
-    if (clock > bound + TICK_MS)
+    /* With peers, the clock may have come from another cluster. */
+    if (clock > bound + TICK_MS && r->c->peer == r->c)
         cluster_fail(r->c, "node %u group %u: its clock is %" PRIu64
                      ", all but one clock were below %" PRIu64,
                      n->id, x->group, clock, bound);
@@ -284,7 +311,7 @@ struct slice rows_key(const struct rows *r, uint32_t group, const char *fmt,
 
 uint32_t rows_group_after(const struct rows *r, uint32_t group, unsigned n)
 {
-    return 1 + (group - 1 + n) % r->c->o.groups;
+    return 1 + (group - 1 + n) % r->groups;
 }
 
 /* A page of a scan has all accounts named "bank", and adds them up. */
@@ -297,7 +324,7 @@ struct slice rows_account(const struct rows *r, uint32_t group, unsigned i)
 
 uint32_t rows_group(struct asker *x)
 {
-    return 1 + (uint32_t)asker_below(x, x->of->c->o.groups);
+    return 1 + (uint32_t)asker_below(x, x->of->groups);
 }
 
 uint32_t rows_group_now(const struct rows *r, struct rng *rng)
@@ -311,7 +338,7 @@ uint64_t rows_latest(const struct rows *r, uint32_t group)
 {
     uint64_t latest = r->clock[group];
 
-    for (unsigned g = 1; g < CLUSTER_GROUPS_MAX && r->c->o.slots; g++)
+    for (unsigned g = 1; g < CLUSTER_GROUPS_MAX && r->slots_move; g++)
         latest = MAX_OF(latest, r->clock[g]);
     return latest;
 }

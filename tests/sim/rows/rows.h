@@ -127,6 +127,9 @@ struct rows {
     struct cluster *c;
     struct clients *clients;
     struct homes *homes;
+    unsigned groups; /* of the initial map by which keys were chosen */
+    bool slots_move; /* between groups or clusters */
+    bool read_only;  /* the cluster may refuse writes: rows_redirect() */
     bool running;
     unsigned pause_max;
     unsigned deadline_ms; /* of each attempt; 0: a short one, at random */
@@ -152,6 +155,12 @@ void rows_release(struct rows *r);
 void rows_run(struct rows *r);
 /* Nothing new; what is under way goes on until it is answered. */
 void rows_stop(struct rows *r);
+/* Sends all requests to the cluster of `homes` from now on. If `read_only`, its
+ * replies may be stale or uncached, so they count as lost. So do the replies to
+ * all earlier attempts. */
+void rows_redirect(struct rows *r, struct homes *homes, bool read_only);
+/* Stops, and gives up the pending requests. */
+void rows_abandon(struct rows *r);
 unsigned rows_waiting(const struct rows *r);
 /* It was too long: fail with what the first of them waits for. */
 _Noreturn void rows_waited(const struct rows *r);

@@ -1,0 +1,33 @@
+/* scenario.h - the phases of a trial with standbys (world.h).
+ *
+ *   1. Storms in all regions. The standbys load a base, and two operators
+ *      start, interrupt, repeat and cancel switches.
+ *   2. In half of the trials, a storm with a forced promotion. A new standby
+ *      then replaces the old primary, and another storm follows.
+ *   3. A switch without faults, which must succeed.
+ *
+ * After each storm there must be one primary, and its standbys must catch
+ * up. */
+#ifndef TESTS_SIM_STANDBY_SCENARIO_H
+#define TESTS_SIM_STANDBY_SCENARIO_H
+
+#include "tests/sim/course.h"
+
+enum standby_count {
+    COUNT_SWITCHES,
+    COUNT_RESUMED,
+    COUNT_FORCED,
+    COUNT_DEPOSED,
+    COUNT_CUTS,
+    COUNT_COMPARED,
+    COUNT_READS,
+    STANDBY_COUNTS,
+};
+extern const char *const standby_count_names[STANDBY_COUNTS];
+
+struct course standby_course(uint64_t seed);
+/* Like course_run(). `first` is the first primary, and gets the totals. */
+void standby_run(struct trial *first, const struct course *x,
+                 uint64_t counts[STANDBY_COUNTS]);
+
+#endif
