@@ -136,9 +136,12 @@ static void install(struct doing *d, struct cluster_map *map,
                     struct slice users)
 {
     struct machine *m = d->m;
+    const struct cluster_map old = *m->map;
 
-    map_free(m->map);
-    m->map = map;
+    /* A pending EFFECT_MAP_SAVE may borrow m->map, so keep its address. */
+    *m->map = *map;
+    *map = old;
+    map_free(map);
     machine_map_changed(m, d->s);
     if (!users.size)
         return;

@@ -47,10 +47,12 @@ static uint64_t created(const struct rig *r, const char *name)
 /* Would break: records land in the wrong keyspace, or its quota misses them. */
 static void keyspaces_keep_their_ids(void **state UNUSED)
 {
+    const struct cluster_map *borrowed; /* as by an EFFECT_MAP_SAVE */
     uint64_t epoch;
 
     KEYSPACE("a", CREATE);
     open_west();
+    borrowed = west.m.map;
     KEYSPACE("a", DROP);
     KEYSPACE("a", CREATE, .set = KEYSPACE_SET_KEYS, .keys_max = 5);
     KEYSPACE("b", CREATE, .set = KEYSPACE_SET_TOGETHER);
@@ -61,6 +63,7 @@ static void keyspaces_keep_their_ids(void **state UNUSED)
     east.m.map->role.forced = 2;
     east.m.map->archive_fence_ms = 30000;
     OK(follow(catalog_of(&east)));
+    assert_ptr_equal(west.m.map, borrowed);
     assert_int_equal(map_keyspace_find(west.m.map, 1)->state,
                      KEYSPACE_DROPPING);
     assert_int_equal(named(&west, "a")->id, named(&east, "a")->id);
