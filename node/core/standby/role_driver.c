@@ -34,6 +34,9 @@ bool role_driver_update_group(struct shard *s, struct replica *r,
         role.epoch = MAX_OF(role.epoch, s->map->recovered);
     if (r->machine.gate.epoch >= role.epoch)
         return true;
+    if (role.kind == CLUSTER_DEMOTING && job->epoch != role.epoch)
+        *job = (struct group_role_job){role.epoch,
+                                       instant_add(s->now, MS(ROLE_DRAIN_MS))};
     if (r->sealed || recover_waits(s, r) ||
         (job->epoch == role.epoch && !instant_reached(s->now, job->again)))
         return false;

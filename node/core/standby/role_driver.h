@@ -15,6 +15,11 @@
 struct replica;
 struct shard;
 
+/* In a switch, frontends stop blocking pops at once, and groups accept other
+ * writes for this much longer. A worker such as Celery's drops the job that it
+ * has just popped if its next write fails. */
+enum { ROLE_DRAIN_MS = 250 };
+
 struct role_driver {
     instant next;          /* when role_driver_turn() has work */
     instant resume_again;  /* earliest retry of STANDBY_RESUME */

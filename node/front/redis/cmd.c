@@ -15,6 +15,7 @@
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/retry_private.h"
+#include "node/front/redis/role.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
@@ -381,6 +382,8 @@ static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
     struct redis_client *c = cmd->client;
     enum status st = redis_database_for(cmd, o);
 
+    if (st == STATUS_OK && c->block && redis_role_stops_pop(cmd))
+        st = STATUS_READONLY;
     if (st == STATUS_OK && redis_has_given_up(c->door, cmd->database) &&
         redis_settle_first(cmd, o))
         st = STATUS_UNAVAILABLE;

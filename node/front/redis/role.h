@@ -19,6 +19,9 @@ bool redis_role_is_changing(const struct redis_client *c);
 /* Returns true if the command gets READONLY without asking its group. */
 bool redis_role_refuses(const struct redis_client *c,
                         const struct redis_command *what);
+/* Returns true if this blocking command must take nothing, because its client's
+ * next write would fail (ROLE_DRAIN_MS). */
+bool redis_role_stops_pop(const struct redis_cmd *cmd);
 void redis_role_tick(struct redis *d);
 
 #endif

@@ -100,12 +100,14 @@ static void restart_leader(uint32_t group, uint64_t after_ms)
 }
 
 /* Would break: the write pause includes a cut interval or a polling period. */
-static void steps_wait_for_no_timer(void **state UNUSED)
+static void steps_wait_only_for_workers(void **state UNUSED)
 {
     const struct backup_request pin = {.what = BACKUP_PIN, .group = 1};
 
     start();
     step(STANDBY_DEMOTE);
+    trial_run(&t, ROLE_DRAIN_MS - 20);
+    assert_int_equal(leader_of(1)->machine.gate.mode, GATE_OPEN);
     expect_after(PROMPT_MS, GATE_CLOSED);
     step(STANDBY_YIELD);
     expect_after(PROMPT_MS, GATE_STANDBY);
@@ -176,7 +178,7 @@ static void only_a_forced_promotion_waits_for_the_fence(void **state UNUSED)
     assert_int_equal(send_value(OP_ARCHIVE, 0)->status, STATUS_OK);
     for (int forced = 0; forced < 2; forced++) {
         step(STANDBY_DEMOTE);
-        expect_after(PROMPT_MS, GATE_CLOSED);
+        expect_after(ROLE_DRAIN_MS + PROMPT_MS, GATE_CLOSED);
         step(STANDBY_YIELD);
         expect_after(PROMPT_MS, GATE_STANDBY);
         step(forced ? STANDBY_FORCE_NOW : STANDBY_PROMOTE);
@@ -191,7 +193,7 @@ static void only_a_forced_promotion_waits_for_the_fence(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(steps_wait_for_no_timer),
+        TEST(steps_wait_only_for_workers),
         TEST(only_a_forced_promotion_waits_for_the_fence),
         TEST(steps_survive_the_loss_of_any_leader),
         TEST(the_final_cut_waits_for_every_group),
