@@ -408,6 +408,27 @@ static void a_retry_gets_its_cached_reply(void **state UNUSED)
     end();
 }
 
+/* Would break: the meta group loses the start of a switch that a data group has
+ * applied, and that group refuses writes for good. */
+static void a_lost_demotion_is_undone(void **state UNUSED)
+{
+    uint64_t since[CLUSTER_GROUPS_MAX];
+    struct left x;
+
+    start(5, 3);
+    lose_most();
+    seal(&x);
+    resume(&x, since);
+    trial_replica(trial_elect(&t, 1), 1)->machine.gate =
+        (struct gate){.mode = GATE_CLOSED, .epoch = 100};
+    settle();
+    trial_wait(&t, 20000, serves, NULL, "groups that serve");
+    trial_run(&t, 500);
+    for (unsigned k = 0; k < KEYS; k++)
+        assert_true(add_one(&t.c.nodes[0], k, NULL));
+    end();
+}
+
 /* Would break: lost nodes return, and two clusters serve the same keys; or the
  * survivors accept their messages. */
 static void a_returning_lost_node_changes_nothing(void **state UNUSED)
@@ -688,6 +709,7 @@ int main(void)
         cmocka_unit_test(survivors_serve_after_a_recovery),
         cmocka_unit_test(slots_that_moved_have_one_owner),
         cmocka_unit_test(a_retry_gets_its_cached_reply),
+        cmocka_unit_test(a_lost_demotion_is_undone),
         cmocka_unit_test(a_returning_lost_node_changes_nothing),
         cmocka_unit_test(a_sealed_replica_does_not_vote),
         cmocka_unit_test(new_entries_do_not_advance_a_claim),
