@@ -6,11 +6,14 @@
 
 /* The standby is quiet after one interval between cuts and this margin. */
 enum { QUIET_MARGIN_MS = 2000, QUIET_MAX_MS = 10000 };
+enum { REPORT_LATE_MS = ARCHIVE_LEASE_MS / 3 };
 
 #define OR_WITHOUT_ARCHIVE \
     "or add --without-archive to give up what the standby has not applied"
 
 static const char rerun[] = "run this command again";
+static const char need_agent[] = "let `coatcheck archive run` reach this "
+                                 "cluster and the archive, " OR_WITHOUT_ARCHIVE;
 static const char use_switch[] =
     "use `coatcheck standby switch --from PRIMARY`, which loses nothing, or "
     "add --even-if-alive to depose that cluster and lose its last writes";
@@ -25,12 +28,17 @@ static bool check_archive(struct promotion *p, const struct standby_status *s,
                              "see whether `coatcheck archive list` has later "
                              "data to restore, " OR_WITHOUT_ARCHIVE,
                              "%s", d.text);
-    if (s->archive.agent && s->state.trouble != STANDBY_TROUBLE_UNREACHABLE)
+    if (!s->archive.agent || s->state.trouble == STANDBY_TROUBLE_UNREACHABLE) {
+        p->blocked_ms = s->archive.now_ms;
+        return role_step_set(step, ROLE_WAIT, need_agent, "%s", d.text);
+    }
+    /* A dead agent keeps its lease for a while, and hides a live primary. */
+    if (s->archive.now_ms > s->archive.reported_ms + REPORT_LATE_MS)
+        p->blocked_ms = s->archive.now_ms;
+    else if (p->even_if_alive || s->archive.reported_ms >= p->started_ms)
         return false;
-    p->blocked_ms = s->archive.now_ms;
-    return role_step_set(step, ROLE_WAIT,
-                         "let `coatcheck archive run` reach this cluster and "
-                         "the archive, " OR_WITHOUT_ARCHIVE, "%s", d.text);
+    return role_step_set(step, ROLE_WAIT, need_agent,
+                         "the agent has yet to report");
 }
 
 static bool check_primary(const struct promotion *p,
@@ -40,7 +48,7 @@ static bool check_primary(const struct promotion *p,
     const struct standby_state *state = &s->state;
     const uint64_t quiet_ms =
         MIN_OF(state->interval_ms + QUIET_MARGIN_MS, (uint64_t)QUIET_MAX_MS);
-    const uint64_t active_ms = MAX_OF(state->advanced_ms, p->blocked_ms);
+    const uint64_t changed_ms = MAX_OF(state->advanced_ms, state->changed_ms);
     const struct archive_point last =
         state->file.cut.id ? state->file.cut : state->position.cut;
 
@@ -51,7 +59,7 @@ static bool check_primary(const struct promotion *p,
     if (state->trouble == STANDBY_TROUBLE_WAITING)
         return role_step_set(step, ROLE_REFUSED, use_switch,
                              "another cluster has been promoted");
-    if (s->archive.now_ms < active_ms + quiet_ms)
+    if (s->archive.now_ms < MAX_OF(changed_ms, p->blocked_ms) + quiet_ms)
         return role_step_set(step, ROLE_WAIT, use_switch,
                              "the primary may still be archiving");
     return false;

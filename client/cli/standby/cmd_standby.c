@@ -247,6 +247,7 @@ int cmd_standby(struct cli *cli, int argc, char **argv)
 {
     struct standby_args a = {0};
     struct role_link link;
+    struct cli target;
     int code;
 
     if (cli_parse(cli, &argp, argc, argv, &a))
@@ -254,7 +255,10 @@ int cmd_standby(struct cli *cli, int argc, char **argv)
     if (cli->keyspace)
         return cli_error(cli, EXIT_USAGE, "standby: -k does not apply: a role "
                          "covers all keyspaces");
-    code = role_link_open(&link, cli, "-e");
+    target = *cli;
+    if (a.options.cancel && value(&a, KEY_FROM))
+        target.timeout = ROLE_CANCEL_READ_MS;
+    code = role_link_open(&link, &target, "-e");
     if (!code)
         code = a.verb->run(cli, &a, &link);
     role_link_close(&link);

@@ -15,8 +15,7 @@
 
 enum {
     POLL_MS = 25,
-    SHOW_WAIT_MS = 500,    /* shorter waits are not mentioned */
-    CANCEL_READ_MS = 1000, /* a lost standby must not delay a cancellation */
+    SHOW_WAIT_MS = 500, /* shorter waits are not mentioned */
     CANCEL_WAIT_MS = 10000,
 };
 
@@ -227,9 +226,10 @@ static int run_switch(struct change *c)
 
     for (;;) {
         const bool hurry = o->cancel || (interrupts && !warned);
+        const bool refused = c->step.action == ROLE_REFUSED;
         bool paused;
 
-        c->to->timeout_ms = hurry ? CANCEL_READ_MS : c->cli->timeout;
+        c->to->timeout_ms = hurry ? ROLE_CANCEL_READ_MS : c->cli->timeout;
         c->to_status = role_link_read(c->to);
         c->from_status = role_link_read(c->from);
         if (interrupts && c->step.phase == ROLE_CHECKING) {
@@ -237,6 +237,8 @@ static int run_switch(struct change *c)
             return give_up(c);
         }
         decide_switch(c);
+        if (c->step.action == ROLE_REFUSED && !refused)
+            continue; /* a role may have changed between the two reads */
         paused = c->step.phase == ROLE_PAUSED;
         if (role_step_is_last(&c->step))
             return conclude_switch(c);

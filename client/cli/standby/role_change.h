@@ -5,6 +5,9 @@
 
 #include "client/cli/standby/role_link.h"
 
+/* A lost standby must not delay a cancellation for long. */
+enum { ROLE_CANCEL_READ_MS = 1000 };
+
 struct role_options {
     uint64_t wait_ms; /* for the checks, and for the end of a promotion */
     uint64_t pause_ms;

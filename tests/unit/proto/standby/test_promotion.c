@@ -5,6 +5,7 @@
 static struct standby_status west;
 static struct promotion run;
 static struct role_step step;
+static uint64_t silent_ms; /* since the agent reported */
 
 static int setup(void **state UNUSED)
 {
@@ -15,6 +16,7 @@ static int setup(void **state UNUSED)
 
 static void next(enum role_action action, const char *text)
 {
+    west.archive.reported_ms = west.archive.now_ms - silent_ms;
     step = promotion_next(&run, &west);
     must_contain(step.text, text);
     assert_int_equal(step.action, action);
@@ -68,6 +70,9 @@ static void a_live_primary_needs_an_option(void **state UNUSED)
 static void silence_counts_only_while_the_agent_works(void **state UNUSED)
 {
     west.archive.now_ms += 60000;
+    silent_ms = 1;
+    next(ROLE_WAIT, "yet to report");
+    silent_ms = 0;
     west.archive.agent = 0;
     next(ROLE_WAIT, "no agent");
     must_contain(step.advice, "--without-archive");
