@@ -7,6 +7,7 @@
 /* The standby is quiet after one interval between cuts and this margin. */
 enum { QUIET_MARGIN_MS = 2000, QUIET_MAX_MS = 10000 };
 enum { REPORT_LATE_MS = ARCHIVE_LEASE_MS / 3 };
+enum { SKEW_MS = 500 }; /* between the two clusters' clocks */
 
 #define OR_WITHOUT_ARCHIVE \
     "or add --without-archive to give up what the standby has not applied"
@@ -52,7 +53,7 @@ static bool check_primary(const struct promotion *p,
     const struct archive_point last =
         state->file.cut.id ? state->file.cut : state->position.cut;
 
-    if (last.sequence > p->sequence && last.time_ms > p->started_ms)
+    if (last.sequence > p->sequence && last.time_ms > p->started_ms + SKEW_MS)
         return role_step_set(step, ROLE_REFUSED, use_switch,
                              "the primary is alive: it has archived since this "
                              "command began");

@@ -112,7 +112,7 @@ int meta_request_fail(struct cli *cli, const char *what,
         return cli_fail_advising(cli, what, COAT_BUSY, a->why,
                                  "nothing was done: see `coatcheck status`, "
                                  "then try again");
-    } else if (meta_request_may_retry(a)) {
+    } else if (meta_request_may_retry(a) || a->status == STATUS_READONLY) {
         return cli_fail(cli, what, (enum coat_status)a->status, a->why);
     }
     return cli_error(cli, EXIT_REFUSED, "%s: refused: %s", what, why);

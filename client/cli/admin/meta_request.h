@@ -24,10 +24,10 @@ void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
                       struct meta_request_answer *out);
 
 /* Returns true if the request was not executed or its outcome is unknown, so
- * that an idempotent request should be retried. */
+ * that an idempotent request should be retried in this cluster. */
 static inline bool meta_request_may_retry(const struct meta_request_answer *a)
 {
-    return status_retry(a->status) != RETRY_NO;
+    return status_retry(a->status) != RETRY_NO && a->status != STATUS_READONLY;
 }
 
 /* Prints why `what` failed, and returns the exit code. */

@@ -80,7 +80,8 @@ static const struct role_link *failed_link(const struct change *c)
 
 static int fail(const struct change *c, enum exit_code code, const char *prefix)
 {
-    const struct role_link *link = failed_link(c);
+    const struct role_link *link =
+        c->step.action == ROLE_REFUSED ? NULL : failed_link(c);
     char writer[512];
 
     switchover_describe_writer(&c->switchover, c->from_status, c->to_status,
@@ -279,7 +280,7 @@ static bool confirm(const struct change *c)
 static int conclude_promotion(struct change *c)
 {
     if (c->step.action == ROLE_DONE)
-        say(c, "it took over with the old primary's writes up to ",
+        say(c, "kept the old primary's writes up to ",
             moment_format(c->to->status.state.parent.cut.time_ms).text);
     return conclude(c, "promoted");
 }

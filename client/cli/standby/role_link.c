@@ -9,6 +9,8 @@
 #include "client/stream/flow.h"
 #include "proto/codec/codec.h"
 
+enum { SURVEY_MS = 2000 };
+
 /* Applications list the nodes of both clusters. With such a list, a command
  * would act on whichever cluster answers first. */
 static bool names_several_clusters(const struct cli *cli)
@@ -21,6 +23,7 @@ static bool names_several_clusters(const struct cli *cli)
     bool several;
 
     quiet.origin.endpoints = NULL;
+    quiet.timeout = MIN_OF(cli->timeout, (unsigned)SURVEY_MS);
     quiet.secure = cli->tls ? tls_context_client(&files, error) : NULL;
     if (cli->tls && !quiet.secure)
         return false;
@@ -39,6 +42,7 @@ int role_link_open(struct role_link *l, struct cli *cli, const char *option)
 {
     struct coat_options options = cli_options(cli);
 
+    options.fail_fast = 1; /* until the cluster has answered */
     *l = (struct role_link){.timeout_ms = cli->timeout};
     snprintf(l->name, sizeof l->name, "%.*s",
              (int)strcspn(cli->endpoints, ","), cli->endpoints);
@@ -102,6 +106,7 @@ const struct standby_status *role_link_read(struct role_link *l)
         snprintf(l->why, sizeof l->why, "%s", status_text(l->result));
         return NULL;
     }
+    session_client(l->session)->settings.fail_fast = false;
     l->status = status;
     return &l->status;
 }

@@ -84,6 +84,8 @@ def mistaken_commands_change_nothing():
         says(west, switch(east, "--max-pause", "30"), 2, "1s to 1h")
         says(west, switch(east, "--cancel"), 0, "no switch", writes(east))
         says(west, switch(east, "--dry-run"), 0, "passed", writes(east))
+        done = west.cli("--timeout", "600000", "group", "add")  # not retried
+        expect(done.code == 4 and "read-only" in done.err, done.err)
         other.stop_all()
         says(west, switch(other, "--timeout", "2000"), 3, "cannot read")
         west.agent.kill()  # its lease lasts
