@@ -195,6 +195,17 @@ def a_promotion_without_an_agent_needs_an_option():
         west.set("k", b"v")
 
 
+@test(full=True)
+def a_stopped_standby_raises_an_alarm_and_is_not_switched_to():
+    with regions() as (east, west):
+        ask(east, "archive", "stop")
+        says(west, switch(east), 4, "archiving is off", writes(east))
+        ask(east, "archive", "start", "--every", "100ms")
+        wait_on(west, west.nodes[1], "standby_stopped", "forked")
+        says(west, switch(east), 4, "forked", writes(east))
+        says(west, ["promote", "--force"], 4, "forked", "--without-archive")
+
+
 @test(full=True, plain="it sets up its own TLS")
 def the_old_primary_may_need_other_credentials():
     with console_cluster(secure=True, nodes=1, groups=1) as east, \
