@@ -47,6 +47,19 @@ void fence_keeper_check(struct shard *s, struct effects *fx)
     }
 }
 
+bool fence_keeper_before_role(struct shard *s, struct replica *r,
+                              struct effects *fx)
+{
+    const uint64_t fence_ms = s->map->archive_fence_ms;
+    uint8_t value[WRITE_FENCE_BYTES];
+    const struct operation o = write_fence_operation(
+        value, WRITE_FENCE_LIMIT, s->map->role.clock_ms + fence_ms);
+
+    return !fence_ms || r->machine.gate.mode != GATE_STANDBY ||
+           r->machine.gate.writable_until_ms ||
+           propose_own_now(s, r, &o, RECEIVER_NONE, 0, fx);
+}
+
 bool fence_keeper_renew(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx)
 {

@@ -16,6 +16,12 @@ struct shard;
 /* Sets, shortens or removes deadlines. Call it several times a second. */
 void fence_keeper_check(struct shard *s, struct effects *fx);
 
+/* Call before logging a role. A promoted group's deadline counts from the
+ * parent cut, or a promotion that finishes late would bring a fresh period.
+ * Returns false if the role has to wait. */
+bool fence_keeper_before_role(struct shard *s, struct replica *r,
+                              struct effects *fx);
+
 /* Serves an OP_ARCHIVE. Returns false if it is not an ARCHIVE_RENEW. */
 bool fence_keeper_renew(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx);

@@ -7,6 +7,7 @@
 #include "node/core/jobs/recover.h"
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/fence_keeper.h"
 #include "node/machine/standby/role_log.h"
 #include "proto/base/log.h"
 
@@ -44,7 +45,8 @@ bool role_driver_update_group(struct shard *s, struct replica *r,
                                                     .epoch = role.epoch,
                                                     .version = role.version,
                                                     .clock_ms = role.clock_ms});
-    if (propose_own_now(s, r, &o, RECEIVER_SPREAD, r->group, fx))
+    if (fence_keeper_before_role(s, r, fx) &&
+        propose_own_now(s, r, &o, RECEIVER_SPREAD, r->group, fx))
         *job = (struct group_role_job){role.epoch,
                                        instant_add(s->now, MS(RETRY_MS))};
     return false;

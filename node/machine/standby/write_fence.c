@@ -34,7 +34,7 @@ uint64_t write_fence_limit(const struct gate *g, uint64_t fence_ms,
         return 0;
     if (g->writable_until_ms)
         return MIN_OF(g->writable_until_ms, clock_ms + fence_ms);
-    if (g->mode != GATE_OPEN) /* a promotion must not use up the period */
+    if (g->mode == GATE_STANDBY) /* its promotion sets the deadline */
         return 0;
     return has_slots ? clock_ms + fence_ms : 1;
 }

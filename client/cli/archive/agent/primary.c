@@ -212,7 +212,7 @@ static bool take_status(struct agent *a, const struct standby_status *s)
     memcpy(origin->primary.cluster, s->cluster, ID_BYTES);
     memcpy(origin->lineage, s->role.lineage, ID_BYTES);
     memcpy(origin->parent, s->state.parent.timeline, sizeof origin->parent);
-    return s->role.kind != CLUSTER_STANDBY && s->role.kind != CLUSTER_PROMOTING;
+    return s->role.kind != CLUSTER_STANDBY;
 }
 
 int agent_primary_attempt(struct agent *a, bool *checked)
@@ -224,8 +224,6 @@ int agent_primary_attempt(struct agent *a, bool *checked)
     enum storage_result found;
     bool leased;
 
-    if (!*checked && (rv == STATUS_DENIED || rv == STATUS_UNAUTHENTICATED))
-        return cli_error(a->cli, EXIT_REFUSED, "archive run: %s", a->calls.why);
     if (rv != STATUS_OK)
         cluster_failed(a);
     if (rv != STATUS_OK || !take_status(a, &status))

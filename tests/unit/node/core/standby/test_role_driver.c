@@ -185,8 +185,8 @@ static void only_a_forced_promotion_waits_for_the_fence(void **state UNUSED)
         if (forced)
             expect_after(2 * fence_ms - 200, GATE_CLOSED);
         expect_after(2000, GATE_OPEN);
-        assert_true(leader_of(1)->machine.gate.writable_until_ms >
-                    status().archive.now_ms);
+        assert_int_equal(leader_of(1)->machine.gate.writable_until_ms,
+                         status().role.clock_ms + fence_ms);
     }
 }
 
