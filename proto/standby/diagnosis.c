@@ -70,6 +70,17 @@ static uint64_t age_ms(const struct standby_status *s, uint64_t time_ms)
     return s->archive.now_ms - MIN_OF(s->archive.now_ms, time_ms);
 }
 
+const char *standby_fence_caveat(const struct standby_status *s)
+{
+    const struct archive_status *a = &s->archive;
+    const uint64_t shipped_ms = MAX_OF(a->archived_ms, s->state.changed_ms);
+
+    return standby_takes_writes(s) && a->fence_ms &&
+                   (!a->agent || age_ms(s, shipped_ms) > a->fence_ms)
+               ? ", unless `coatcheck status` shows writes_fenced"
+               : "";
+}
+
 static void describe(struct standby_diagnosis *d, const char *text,
                      const char *detail, const char *advice)
 {
@@ -188,8 +199,9 @@ struct standby_diagnosis standby_diagnose(const struct standby_status *s)
         break;
     case CLUSTER_DEPOSED:
         describe(&d, "another cluster was promoted in place of this one", "",
-                 "send applications to the new primary; salvage the deposed "
-                 "cluster's last writes, then empty it and " RECREATE);
+                 "send applications to the new primary; see `coatcheck "
+                 "archive salvage` for the deposed cluster's last writes, then "
+                 "empty it and " RECREATE);
         break;
     }
     return d;

@@ -25,6 +25,9 @@ struct standby_diagnosis {
 struct standby_diagnosis standby_diagnose(const struct standby_status *s);
 
 bool standby_takes_writes(const struct standby_status *s);
+/* Only the data groups know whether their fence has expired. Returns a clause
+ * to follow "takes writes" if that is likely, or else "". */
+const char *standby_fence_caveat(const struct standby_status *s);
 /* Returns true if the cluster has yielded, and has received nothing since. */
 bool standby_awaits_successor(const struct standby_status *s);
 /* Returns true if the last promotion of `a` deposes `b`. */

@@ -417,10 +417,12 @@ void switchover_describe_writer(const struct switchover *s,
         has_role(from, CLUSTER_DEMOTING) ? from : to;
 
     if (both && from_writes && to_writes)
-        snprintf(text, size, "both clusters take writes");
+        snprintf(text, size, "both clusters take writes%s",
+                 standby_fence_caveat(standby_outranks(to, from) ? from : to));
     else if (from_writes || to_writes)
-        snprintf(text, size, "%s takes writes",
-                 to_writes ? s->to_name : s->from_name);
+        snprintf(text, size, "%s takes writes%s",
+                 to_writes ? s->to_name : s->from_name,
+                 standby_fence_caveat(to_writes ? to : from));
     else if (has_role(paused, CLUSTER_DEMOTING))
         snprintf(text, size, "writes are paused, and resume in %s within %"
                  PRIu64 " s unless the switch finishes",

@@ -37,11 +37,14 @@ void role_report_print(const struct standby_status *s, FILE *out)
 
     print_id("cluster", s->cluster, out);
     print_row("role", cluster_role_name(s->role.kind), out);
-    snprintf(text, sizeof text, "refused; they resume within %" PRIu64
-             " s unless the switch finishes", standby_seconds_to_resume(s));
-    print_row("writes", standby_takes_writes(s)            ? "accepted"
-                        : s->role.kind == CLUSTER_DEMOTING ? text
-                                                           : "refused", out);
+    if (s->role.kind == CLUSTER_DEMOTING)
+        snprintf(text, sizeof text, "refused; they resume within %" PRIu64
+                 " s unless the switch finishes", standby_seconds_to_resume(s));
+    else
+        snprintf(text, sizeof text, "%s%s",
+                 standby_takes_writes(s) ? "accepted" : "refused",
+                 standby_fence_caveat(s));
+    print_row("writes", text, out);
     if (has_successor(s))
         print_id("successor", s->state.successor.cluster, out);
     if (d.time_ms) {

@@ -66,9 +66,11 @@ static void an_unfinished_change_is_an_alarm(void **state UNUSED)
     after(30000, STANDBY_HEALTHY, "handed over");
     after(1, STANDBY_NO_PRIMARY, "handed over");
     west.state.draining = true;
-    west.state.fence_ms = 10000;
-    after(0, STANDBY_HEALTHY, "--fence");
-    after(20000, STANDBY_NO_PRIMARY, "forced promotion");
+    after(0, STANDBY_NO_PRIMARY, "forced promotion");
+    set_role(&west, CLUSTER_PROMOTING);
+    west.state.deadline_ms = west.archive.now_ms + 60000;
+    after(59000, STANDBY_HEALTHY, "fence");
+    after(32000, STANDBY_NO_PRIMARY, "preparing");
     set_role(&west, CLUSTER_DEPOSED);
     after(0, STANDBY_DEPOSED, "another cluster");
 }

@@ -118,6 +118,8 @@ static void writes_go_on_unless_the_standby_is_ready(void **state UNUSED)
     next(ROLE_WAIT, "unreachable");
     east.archive.agent = 0;
     next(ROLE_WAIT, "FROM has no active agent");
+    east.archive.fence_ms = 5000;
+    writer_is("FROM takes writes, unless");
     west.archive.agent = 0;
     next(ROLE_WAIT, "TO has no active agent");
     east.moving = true;
