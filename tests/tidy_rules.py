@@ -85,7 +85,7 @@ MAY_INCLUDE = {
     # Parts of a shard that do not know each other: shard.c puts them together.
     "node/core/watch/": [*_FOR_PARTS, "node/core/watch/"],
     **{part: [*_FOR_PARTS, "raft/", "node/core/request/requests.h", *_JOBS,
-              "node/core/history/"]
+              "node/core/history/", "node/core/standby/"]
        for part in _JOBS},
     **{f"node/front/{name}/": [*_FOR_FRONTENDS, f"node/front/{name}/"]
        for name in ("http", "native", "redis")},

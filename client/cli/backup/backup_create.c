@@ -93,6 +93,8 @@ static void fail(struct backup_job *x, enum coat_status status,
     if (status == COAT_BUSY && s && s->state == NO_VIEW)
         detail = "other backups of this group are running, or failed less than "
                  "a minute ago";
+    if (status == COAT_READONLY)
+        detail = "take backups of the primary";
     x->code = cli_fail(x->t->cli, what, status, detail);
     x->over = true;
 }

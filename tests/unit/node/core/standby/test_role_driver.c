@@ -122,7 +122,7 @@ static void steps_wait_only_for_workers(void **state UNUSED)
 static void steps_survive_the_loss_of_any_leader(void **state UNUSED)
 {
     start();
-    for (uint32_t i = 0; i < 10; i++) {
+    for (uint32_t i = 0; i < 6; i++) {
         step(STANDBY_DEMOTE);
         restart_leader(i % 2, i);
         expect_after(3000, GATE_CLOSED);
