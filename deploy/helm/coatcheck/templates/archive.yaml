@@ -19,14 +19,20 @@ spec:
       affinity: {{ toJson $pod.spec.affinity }}
       {{- include "coatcheck.pod" . | nindent 6 }}
         {{- include "coatcheck.storageVolume" (list . .Values.archive.remote (.Values.archive.existingClaim | default $name)) | nindent 8 }}
+        - {name: spool, emptyDir: {}}
       containers:
         - name: archive
           command:
             - sh
             - -ec
             - |
-              # A standby refuses this, and uses its primary's settings.
-              coatcheck --timeout=30000 archive start ${3:+--every="$3"} || [ $? = 4 ]
+              until coatcheck --timeout=30000 archive start ${3:+--every="$3"}; do
+                case $? in
+                  3) sleep 2 ;; # the cluster has not formed yet
+                  4) break ;; # a standby uses its primary's settings
+                  *) exit 1 ;;
+                esac
+              done
               exec coatcheck archive run "$1" ${2:+--keep="$2"}
             - archive
             - {{ .Values.archive.remote | default (print "/mnt/" $name) | quote }}
@@ -34,7 +40,10 @@ spec:
             - {{ .Values.archive.every | default "" | quote }}
           {{- include "coatcheck.container" . | nindent 10 }}
             - {name: storage, mountPath: /mnt}
+            - {name: spool, mountPath: /var/lib/coatcheck}
           resources: {{ toJson .Values.jobResources }}
           env: {{- include "coatcheck.storageEnv" (list . .Values.archive.remote) | nindent 12 }}
+            # On a standby, the agent downloads files here.
+            - {name: TMPDIR, value: /var/lib/coatcheck}
 {{- include "coatcheck.storageClaim" (list . .Values.archive $name) }}
 {{- end }}
