@@ -110,7 +110,8 @@ static void encode_reply(struct loop *l, uint32_t asked, const struct effect *e,
     struct hint hint = native_hint(l, r);
 
     hint.read_only =
-        r->status == STATUS_READONLY && !operation_is(e->reply.op, KIND_META);
+        r->status == STATUS_READONLY &&
+        (e->reply.op == OP_KEYSPACE || !operation_is(e->reply.op, KIND_META));
     translate_reply(asked, hint.read_only ? &denied : r, &hint, out);
 }
 

@@ -191,7 +191,10 @@ def survive_switches(east, west, applications):
         for application in applications:
             application.wait_for_progress("at first")
         for old, new in (east, west), (west, east):
-            switch(old, new)
+            with contextlib.ExitStack() as idle:
+                for application in applications:
+                    idle.enter_context(application.idle())
+                switch(old, new)
             for application in applications:
                 application.c = new
                 application.wait_for_progress("after a switch")
