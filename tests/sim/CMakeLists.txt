@@ -96,7 +96,7 @@ planted_tests(
   node/machine/history/replay
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view proto/given_up)
-planted_tests(proto/archive/shipper)
+planted_tests(proto/archive/shipper proto/standby/follower)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
 planted_tests(
   node/shell/turns
