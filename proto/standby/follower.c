@@ -202,6 +202,16 @@ bool follower_next_request(struct follower *f, struct follower_request *out)
     return true;
 }
 
+/* An alarm must last until the archive is found to be in order, however often
+ * agents restart or change places. */
+static void inherit_trouble(struct follower *f, const struct standby_state *s)
+{
+    if (s->trouble == STANDBY_TROUBLE_REFUSED)
+        return;
+    follow_fail(&f->fetcher.trouble, s->trouble, "%s", s->text);
+    f->trouble = f->fetcher.trouble;
+}
+
 static void on_status(struct follower *f, enum status status,
                       struct slice value)
 {
@@ -214,6 +224,8 @@ static void on_status(struct follower *f, enum status status,
               memcmp(s.cluster, f->cluster, ID_BYTES) != 0 ||
               s.role.epoch != f->epoch ||
               (s.archive.agent && s.archive.agent != f->options.agent);
+    if (!f->status.role.epoch)
+        inherit_trouble(f, &s.state);
     f->status = s;
     f->is_fresh = true;
 }

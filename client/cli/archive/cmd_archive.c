@@ -284,7 +284,9 @@ static const struct argp argp = {
     "forced promotion left behind. These three need no cluster.\v"
     "The agent runs until it is stopped, retries during outages, and can be "
     "killed at any moment. A second agent waits as a spare. LOCATION must be "
-    "empty or this cluster's archive.",
+    "empty or this cluster's archive. On a standby, the agent applies the "
+    "primary's archive instead, and keeps the file in progress in $TMPDIR "
+    "(default: /var/tmp).",
     cli_common, NULL, NULL};
 
 int cmd_archive(struct cli *cli, int argc, char **argv)

@@ -63,7 +63,8 @@ void agent_note_trouble(struct agent *a, enum standby_trouble kind,
         return;
     }
     trouble_report(&a->trouble, events[kind], text);
-    if (kind == STANDBY_TROUBLE_REFUSED || kind == STANDBY_TROUBLE_FORK)
+    if (kind == STANDBY_TROUBLE_WAITING || kind == STANDBY_TROUBLE_REFUSED ||
+        kind == STANDBY_TROUBLE_FORK)
         return;
     a->offered_at.ms = MAX_OF(a->offered_at.ms, a->trouble.since.ms);
     patience_ms =

@@ -510,6 +510,9 @@ static void storage_that_hangs_is_reported(void **unused UNUSED)
 {
     w.silent = true;
     must_stop(BASE, STANDBY_TROUBLE_UNREACHABLE, "does not answer");
+    restart_agent(0);
+    run(1000);
+    assert_int_equal(state->trouble, STANDBY_TROUBLE_UNREACHABLE);
     w.silent = false;
     must_recover();
 }
