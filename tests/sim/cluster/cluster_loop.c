@@ -161,7 +161,9 @@ void loop_request(struct cluster *c, struct sim_loop *l,
     uint32_t right = map->owner[slot];
     uint32_t wrong = wrong_group(s, right);
 
-    if (l->node->lost_until <= c->now || !q->operation.key.size || !wrong) {
+    /* A restore would take the wrong map's slots. */
+    if (l->node->lost_until <= c->now || !q->operation.key.size || !wrong ||
+        q->operation.op == OP_RESTORE) {
         loop_step(c, l, &e);
         return;
     }

@@ -84,10 +84,13 @@ void rows_redirect(struct rows *r, struct homes *homes, bool read_only)
         if (homes == r->homes)
             continue;
         asker_died(x, &r->c->nodes[x->at]);
-        /* The meta group's clock and cached replies are not archived. */
+        /* The meta group's clock and cached replies are not archived, so let
+         * a pending change of a keyspace expire. */
         r->heard[0] = (struct heard){0};
-        if (!x->group)
-            x->floor_clock = x->first.known = false;
+        if (!x->group) {
+            x->floor_clock = 0;
+            x->session.not_after = 1;
+        }
     }
     r->homes = homes;
     r->c = homes->c;

@@ -77,6 +77,7 @@ static void plan(struct region *g, const struct standby_base *b,
     }
     restore_split_end(&l->split);
     add_for_all(l, RESTORE_TAKE);
+    add_for_all(l, RESTORE_TAKE); /* the second one ends the move */
     restore_split_release(&l->split);
     buf_release(&items);
 }

@@ -153,7 +153,10 @@ void roles_probe(struct region *g)
     p->sent_at = g->c->now;
     p->floor = w->probe_version;
     p->epoch = g->map->role.epoch;
-    p->was_primary = g == w->promoted && g->map->role.kind != CLUSTER_STANDBY;
+    p->was_primary =
+        g->map->role.kind != CLUSTER_STANDBY &&
+        (g == w->promoted ||
+         (w->forced && w->promoted->map->role.kind == CLUSTER_PROMOTING));
     exchange_send_to(&p->x, g, &g->c->nodes[world_below(w, g->c->o.nodes)],
                      &set);
 }

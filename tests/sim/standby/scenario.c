@@ -77,6 +77,8 @@ static void add_region(struct world *w, const struct course *x, struct trial *t)
     t->faults.skip = x->skip;
     t->faults.n_skip = x->n_skip;
     world_add(w, t, o);
+    if (w->fence_ms) /* it relies on clocks that do not jump */
+        t->faults.weights[FAULT_clock] = 0;
     rows_init(&t->rows, &t->c, &t->clients, &t->homes, checks, 0);
     if (o.leases)
         leases_switch(&t->leases, &t->c);
@@ -277,7 +279,7 @@ static struct region *any_standby(struct world *w)
 static void force(struct world *w, const struct course *x)
 {
     uint64_t before_ms = world_below(w, x->storm_ms / 2);
-    bool orderly = world_below(w, 2);
+    bool orderly = world_below(w, w->fence_ms ? 8 : 2);
 
     w->forced = orderly;
     w->may_fork = !orderly;
@@ -290,7 +292,7 @@ static void force(struct world *w, const struct course *x)
     operators_force(any_standby(w), 0, orderly || !world_below(w, 3));
     if (!orderly && w->n > 2)
         operators_force(any_standby(w), 1, world_below(w, 2));
-    trial_run(w->regions[0].t, x->storm_ms - before_ms);
+    trial_run(w->regions[0].t, x->storm_ms - before_ms + 2 * w->fence_ms);
     calm(w);
     w->forced = false;
     w->drained = NULL;
@@ -332,6 +334,7 @@ void standby_run(struct trial *first, const struct course *x,
     rng_init(&w->rng, x->o.seed * 0xd1342543de82ef95u + 54);
     w->counts = counts;
     w->interval_ms = CALM_INTERVAL_MS;
+    w->fence_ms = x->o.seed % 7 < 2 ? ARCHIVE_FENCE_MIN_MS : 0;
     w->promoted = w->regions;
     operators_start(w);
     while (w->n < (x->o.seed % 5 ? 2 : 3))

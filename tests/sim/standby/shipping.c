@@ -8,7 +8,7 @@
 #include "proto/backup/backup.h"
 #include "tests/sim/standby/world.h"
 
-enum { BASE_MS = 6000, RETRY_MS = 100 };
+enum { BASE_MS = 6000, RETRY_MS = 100, RENEW_MS = 500 };
 
 struct shipping {
     struct region *g;
@@ -16,6 +16,8 @@ struct shipping {
     struct standby_status status;
     struct exchange control;
     struct exchange first_cut;
+    struct exchange renewals[CLUSTER_GROUPS_MAX];
+    uint64_t renew_at;
 
     struct shipper *shipper;
     struct lineage_timeline timeline;
@@ -159,7 +161,8 @@ static void add_timeline(struct shipping *s)
         !standby_same_cut(file.start, s->status.state.first_cut))
         return;
     memcpy(file.parent, s->status.state.parent.timeline, sizeof file.parent);
-    memcpy(label.cluster, w->regions[0].map->cluster, ID_BYTES);
+    memcpy(file.lineage, s->status.role.lineage, ID_BYTES);
+    memcpy(label.cluster, file.lineage, ID_BYTES);
     archive_label_encode(&label, &bytes);
     bucket_put(&w->bucket, ARCHIVE_LABEL_NAME, buf_slice(&bytes));
     buf_clear(&bytes);
@@ -218,6 +221,23 @@ static void report(struct shipping *s)
     exchange_archive(&s->control, s->g, q);
 }
 
+/* Call right after reading the markers. Each reply has a group's clock. */
+static void renew_fence(struct shipping *s)
+{
+    const struct group_ids groups = homes_groups(&s->g->t->homes);
+
+    if (!s->status.archive.fence_ms || s->g->c->now < s->renew_at)
+        return;
+    s->renew_at = s->g->c->now + RENEW_MS;
+    for (unsigned i = 0; i < groups.n; i++) {
+        struct exchange *x = &s->renewals[groups.v[i]];
+        exchange_archive(x, s->g,
+                         (struct archive_request){
+                             .kind = ARCHIVE_RENEW, .group = groups.v[i],
+                             .from = x->status ? 0 : x->argument});
+    }
+}
+
 void shipping_control(struct shipping *s, const struct standby_status *status)
 {
     struct world *w = s->g->w;
@@ -229,19 +249,23 @@ void shipping_control(struct shipping *s, const struct standby_status *status)
     own = own_marker(s);
     if (s->g->c->now < s->g->offline_until)
         return;
-    if (own.generation)
+    if (own.generation && status->role.kind != CLUSTER_PROMOTING)
         bucket_put_marker(w, archive_marker_name(&own));
     if (lineage_deposes(&w->lineage, &own) &&
         status->role.kind != CLUSTER_DEPOSED) {
         depose(s);
         return;
     }
+    if (status->role.kind != CLUSTER_DEPOSED)
+        renew_fence(s);
+    /* A promoted cluster must inherit the fence. */
     if (status->role.kind == CLUSTER_PRIMARY &&
         status->archive.interval_ms != w->interval_ms)
         exchange_archive(&s->control, s->g,
                          (struct archive_request){
                              .kind = ARCHIVE_START,
-                             .interval_ms = w->interval_ms});
+                             .interval_ms = w->interval_ms,
+                             .fence_ms = own.generation ? 0 : w->fence_ms});
     if (!s->shipper && status->archive.agent == s->agent)
         start(s);
     report(s);
@@ -294,6 +318,8 @@ void shipping_reset(struct shipping *s)
     drop_base(s);
     exchange_cancel(&s->control);
     exchange_cancel(&s->first_cut);
+    for (unsigned i = 0; i < CLUSTER_GROUPS_MAX; i++)
+        exchange_cancel(&s->renewals[i]);
     for (unsigned i = 0; i < SHIPPER_REQUESTS_MAX; i++)
         exchange_cancel(&s->requests[i]);
     for (unsigned i = 0; i < ARCHIVE_UPLOADS_MAX; i++)

@@ -150,6 +150,7 @@ static void on_reply(struct region *g, const struct effect *e)
     x->status = r->status;
     x->version = r->version;
     x->clock = r->clock;
+    x->argument = r->argument;
     buf_clear(&x->bytes);
     buf_append(&x->bytes, r->value.data, r->value.size);
     x->value = buf_slice(&x->bytes);

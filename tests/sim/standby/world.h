@@ -34,7 +34,7 @@ struct exchange {
     uint64_t id; /* 0: idle */
     uint64_t deadline;
     enum status status;
-    uint64_t version, clock;
+    uint64_t version, clock, argument;
     struct slice value; /* valid until the exchange is used again */
     struct buf bytes;
 };
