@@ -268,6 +268,12 @@
     X(PROMOTION_WITHIN_FILE, "a standby is promoted within a log file")        \
     X(ROLE_EPOCH_IGNORED, "a delayed request changes the role")                \
     X(FINAL_CUT_EARLY, "the final cut does not wait for all groups")           \
+    X(YIELD_SKIPPED, "a switch promotes before the primary has yielded")       \
+    X(DEMOTION_NEVER_ENDS, "an abandoned switch leaves writes paused")         \
+    X(DRAIN_SKIPPED, "a forced promotion ignores archived files")              \
+    X(FENCE_NOT_AWAITED, "a forced promotion does not wait for the fence")     \
+    X(GATE_FORGOTTEN, "a restarted replica forgets that it is read-only")      \
+    X(PAGE_REAPPLIED, "a standby applies a delayed page again")                \
     X(OPEN_SLOT_UNMARKED, "a page ends within a slot without opening it")      \
     X(OPEN_SLOT_READ_STALE, "a stale read does not wait for an open slot")     \
     X(OPEN_SLOT_AUDITED, "the tree audit includes an open slot")               \

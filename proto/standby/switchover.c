@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/base/planted.h"
 #include "proto/standby/diagnosis.h"
 
 enum {
@@ -216,6 +217,10 @@ static bool hand_over(const struct view *v)
                role_step_set(v->step, ROLE_WAIT, rerun,
                              "%s does not have the last writes yet",
                              v->to_name);
+    if (PLANTED(YIELD_SKIPPED)) {
+        v->step->request = r;
+        return role_step_set(v->step, ROLE_SEND_TO, rerun, "promoting");
+    }
     r.kind = STANDBY_YIELD;
     r.epoch = from->role.epoch;
     memcpy(r.cluster, v->to->cluster, ID_BYTES);

@@ -33,7 +33,7 @@ add_library(coat_sim STATIC
   ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
   ${root}/proto/standby/replay_split.c ${root}/proto/standby/standby_refusal.c
   ${root}/proto/standby/follower.c ${root}/proto/standby/follow/fetcher.c
-  ${root}/proto/standby/follow/log_run.c
+  ${root}/proto/standby/follow/log_run.c ${root}/proto/standby/switchover.c
   ${root}/proto/archive/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_core coat_checker)
 
@@ -154,6 +154,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(eviction --seed 17 --evict)
   sim_sample(streams --seed 1 --streams --seeds 1)
   sim_sample(archive --seed 1 --archive --seeds 1)
+  sim_sample(standby --seed 3 --standby --seeds 1)
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once
@@ -169,6 +170,8 @@ if(NOT COAT_SANITIZE)
     --jobs ${processors})
   add_test(NAME sim_archive COMMAND sim_run --archive --seed 2 --seeds 60
     --jobs ${processors})
+  add_test(NAME sim_standby COMMAND sim_run --standby --seed 4 --seeds 70
+    --jobs ${processors})
   # What has failed once.
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept
     $<TARGET_FILE:sim_run> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)
@@ -177,5 +180,5 @@ if(NOT COAT_SANITIZE)
     $<TARGET_FILE:sim_run>)
   # No time limit: each trial has its own, and a search may take many trials.
   set_tests_properties(sim_planted_bugs sim_kept sim_hashes sim_service
-    sim_retention sim_archive PROPERTIES TIMEOUT 0 LABELS full)
+    sim_retention sim_archive sim_standby PROPERTIES TIMEOUT 0 LABELS full)
 endif()

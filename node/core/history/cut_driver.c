@@ -204,7 +204,8 @@ static void start(struct shard *s, struct replica *r)
     if (!check_members(s) || !timekeeper_stamp(s, r, &clock_ms))
         return;
     if (r->machine.map->role.kind == CLUSTER_PROMOTING &&
-        clock_ms < role_log_state(&r->machine)->deadline_ms)
+        clock_ms < role_log_state(&r->machine)->deadline_ms &&
+        !PLANTED(FENCE_NOT_AWAITED))
         return; /* the old primary's write fence may still be open */
     d->phase = CUT_HOLDING;
     d->began = s->now;

@@ -10,6 +10,7 @@
 #include "node/core/standby/fence_keeper.h"
 #include "node/machine/standby/role_log.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 
 enum { POLL_MS = 100, RETRY_MS = 500 };
 
@@ -97,7 +98,7 @@ static void resume_if_due(struct shard *s, const struct standby_status *status,
 
     if ((status->archive.now_ms < status->state.deadline_ms && !recovered) ||
         !instant_reached(s->now, d->resume_again) || r->sealed ||
-        recover_waits(s, r))
+        recover_waits(s, r) || PLANTED(DEMOTION_NEVER_ENDS))
         return;
     standby_request_encode(&resume, &value);
     o.value = buf_slice(&value);

@@ -6,6 +6,7 @@
 #include "node/machine/history/image_row.h"
 #include "node/machine/history/leader_ids.h"
 #include "node/machine/standby/role_log.h"
+#include "proto/base/planted.h"
 
 void history_clear(struct machine *m)
 {
@@ -31,7 +32,7 @@ enum status history_load(struct machine *m, struct slice key,
     case HISTORY_CUT:
         return cut_log_load(&m->cuts, key, value);
     case HISTORY_GATE:
-        return gate_load(&m->gate, value);
+        return PLANTED(GATE_FORGOTTEN) ? STATUS_OK : gate_load(&m->gate, value);
     case HISTORY_IMAGE:
         return image_state_decode(value, &m->images);
     case HISTORY_REPLAY:

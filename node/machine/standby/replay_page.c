@@ -288,8 +288,11 @@ enum status replay_page_apply(struct doing *d, struct slice page)
     if ((m->gate.mode != GATE_STANDBY ||
          x.span.epoch < m->replay.first_epoch) && !PLANTED(LATE_PAGE_APPLIED))
         return STATUS_NOT_MET;
-    if (replay_position_compare(x.span.to, m->replay.position) <= 0)
-        return STATUS_OK;
+    if (replay_position_compare(x.span.to, m->replay.position) <= 0) {
+        if (!PLANTED(PAGE_REAPPLIED))
+            return STATUS_OK;
+        x.span.from = x.span.to = m->replay.position;
+    }
     if (replay_position_compare(x.span.from, m->replay.position) ||
         !owns_all(&x))
         return STATUS_NOT_MET;

@@ -200,6 +200,8 @@ static bool choose(struct fetcher *f, instant now)
         return choose_marker(f);
     if (f->draining && lineage_deposes(&f->overview.lineage, &f->marker))
         return enter(f, FETCHER_OUTBID);
+    if (PLANTED(DRAIN_SKIPPED) && f->draining)
+        return enter(f, FETCHER_DRAINED);
     step = next_step(f);
     if (step.action == LINEAGE_JUMP) {
         f->target = f->run.from;

@@ -12,7 +12,7 @@ enum {
     ATTEMPTS = 8, /* to read a status */
     START_MS = 1200,
     TROUBLE_MS = 4000,
-    PAUSE_MS = 30000,
+    PAUSE_MS = 10000,
 };
 
 struct role_command {

@@ -122,16 +122,27 @@ void roles_applied(struct region *g, uint32_t group, const struct mem_table *t)
 
 /* ---- probes ---- */
 
+static struct archive_marker marker_of(const struct region *g)
+{
+    struct archive_marker own = {.generation = g->map->role.generation};
+
+    memcpy(own.cluster, g->map->cluster, ID_BYTES);
+    return own;
+}
+
 static void on_written(struct region *g, struct probe *p)
 {
     struct world *w = g->w;
-    bool may_overlap =
-        w->forced && (!w->drained || (!w->fence_ms && g != w->promoted));
+    const struct archive_marker own = marker_of(g);
 
     p->written_at = p->sent_at;
     p->version = p->x.version;
     w->probe_version = MAX_OF(w->probe_version, p->x.version);
-    if (may_overlap)
+    if (archive_marker_compare(&own, &w->writer) > 0)
+        w->writer = own;
+    if (w->fence_ms && p->superseded && p->epoch == g->map->role.epoch)
+        cluster_fail(g->c, "writes after its successor, despite the fence");
+    if (w->forced && (!w->drained || g != w->promoted))
         return;
     if (!p->was_primary && p->epoch == g->map->role.epoch)
         cluster_fail(g->c, "accepts a write, but is not the primary");
@@ -143,6 +154,7 @@ static void on_written(struct region *g, struct probe *p)
 void roles_probe(struct region *g)
 {
     const struct operation set = {.op = OP_SET, .key = slice_str("probe")};
+    const struct archive_marker own = marker_of(g);
     struct probe *p = &g->probe;
     struct world *w = g->w;
 
@@ -153,10 +165,8 @@ void roles_probe(struct region *g)
     p->sent_at = g->c->now;
     p->floor = w->probe_version;
     p->epoch = g->map->role.epoch;
-    p->was_primary =
-        g->map->role.kind != CLUSTER_STANDBY &&
-        (g == w->promoted ||
-         (w->forced && w->promoted->map->role.kind == CLUSTER_PROMOTING));
+    p->was_primary = g == w->promoted && g->map->role.kind != CLUSTER_STANDBY;
+    p->superseded = archive_marker_compare(&own, &w->writer) < 0;
     exchange_send_to(&p->x, g, &g->c->nodes[world_below(w, g->c->o.nodes)],
                      &set);
 }

@@ -66,6 +66,7 @@ static void add_region(struct world *w, const struct course *x, struct trial *t)
         o.groups = 1 + (x->o.groups + (unsigned)world_below(w, 4)) % 5;
         o.lists = x->o.lists;
         o.retention = x->o.retention;
+        o.verify_ms = x->o.verify_ms;
         o.users_ms = x->o.users_ms;
         o.reads_stall = x->o.reads_stall;
         o.writes_fail = x->o.writes_fail;
@@ -129,13 +130,13 @@ static const char *moves(struct region *g)
     return g->map->role.kind == CLUSTER_PRIMARY ? steward_waits(g->c) : NULL;
 }
 
-/* Runs the command again if a switch was interrupted. */
+/* Runs the command again if a switch was interrupted after its commit point.
+ * Before that point, the primary must resume by itself. */
 static void finish_switch(struct region *g)
 {
     const struct standby_status s = {.role = g->map->role, .state = g->state};
 
-    if (g == g->w->promoted &&
-        (s.role.kind == CLUSTER_DEMOTING || standby_awaits_successor(&s)))
+    if (g == g->w->promoted && standby_awaits_successor(&s))
         operators_switch(g, world_find(g->w, s.state.successor.cluster));
 }
 
@@ -274,12 +275,12 @@ static struct region *any_standby(struct world *w)
     return NULL;
 }
 
-/* An orderly promotion drains the archive. Others may also overlap with a
- * switch or with a rival promotion. */
+/* An orderly promotion drains the archive. Others may overlap with a switch or
+ * a rival promotion, and skip the archive unless a fence depends on it. */
 static void force(struct world *w, const struct course *x)
 {
     uint64_t before_ms = world_below(w, x->storm_ms / 2);
-    bool orderly = world_below(w, w->fence_ms ? 8 : 2);
+    bool orderly = world_below(w, 2), drain = orderly || w->fence_ms;
 
     w->forced = orderly;
     w->may_fork = !orderly;
@@ -289,9 +290,9 @@ static void force(struct world *w, const struct course *x)
     w->drained = orderly ? cuts_head(w) : NULL;
     if (world_below(w, 3))
         w->promoted->offline_until = UINT64_MAX;
-    operators_force(any_standby(w), 0, orderly || !world_below(w, 3));
+    operators_force(any_standby(w), 0, drain || !world_below(w, 3));
     if (!orderly && w->n > 2)
-        operators_force(any_standby(w), 1, world_below(w, 2));
+        operators_force(any_standby(w), 1, drain || world_below(w, 2));
     trial_run(w->regions[0].t, x->storm_ms - before_ms + 2 * w->fence_ms);
     calm(w);
     w->forced = false;
@@ -308,6 +309,7 @@ static void calm_switch(struct world *w)
     await(w, one_primary, PROGRESS_MS);
     if (w->promoted != to)
         cluster_fail(to->c, "a switch without faults has failed");
+    trial_run(to->t, CALM_INTERVAL_MS);
     calm(w);
 }
 

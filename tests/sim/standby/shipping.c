@@ -249,7 +249,7 @@ void shipping_control(struct shipping *s, const struct standby_status *status)
     own = own_marker(s);
     if (s->g->c->now < s->g->offline_until)
         return;
-    if (own.generation && status->role.kind != CLUSTER_PROMOTING)
+    if (own.generation)
         bucket_put_marker(w, archive_marker_name(&own));
     if (lineage_deposes(&w->lineage, &own) &&
         status->role.kind != CLUSTER_DEPOSED) {

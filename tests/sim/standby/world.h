@@ -84,6 +84,7 @@ struct region {
         /* As of when the pending one was sent. */
         uint64_t sent_at, floor, epoch;
         bool was_primary;
+        bool superseded; /* a later primary had acknowledged a write */
     } probe;
 };
 
@@ -107,6 +108,7 @@ struct world {
     struct region *promoted; /* most recently */
     struct region *serving;  /* gets the workload */
     uint64_t probe_version;  /* the highest acknowledged */
+    struct archive_marker writer; /* the latest primary to acknowledge one */
 
     struct mem_table bucket;
     struct archive_lineage lineage; /* of the bucket */
