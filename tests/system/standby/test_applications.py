@@ -6,8 +6,10 @@ import re
 import shutil
 import subprocess
 
+import login
 from applications import Queue, Writer, example, running
-from cluster import Cluster, expect, free_base_port, program, wait_until
+from cluster import (Cluster, authority_of, expect, free_base_port, program,
+                     wait_until)
 from harness import skip, test
 from history.agents import ask
 from http_client import Http
@@ -182,6 +184,34 @@ def the_library_follows_switches_and_a_promotion():
             ask(west, "standby", "promote", "--force", "--even-if-alive")
             r.ask("DEL", *keys)
             wait_until(lambda: r.ask("EXISTS", *keys) == 2, 30, "they follow")
+
+
+@test(full=True, plain="it sets up TLS and a login itself")
+def the_primary_is_found_with_tls_and_a_login():
+    """Breaks if the probes of endpoints lack the client's credentials."""
+    with Cluster(1, 2, secure=True) as east, \
+            Cluster(1, 3, secure=True, init=["--standby"]) as west:
+        east.has_user = True
+        east.add_user()
+        ca = pathlib.Path(east.folder, "both.crt")
+        ca.write_text("".join(
+            pathlib.Path(authority_of(c.folder).cert).read_text()
+            for c in (east, west)))
+        east.prefix = west.prefix = [
+            "env", f"COATCHECK_CA={ca}", f"COATCHECK_USER={login.USER}",
+            f"COATCHECK_PASSWORD={login.PASSWORD}"]
+        ask(east, "archive", "start")
+        with start_agent(east) as east.agent, \
+                start_agent(west, path=east.agent.path) as west.agent:
+            wait_caught_up(east, west)
+            east.agent.stop()  # so east still takes itself for the primary
+            ask(west, "standby", "promote", "--force", "--even-if-alive")
+            west.set("only-west", b"v")
+            for a, b in (east, west), (west, east):
+                both = f"{a.endpoints},{b.endpoints}"
+                wait_until(
+                    lambda: not a.cli("get", "only-west", endpoint=both).code,
+                    20, "the client chooses the later primary")
 
 
 def survive_switches(east, west, applications):
