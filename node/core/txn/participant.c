@@ -232,7 +232,8 @@ static bool is_contended(const struct shard *s, const struct replica *r,
     return r->reads.locked.n || wait_slot_has(s, r->group, keyspace) ||
            script_queue_waits_for_lock(s, r->group, keyspace) ||
            (due < r->applied_clock_ms &&
-            r->applied_clock_ms - due > SWEEP_LATE_MS);
+            r->applied_clock_ms - due > SWEEP_LATE_MS &&
+            gate_is_open(&r->machine.gate, r->applied_clock_ms));
 }
 
 /* Returns OK if `round` may take locks. Unlike locks_admit(), it ignores a
