@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "node/core/order/final_refusal.h"
+
 static struct proposed_writes *sent_of(struct shard *s, uint64_t conn)
 {
     uint32_t at = (uint32_t)conn;
@@ -100,7 +102,8 @@ void proposed_writes_refused(struct shard *s, struct origin to, enum op op,
         to.conn & ORIGIN_PEER ? peers_of_origin(s, to.conn) : NULL;
 
     if (!p || !r || to.conn != peers_origin(p) || !operation_is_write(op) ||
-        status_retry(why) != RETRY_SAFE || operation_is(op, KIND_UNORDERED))
+        status_retry(why) != RETRY_SAFE || operation_is(op, KIND_UNORDERED) ||
+        refusal_is_final(s->map, why))
         return;
     if (r->number >= p->n_refused_at) {
         unsigned n = s->n_replicas > r->number ? s->n_replicas : r->number + 1;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/order/deferred.h"
+#include "node/core/order/final_refusal.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
@@ -188,7 +189,8 @@ void wait_script_answered(struct shard *s, struct origin to,
         return; /* not one of the scripts in flight */
     l->out.size -= 8;
     memmove(l->out.data + at, l->out.data + at + 8, l->out.size - at);
-    if (status_retry(st) != RETRY_NO || st == STATUS_CROSS_GROUP)
+    if ((status_retry(st) != RETRY_NO || st == STATUS_CROSS_GROUP) &&
+        !refusal_is_final(s->map, st))
         l->refused = l->queue.n;
     if (l->ready || (l->out.size && !l->refused))
         return;

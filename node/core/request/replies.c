@@ -4,6 +4,7 @@
 #include "node/core/backup_barrier.h"
 #include "node/core/budget.h"
 #include "node/core/jobs/spread.h"
+#include "node/core/order/final_refusal.h"
 #include "node/core/order/wait_script.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/script_queue.h"
@@ -128,7 +129,8 @@ void replies_on_result(void *arg, const struct waiter *w,
     }
     add_hint(a->shard, a->replica->group, &r);
     if (status_retry(r.status) == RETRY_SAFE && !(w->from.conn & ORIGIN_SELF) &&
-        !operation_is(w->op, KIND_UNORDERED))
+        !operation_is(w->op, KIND_UNORDERED) &&
+        !refusal_is_final(a->shard->map, r.status))
         script_queue_write_refused(a->shard, a->replica->group, w->from.conn);
     proposed_writes_refused(a->shard, w->from, w->op, a->replica->group,
                             r.status);

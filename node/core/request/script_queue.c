@@ -6,6 +6,7 @@
 
 #include "node/core/budget.h"
 #include "node/core/jobs/tenancy.h"
+#include "node/core/order/final_refusal.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
 
@@ -134,7 +135,8 @@ void script_request_fail_later(struct shard *s, const struct script_request *x)
 void script_request_reject(struct shard *s, struct script_request *x,
                            enum status why, struct effects *fx)
 {
-    if (status_retry(why) != RETRY_NO || why == STATUS_CROSS_GROUP)
+    if ((status_retry(why) != RETRY_NO || why == STATUS_CROSS_GROUP) &&
+        !refusal_is_final(s->map, why))
         script_request_fail_later(s, x);
     refuse_one(s, x, why, fx);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/tenancy.h"
+#include "node/core/order/final_refusal.h"
 #include "node/core/request/propose.h"
 #include "proto/slot.h"
 
@@ -119,7 +120,8 @@ void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
     const struct routed *q = &x->request.q;
     enum status st = reply->status;
 
-    if (status_retry(st) != RETRY_NO || st == STATUS_INVALID) {
+    if ((status_retry(st) != RETRY_NO || st == STATUS_INVALID) &&
+        !refusal_is_final(s->map, st)) {
         for (struct txn *y = x;
              !x->must_refuse && (y = TAILQ_NEXT(y, in_queue));)
             y->must_refuse |= !y->in_round && txn_sender(y) == txn_sender(x);

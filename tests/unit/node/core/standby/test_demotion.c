@@ -170,6 +170,24 @@ static void a_script_reads_or_gets_its_cached_reply(void **state UNUSED)
     assert_string_equal(once(0, script("r")), "2");
 }
 
+/* Would break: each refusal sends the rest of a pipeline back for a retry. */
+static void a_standby_refuses_a_pipeline_in_one_pass(void **state UNUSED)
+{
+    struct sim_node *other = trial_other(&sim, leader_of(X));
+    struct cluster_map *map = (void *)leader_of(X)->loops[0].shard->map;
+    struct told *all[20];
+
+    set_modes(GATE_STANDBY);
+    map->role.kind = CLUSTER_STANDBY;
+    for (unsigned i = 0; i < ARRAY_LEN(all); i++) {
+        all[i] = ask(other, 1, script("rw"), 0);
+        trial_run(&sim, i % 2);
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(all); i++)
+        assert_string_equal(text_of(all[i]), "!READONLY");
+    map->role.kind = CLUSTER_PRIMARY;
+}
+
 static struct told *block(enum await_kind kind)
 {
     const struct await a = {.kind = kind, .id = n_asked + 1, .takes = 1,
@@ -235,6 +253,22 @@ static void keys_and_fields_are_swept_after_a_promotion(void **state UNUSED)
     assert_int_equal(stored_keys(), 0);
 }
 
+/* Would break: a lock yields to a sweep that never comes. */
+static void an_expired_key_does_not_delay_rounds(void **state UNUSED)
+{
+    struct told *x;
+
+    done(X, multi("set %s v px 900", X));
+    trial_run(&sim, 100);
+    set_modes(GATE_STANDBY);
+    trial_run(&sim, 2000);
+    done(X, on_key(OP_GET, X)); /* advances the group clock */
+    trial_run(&sim, 1000);
+    x = ask(leader_of(X), 1, multi("exists %s %s", X, Z), 0);
+    trial_run(&sim, 100);
+    assert_string_equal(x->text, "[0]");
+}
+
 static void keys_are_evicted_after_a_promotion(void **state UNUSED)
 {
     const struct keyspace_change limit = {
@@ -267,9 +301,11 @@ int main(void)
         CROSSING_TEST(a_demoted_coordinator_resolves_old_locks),
         CROSSING_TEST(a_standby_reads_across_groups),
         CROSSING_TEST(a_script_reads_or_gets_its_cached_reply),
+        CROSSING_TEST(a_standby_refuses_a_pipeline_in_one_pass),
         CROSSING_TEST(consumers_are_woken_but_readers_wait),
         CROSSING_TEST(a_standby_refuses_watches),
         CROSSING_TEST(keys_and_fields_are_swept_after_a_promotion),
+        CROSSING_TEST(an_expired_key_does_not_delay_rounds),
         CROSSING_TEST(keys_are_evicted_after_a_promotion),
     };
 
