@@ -227,6 +227,9 @@ UNTESTED |= {f"client/cli/archive/{name}.c":
              for name in ("agent/agent", "agent/calls",
                           "agent/maintenance", "agent/shipping",
                           "agent/trouble")}
+UNTESTED |= {f"client/cli/archive/follow/{name}.c":
+             "see tests/system/standby/test_following.py"
+             for name in ("following", "loading", "spool")}
 UNTESTED |= {f"client/cli/archive/agent/{name}.c":
              "see tests/system/standby/test_old_primary.py"
              for name in ("marker_watch", "primary")}

@@ -88,7 +88,7 @@ static void add_timeline(struct overview *o, const struct transfer *file)
     enum status rv =
         archive_timeline_decode(buf_slice(&file->bytes), &timeline);
 
-    name.text[strcspn(name.text, "/")] = 0;
+    name.text[strlen(name.text) - strlen("/timeline")] = 0;
     if (rv == STATUS_OK)
         lineage_add_timeline(&o->lineage, name.text, &timeline);
     else if (file->status == STATUS_OK)
