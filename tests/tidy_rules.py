@@ -237,10 +237,6 @@ UNTESTED |= {name: "see tests/system/history/test_history_space.py"
              for name in ("client/view/history.c",
                           "node/shell/history/footprint_meter.c",
                           "node/shell/history/image_reader.c")}
-UNTESTED |= {f"client/cli/standby/{name}.c":
-             "see tests/system/standby/test_role_commands.py"
-             for name in ("cmd_standby", "role_change", "role_link",
-                          "role_report")}
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"
