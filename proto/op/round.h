@@ -39,8 +39,8 @@
  *
  *   PREPARE  round | slots (slot_set.h); `argument` is the keyspace
  *   OUTCOME  an operation_reply, which becomes the result of its session. With
- *            `argument` 1 it is BUSY unless the command before it in its entry
- *            is an OUTCOME that was executed just now
+ *            bit 0 of `argument` it is BUSY unless it follows an OUTCOME that
+ *            was just executed. Bit 1 (level 7): its transaction writes
  *   DECIDE   for each participant: u16 size | key | the header of a COMMIT |
  *            u32 size | segments. Stores the COMMIT under that key in the
  *            script store's keyspace, with the segments of the transactions

@@ -1,6 +1,6 @@
 /* gate.h - whether a data group accepts changes of users' data.
  *
- * The meta leader logs the cluster's role in each data group as an OP_GATE.
+ * Each data group's leader logs the role in the cluster map as an OP_GATE.
  * The group checks its own mode whenever it applies a command, so neither an
  * outdated map nor a delayed request gets past it. read_only.h says what a
  * read-only group still applies; everything else gets READONLY.
