@@ -145,6 +145,22 @@ def a_restarted_agent_finishes_a_file_without_the_archive():
 
 
 @test(full=True)
+def the_agent_spools_only_in_a_private_folder():
+    with regions() as (east, west):
+        west.agent.stop()
+        folder = f"{west.folder}/shared"
+        spool = (f"{folder}/coatcheck-spool-{os.geteuid()}-"
+                 + role_of(west)["cluster"])
+        os.makedirs(spool)
+        os.chmod(spool, 0o777)
+        with start_agent(west, path=east.agent.path,
+                         environment={"TMPDIR": folder}) as west.agent:
+            wait_state(west, "the agent cannot write to")
+            os.rmdir(spool)
+            wait_caught_up(east, west)
+
+
+@test(full=True)
 def the_agent_outlasts_the_arrival_of_users():
     """Breaks if a file that locks its agent out goes unexplained, or if the
     admin socket or the primary's login is not enough."""
