@@ -2,10 +2,8 @@
 #include "tests/sim/course.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <string.h>
 
-#include "node/core/jobs/verify.h"
 #include "node/core/peer/quiesce.h"
 #include "tests/sim/clients/users.h"
 #include "tests/sim/faults/steward.h"
@@ -512,19 +510,6 @@ static void await_unlocked(struct trial *t)
     }
 }
 
-/* Replicas compare what they have, or do not: each time that takes an entry, so
- * that they would never all be equal. */
-static void verify(struct trial *t, bool on)
-{
-    for (unsigned i = 0; i < t->c.o.nodes && t->c.o.verify_ms; i++) {
-        struct sim_node *n = &t->c.nodes[i];
-        for (unsigned k = 0; k < n->n_loops && n->up; k++) {
-            n->loops[k].shard->o.verify_level = on ? 1 : UINT_MAX;
-            verify_map(n->loops[k].shard);
-        }
-    }
-}
-
 /* All who belong to the cluster have the same one. */
 static const struct cluster_map *some_map(const struct trial *t)
 {
@@ -547,7 +532,7 @@ static void calm(struct trial *t)
         cluster_fail(&t->c, "%u requests were never answered",
                      clients_waiting(&t->clients));
     answer_askers(t);
-    verify(t, false);
+    trial_verify(t, false);
     await_unlocked(t);
     converge(t);
     homes_quiet(&t->homes, some_map(t));
@@ -610,7 +595,7 @@ static void read_everything(struct trial *t)
 /* Everybody asks, and what was planned goes wrong; then all is well again. */
 static void storm(struct trial *t, unsigned ms)
 {
-    verify(t, true);
+    trial_verify(t, true);
     clients_run(&t->clients);
     rows_run(&t->rows);
     t->leases.storm = true;

@@ -1,6 +1,9 @@
 /* trial.c - see trial.h. */
 #include "tests/sim/trial.h"
 
+#include <limits.h>
+
+#include "node/core/jobs/verify.h"
 #include "tests/sim/checks/check.h"
 #include "tests/sim/clients/users.h"
 #include "tests/sim/faults/steward.h"
@@ -285,6 +288,17 @@ void trial_isolate(struct trial *t, struct sim_node *n, bool cut)
     for (unsigned i = 0; i < t->c.o.nodes; i++) {
         network_block(&t->c, n->place, i, cut, true);
         network_block(&t->c, i, n->place, cut, true);
+    }
+}
+
+void trial_verify(struct trial *t, bool on)
+{
+    for (unsigned i = 0; i < t->c.o.nodes && t->c.o.verify_ms; i++) {
+        struct sim_node *n = &t->c.nodes[i];
+        for (unsigned k = 0; k < n->n_loops && n->up; k++) {
+            n->loops[k].shard->o.verify_level = on ? 1 : UINT_MAX;
+            verify_map(n->loops[k].shard);
+        }
     }
 }
 

@@ -58,6 +58,9 @@ const struct past *trial_past(struct trial *t, size_t number);
 void trial_isolate(struct trial *t, struct sim_node *n, bool cut);
 /* For `ms`, no replica votes or campaigns, even against a suspected leader. */
 void trial_delay_elections(struct trial *t, uint64_t ms);
+/* Switches the comparisons of `verify_ms` on or off. Each takes an entry, so
+ * replicas never become equal while they are on. */
+void trial_verify(struct trial *t, bool on);
 /* Wait until all replicas are equal. */
 void trial_converge(struct trial *t);
 /* All replicas equal, nothing left over, the history true. */

@@ -80,8 +80,9 @@ static void tick(struct cluster *c, struct sim_loop *none UNUSED,
     cluster_later(c, NULL, 1 + rng_below(&u->rng, 2 * c->o.users_ms), tick,
                   NULL);
     n = &c->nodes[rng_below(&u->rng, c->o.nodes)];
+    /* A loading standby's users will be replaced by the primary's. */
     if (c->now >= u->quiet_until && n->up && !cluster_is_out(n) &&
-        n->paused_until <= c->now)
+        n->paused_until <= c->now && !n->map->restoring)
         ask(c, n);
 }
 

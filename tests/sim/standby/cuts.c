@@ -6,6 +6,7 @@
  * must equal its position whenever no file is in progress. */
 #include <inttypes.h>
 
+#include "proto/auth/access.h"
 #include "tests/sim/standby/world.h"
 
 enum { GROUPS = CLUSTER_GROUPS_MAX };
@@ -230,6 +231,25 @@ static void check_keyspaces(struct region *g, const struct backup_manifest *m)
         cluster_fail(g->c, "the standby lacks a keyspace");
 }
 
+/* Compares all but the epoch, which is the standby's own. */
+static void check_users(struct region *g, struct slice archived)
+{
+    const struct mem_table *meta = furthest(g, 0);
+    struct buf own = {0};
+    struct access users;
+
+    if (!meta || !archived.size)
+        return;
+    region_must(g, access_decode(mem_table_single(meta, LAYOUT_ACCESS), &users,
+                                 NULL));
+    users.epoch = access_epoch(archived);
+    access_encode(&users, &own);
+    if (!slice_equal(buf_slice(&own), archived))
+        cluster_fail(g->c, "the users are not as archived");
+    access_release(&users);
+    buf_release(&own);
+}
+
 static void check_standby(struct region *g)
 {
     struct replayed x = cuts_find(g, g->state.position.cut.id)->state;
@@ -246,6 +266,7 @@ static void check_standby(struct region *g)
     x.c = g->c;
     replayed_compare(&x, &stores);
     check_keyspaces(g, &x.catalog);
+    check_users(g, buf_slice(&x.catalog.access));
     g->w->counts[COUNT_COMPARED]++;
 }
 

@@ -10,7 +10,7 @@
 enum {
     POLL_MS = 60,
     ATTEMPTS = 8, /* to read a status */
-    START_MS = 1200,
+    START_MS = 500,
     TROUBLE_MS = 4000,
     PAUSE_MS = 10000,
 };
@@ -71,6 +71,8 @@ static void start_any(struct world *w, struct role_command *k)
 
     if (!world_below(w, 5))
         from = &w->regions[world_below(w, w->n)];
+    else if (to == from)
+        return;
     start_switch(k, from, to);
     k->switchover.cancel = !world_below(w, 10);
     if (!world_below(w, 5))

@@ -7,7 +7,7 @@
 
 #include "tests/sim/standby/world.h"
 
-enum { PROBE_MS = 100 };
+enum { PROBE_MS = 100, CRASH_MS = 400 };
 
 static struct slice kept_row(const struct mem_table *t, uint8_t letter)
 {
@@ -34,7 +34,7 @@ bool roles_is_writable(const struct region *g)
 void roles_redirect(struct world *w, struct region *g)
 {
     w->serving = g;
-    rows_redirect(w->rows, &g->t->homes, !roles_is_writable(g));
+    rows_redirect(w->rows, &g->t->homes, has_group(g, false));
 }
 
 /* ---- applied entries ---- */
@@ -52,6 +52,22 @@ static void on_promotion(struct region *g)
                      w->drained->state.log.sequence);
 }
 
+static void restart_leader(struct cluster *c, struct sim_loop *none UNUSED,
+                           void *arg, bool dropped)
+{
+    struct region *g = arg;
+    struct sim_node *n;
+
+    if (dropped || !g->w->storm)
+        return;
+    n = trial_leader(g->t,
+                     g->map->groups[world_below(g->w, g->map->n_groups)].id);
+    if (!n || n->outside || n->paused_until > c->now)
+        return;
+    start_crash(c, n);
+    start_node(c, n);
+}
+
 static void on_role(struct region *g, enum cluster_role was)
 {
     enum cluster_role role = g->map->role.kind;
@@ -64,12 +80,13 @@ static void on_role(struct region *g, enum cluster_role was)
     w->counts[COUNT_DEPOSED] += role == CLUSTER_DEPOSED;
     if (role == CLUSTER_DEPOSED && !w->forced)
         cluster_fail(g->c, "deposed without a forced promotion");
+    if (!world_below(w, 3))
+        cluster_later(g->c, NULL, world_below(w, 1 + world_below(w, CRASH_MS)),
+                      restart_leader, g);
     if (was == CLUSTER_STANDBY)
         on_promotion(g);
     if (g == w->serving && role == CLUSTER_STANDBY && !w->forced)
         roles_redirect(w, world_find(w, g->state.successor.cluster));
-    else if (g == w->serving)
-        roles_redirect(w, g);
 }
 
 static void on_meta(struct region *g, const struct mem_table *t)
@@ -85,6 +102,9 @@ static void on_meta(struct region *g, const struct mem_table *t)
     g->map_hash = map->hash;
     map_free(g->map);
     region_must(g, map_decode(mem_row_value(map), &g->map));
+    /* Slots may have moved to or from a fenced group. */
+    if (g == g->w->serving && has_group(g, false) != g->w->rows->read_only)
+        roles_redirect(g->w, g);
     if (g->map->role.epoch != was.epoch)
         on_role(g, was.kind);
 }

@@ -12,6 +12,7 @@ enum {
     MOVED_MS = 120000,
     CALM_INTERVAL_MS = 700, /* lets all replicas become equal between cuts */
     OFFSET_MS = 8000,       /* of a region's clocks, either way */
+    USERS_MS = 1000,
     REGION_SEED_SHIFT = 40,
 };
 
@@ -51,7 +52,7 @@ struct course standby_course(uint64_t seed)
     x.askers[ROW_collections] = ASKERS_OF_ROW_MAX;
     x.asker_pause_max += 30;
     x.standby = true;
-    x.rounds = seed % 8 ? 1 : 3;
+    x.rounds = seed % 2 ? 1 : 2;
     x.every_ms = 400u << rng_below(&rng, 4);
     return x;
 }
@@ -73,6 +74,8 @@ static void add_region(struct world *w, const struct course *x, struct trial *t)
         o.verbose = x->o.verbose;
         t = xcalloc(1, sizeof *t);
     }
+    if (!o.users_ms && x->o.seed % 3 == 1)
+        o.users_ms = USERS_MS;
     if (world_below(w, 2))
         o.wall_offset_ms = (int64_t)world_below(w, OFFSET_MS) * 2 - OFFSET_MS;
     t->faults.skip = x->skip;
@@ -123,6 +126,11 @@ static void await(struct world *w, condition *lacks, uint64_t ms)
 static const char *archive(struct region *g)
 {
     return g->w->cuts ? NULL : "a first cut";
+}
+
+static const char *loaded(struct region *g)
+{
+    return g->map->restoring ? "a base" : NULL;
 }
 
 static const char *moves(struct region *g)
@@ -179,8 +187,8 @@ static const char *caught_up(struct region *g)
         return cuts_has(g->w, g->state.final_cut.id) ? NULL : "its last cut";
     if (g->map->role.kind != CLUSTER_STANDBY)
         return NULL;
-    if (g->map->restoring)
-        return "a base";
+    if (loaded(g))
+        return loaded(g);
     at = cuts_find(g, g->state.position.cut.id);
     if (g->w->may_fork && !cuts_descends(head, at))
         return g->state.trouble == STANDBY_TROUBLE_FORK ? NULL : "an alarm";
@@ -197,6 +205,7 @@ static const char *checked(struct region *g)
     const char *what = users_waits(g->c);
     struct trial *t = g->t;
 
+    trial_verify(t, false);
     if (!what && !invariants_converged(&t->invariants))
         what = "equal replicas";
     if (!what && g->map->role.kind == CLUSTER_DEPOSED)
@@ -230,13 +239,18 @@ static void begin_storm(struct world *w, const struct course *x)
     w->storm = true;
     for (struct region *g = w->regions; g < w->regions + w->n; g++) {
         g->t->leases.storm = true;
-        faults_plan(&g->t->faults, x->storm_ms, x->every_ms);
+        trial_verify(g->t, true);
+        /* Faults prevent most switches, so some trials have only those that
+         * roles.c aims at role changes. */
+        if (x->o.seed % 4 != 2)
+            faults_plan(&g->t->faults, x->storm_ms, x->every_ms);
     }
 }
 
 static void calm(struct world *w)
 {
     w->storm = false;
+    w->interval_ms = CALM_INTERVAL_MS;
     rows_stop(w->rows);
     for (struct region *g = w->regions; g < w->regions + w->n; g++) {
         g->t->leases.storm = false;
@@ -249,7 +263,6 @@ static void calm(struct world *w)
     await(w, one_primary, PROGRESS_MS);
     await(w, replies, PROGRESS_MS);
     w->idle = true;
-    w->interval_ms = CALM_INTERVAL_MS;
     await(w, caught_up, PROGRESS_MS);
     await(w, checked, MOVED_MS);
 }
@@ -258,6 +271,8 @@ static void storm(struct world *w, const struct course *x)
 {
     begin_storm(w, x);
     trial_run(w->regions[0].t, x->storm_ms);
+    if (world_below(w, 2))
+        operators_stop(w);
     calm(w);
 }
 
@@ -285,6 +300,8 @@ static void force(struct world *w, const struct course *x)
     w->forced = orderly;
     w->may_fork = !orderly;
     begin_storm(w, x);
+    if (orderly && world_below(w, 2)) /* leaves something to drain */
+        any_standby(w)->offline_until = w->promoted->c->now + before_ms;
     trial_run(w->regions[0].t, before_ms);
     w->forced = true;
     w->drained = orderly ? cuts_head(w) : NULL;
@@ -343,6 +360,10 @@ void standby_run(struct trial *first, const struct course *x,
         add_region(w, x, first);
     add_workload(w, x);
     await(w, archive, PROGRESS_MS);
+    if (world_below(w, 3)) { /* leaves more of the storm for switches */
+        begin_load(w);
+        await(w, loaded, PROGRESS_MS);
+    }
     for (unsigned i = 0; i < x->rounds; i++)
         storm(w, x);
     if (x->o.seed % 2) {
