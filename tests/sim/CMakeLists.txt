@@ -154,7 +154,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(eviction --seed 17 --evict)
   sim_sample(streams --seed 1 --streams --seeds 1)
   sim_sample(archive --seed 1 --archive --seeds 1)
-  sim_sample(standby --seed 3 --standby --seeds 1)
+  sim_sample(standby --seed 17 --standby --seeds 1)
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once
@@ -170,7 +170,7 @@ if(NOT COAT_SANITIZE)
     --jobs ${processors})
   add_test(NAME sim_archive COMMAND sim_run --archive --seed 2 --seeds 60
     --jobs ${processors})
-  add_test(NAME sim_standby COMMAND sim_run --standby --seed 4 --seeds 70
+  add_test(NAME sim_standby COMMAND sim_run --standby --seed 18 --seeds 70
     --jobs ${processors})
   # What has failed once.
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept

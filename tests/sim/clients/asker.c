@@ -390,8 +390,10 @@ static void go(struct cluster *c, struct asker *x)
         return;
     }
     x->of->count.retries += x->attempts > 1;
-    if (x->of->read_only && (x->o.op == OP_TRANSACT || x->o.op == OP_EXEC))
-        x->floor_clock = 0; /* a standby may cache a reply, with its clock */
+    /* If these only read, a standby caches their reply with its own clock. */
+    if (x->of->read_only &&
+        (x->o.op == OP_TRANSACT || x->o.op == OP_EXEC || x->o.op == OP_EVAL))
+        x->floor_clock = 0;
     x->generation++;
     x->out = true;
     x->twice = false;

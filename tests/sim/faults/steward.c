@@ -214,6 +214,15 @@ static const struct members *settled(struct cluster *c,
     return members_equal(list, group_members(r->raft)) ? list : NULL;
 }
 
+static unsigned staying_replicas(const struct map_group *g)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        n += g->replicas[i].state != REPLICA_LEAVING;
+    return n;
+}
+
 bool steward_can_lose(struct cluster *c, const struct sim_node *n)
 {
     const struct cluster_map *map = steward_map(c);
@@ -229,6 +238,10 @@ bool steward_can_lose(struct cluster *c, const struct sim_node *n)
     for (unsigned i = 0; i < map->n_groups; i++) {
         const struct members *list = settled(c, &map->groups[i]);
         if (!list || members_voters(list) < 3)
+            return false;
+        /* Its leader may go down to two voters before it notices the loss.
+         * Single clusters take that risk, to keep the meaning of seeds. */
+        if (c->peer != c && staying_replicas(&map->groups[i]) < 3)
             return false;
     }
     return true;

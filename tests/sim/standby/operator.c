@@ -125,6 +125,10 @@ static void send_next(struct role_command *k)
 {
     static const struct standby_request status = {.kind = STANDBY_STATUS};
 
+    /* Let a file begin after the status that allowed this request. */
+    if (k->phase == SEND && k->step.request.kind == STANDBY_FORCE_NOW &&
+        !k->to->state.file.cut.id && world_below(k->to->w, 40))
+        return;
     if (k->phase == SEND)
         exchange_standby(&k->x,
                          k->step.action == ROLE_SEND_TO ? k->to : k->from,

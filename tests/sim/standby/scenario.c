@@ -305,7 +305,7 @@ static void force(struct world *w, const struct course *x)
     trial_run(w->regions[0].t, before_ms);
     w->forced = true;
     w->drained = orderly ? cuts_head(w) : NULL;
-    if (world_below(w, 3))
+    if (world_below(w, w->fence_ms ? 8 : 2))
         w->promoted->offline_until = UINT64_MAX;
     operators_force(any_standby(w), 0, drain || !world_below(w, 3));
     if (!orderly && w->n > 2)
