@@ -99,16 +99,44 @@ static bool enter(struct fetcher *f, enum fetcher_state state)
 
 /* ---- the lineage ---- */
 
-static struct lineage_step next_step(const struct fetcher *f)
-{
-    return lineage_next(&f->overview.lineage, f->status->cluster,
-                        f->run.from.timeline, f->run.from.cut);
-}
-
 static bool last_marker_is_ours(const struct fetcher *f)
 {
     return !memcmp(f->overview.lineage.last.cluster, f->status->cluster,
                    ID_BYTES);
+}
+
+/* A promotion that has the last marker has deposed all rivals. It must not stop
+ * at a timeline that one of them began meanwhile, or no primary is left. */
+static struct lineage_step next_step(const struct fetcher *f)
+{
+    const struct archive_lineage *all = &f->overview.lineage;
+    const struct standby_position *at = &f->run.from;
+    struct archive_lineage rest = {.last = all->last};
+    struct lineage_step step =
+        lineage_next(all, f->status->cluster, at->timeline, at->cut);
+
+    if (step.action != LINEAGE_FORK || !f->draining ||
+        !last_marker_is_ours(f) || !step.timeline->file.parent[0])
+        return step;
+    for (unsigned i = 0; i < all->count; i++)
+        if (&all->timelines[i] != step.timeline)
+            lineage_add_timeline(&rest, all->timelines[i].name.text,
+                                 &all->timelines[i].file);
+    step = lineage_next(&rest, f->status->cluster, at->timeline, at->cut);
+    if (step.timeline)
+        step.timeline = lineage_find(all, step.timeline->name.text);
+    lineage_release(&rest);
+    return step;
+}
+
+/* A marker deposes the primary, so a standby that cannot drain writes none. */
+static bool may_mark(const struct fetcher *f)
+{
+    const struct archive_lineage *l = &f->overview.lineage;
+
+    return last_marker_is_ours(f) ||
+           lineage_next(l, l->last.cluster, f->run.from.timeline,
+                        f->run.from.cut).action != LINEAGE_FORK;
 }
 
 static bool check_archive(struct fetcher *f)
@@ -196,9 +224,9 @@ static bool choose(struct fetcher *f, instant now)
 
     if (instant_reached(now, f->overview_at))
         return enter(f, FETCHER_OVERVIEW);
-    if (f->draining && !f->marked)
+    if (f->draining && !f->marked && may_mark(f))
         return choose_marker(f);
-    if (f->draining && lineage_deposes(&f->overview.lineage, &f->marker))
+    if (f->marked && lineage_deposes(&f->overview.lineage, &f->marker))
         return enter(f, FETCHER_OUTBID);
     if (PLANTED(DRAIN_SKIPPED) && f->draining)
         return enter(f, FETCHER_DRAINED);
@@ -232,7 +260,7 @@ static bool on_missing(struct fetcher *f, instant now)
     }
     if (step.action != LINEAGE_APPLY)
         return stop(f, step, now);
-    if (f->draining)
+    if (f->marked)
         return enter(f, FETCHER_DRAINED);
     f->trouble.kind = STANDBY_TROUBLE_NONE;
     return poll_later(f, now);

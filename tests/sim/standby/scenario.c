@@ -157,7 +157,9 @@ static const char *one_primary(struct region *any)
         return operators_wait(w);
     for (struct region *g = w->regions; g < w->regions + w->n; g++) {
         enum cluster_role role = g->map->role.kind;
-        if ((role == CLUSTER_STANDBY && !g->state.draining) ||
+        bool drains =
+            g->state.draining && g->state.trouble != STANDBY_TROUBLE_FORK;
+        if ((role == CLUSTER_STANDBY && !drains) ||
             (role == CLUSTER_DEPOSED && g->state.final_cut.id))
             continue;
         if (primary)

@@ -571,6 +571,9 @@ static void a_fork_stops_it_at_the_end_of_its_log(void **unused UNUSED)
     ship(2);
     restart_agent(0);
     must_stop(BASE + 4, STANDBY_TROUBLE_FORK, TIMELINE(2));
+    state->draining = true;
+    run(15000);
+    assert_int_equal(w.transfers[FOLLOWER_CREATE], 0); /* it would depose */
 }
 
 static void a_foreign_archive_gets_no_marker(void **unused UNUSED)
@@ -655,6 +658,16 @@ static void the_loser_of_two_promotions_stays_a_standby(void **unused UNUSED)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_deposed_rival_does_not_stop_a_drain(void **unused UNUSED)
+{
+    state->known_generation = 1;
+    force();
+    w.last--;
+    start_timeline(1);
+    run(3000);
+    assert_int_equal(w.status.role.generation, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -680,6 +693,7 @@ int main(void)
         TEST(a_drain_takes_all_files_before_its_marker),
         TEST(a_drain_does_not_end_at_a_gap),
         TEST(the_loser_of_two_promotions_stays_a_standby),
+        TEST(a_deposed_rival_does_not_stop_a_drain),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
