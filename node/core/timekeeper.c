@@ -15,12 +15,45 @@ void timekeeper_turn(struct shard *s, uint64_t wall_ms)
                  (long)(s->timekeeper.own.offset - s->timekeeper.own.steady));
 }
 
-static const struct told_clock *told_by(struct shard *s, uint32_t node,
-                                        uint32_t group)
+/* Returns true if `p` is down, and has been replaced or removed. Its machine
+ * may be back as a new node, and one wrong clock must not count twice. */
+static bool is_retired(const struct shard *s, const struct peer *p)
 {
-    struct peer *p = peers_with(s, node, group);
+    const struct map_node *n;
 
-    return p ? &p->told : NULL;
+    if (p->up[CHANNEL_CONTROL])
+        return false;
+    n = map_node_find(s->map, p->node);
+    return !n || n->heir;
+}
+
+/* Returns true if a direct or indirect replacement of `node` votes in `g`. */
+static bool replacement_votes(const struct cluster_map *map, uint32_t node,
+                              const struct map_group *g,
+                              const struct members *m)
+{
+    const struct map_node *n = map_node_find(map, node);
+
+    /* Forced replacements can form a cycle. */
+    for (unsigned i = 0; n && i < map->n_nodes; i++) {
+        const struct map_replica *r = map_replica_on(g, n->heir);
+        if (r && members_is_voter(m, r->id))
+            return true;
+        n = map_node_find(map, n->heir);
+    }
+    return false;
+}
+
+/* Returns the clock of the voter on `node`, or NULL if it does not count. */
+static const struct told_clock *told_by(struct shard *s, uint32_t node,
+                                        const struct map_group *g,
+                                        const struct members *m)
+{
+    const struct peer *p = peers_with(s, node, g->id);
+
+    if (!p || (is_retired(s, p) && replacement_votes(s->map, node, g, m)))
+        return NULL;
+    return &p->told;
 }
 
 /* Of all nodes that have told theirs, and this one: how many they are. */
@@ -32,6 +65,7 @@ static unsigned median_of_nodes(const struct shard *s, int64_t *offset)
     offsets[n++] = s->timekeeper.own.offset;
     for (unsigned i = 0; i < s->n_peers && n < NODE_COUNT_MAX; i++)
         if (s->peers[i].shard == 0 && s->peers[i].node != s->o.node &&
+            !is_retired(s, &s->peers[i]) &&
             told_clock_offset(&s->peers[i].told, &offsets[n]))
             n++;
     *offset = clock_median(offsets, n);
@@ -64,7 +98,7 @@ bool timekeeper_offset(struct shard *s, const struct replica *r,
             offsets[n++] = s->timekeeper.own.offset;
             continue;
         }
-        told = where ? told_by(s, where->node, r->group) : NULL;
+        told = where ? told_by(s, where->node, g, m) : NULL;
         if (told && told_clock_offset(told, &offsets[n]))
             n++;
     }

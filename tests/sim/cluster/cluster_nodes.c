@@ -25,8 +25,6 @@ void node_wipe(struct sim_node *n)
 
 void node_empty(struct cluster *c, struct sim_node *n)
 {
-    if (c->peer != c) /* or one bad clock counts as two nodes' */
-        cluster_skew(n, 0);
     node_wipe(n);
     boots_release(&n->boots);
     n->boots = (struct boots){0};

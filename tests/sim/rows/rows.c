@@ -200,8 +200,6 @@ static uint64_t bound_of_clocks(const struct rows *r)
     for (unsigned i = 0; i < r->c->o.nodes; i++) {
         uint64_t wall = cluster_wall_max(r->c, &r->c->nodes[i]);
         second = MAX_OF(second, MIN_OF(first, wall));
-        if (r->c->nodes[i].id != i + 1) /* its former self may still vote */
-            second = MAX_OF(second, wall);
         first = MAX_OF(first, wall);
     }
     return r->c->o.nodes < 3 || r->had_few_nodes ? first : second;

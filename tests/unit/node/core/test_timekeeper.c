@@ -1,6 +1,7 @@
 /* test_timekeeper.c - group clocks in whole clusters with wrong wall clocks. */
 #include "tests/unit/node/core/core_test.h"
 
+#include "tests/sim/faults/steward.h"
 #include "tests/sim/trial.h"
 
 #define YEAR_MS INT64_C(31536000000)
@@ -165,6 +166,48 @@ static void a_node_tells_the_clusters_clock(void **state)
     trial_release(&t);
 }
 
+/* The third machine, a year ahead, loses its disk and rejoins `times` times.
+ * The planner is paused, so its former nodes stay in the map. */
+static void replace_wrong_machine(unsigned times)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *wrong;
+
+    trial_start(&t, &o);
+    wrong = &t.c.nodes[2];
+    cluster_skew(wrong, YEAR_MS);
+    steward_begin(&t.c);
+    steward_ask(&t.c, &(struct map_change){.kind = MAP_PAUSE, .value = 1});
+    trial_run(&t, 3000);
+    for (unsigned i = 0; i < times; i++) {
+        start_crash(&t.c, wrong);
+        steward_join(&t.c, wrong, wrong->id);
+        trial_run(&t, 5000);
+    }
+    assert_int_equal(wrong->id, 3 + times);
+}
+
+/* Would break: one wrong clock forms a majority, and all keys expire. */
+static void a_replaced_machine_votes_once_on_the_time(void **state UNUSED)
+{
+    for (unsigned times = 1; times <= 2; times++) {
+        struct map_change move = {.kind = MAP_REPLICA_LEAVE, .group = 1,
+                                  .node = 3 + times, .forced = true};
+        struct sim_node *n;
+
+        replace_wrong_machine(times);
+        n = trial_elect(&t, 1);
+        move.replica = trial_replica(&t.c.nodes[1 - n->place], 1)->id;
+        steward_ask(&t.c, &move);
+        trial_run(&t, 5000);
+        assert_false(members_is_voter(group_members(trial_replica(n, 1)->raft),
+                                      move.replica));
+        assert_right(stamp_now(n));
+        assert_right(shard_clock(n->loops[0].shard));
+        trial_release(&t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -174,6 +217,7 @@ int main(void)
         cmocka_unit_test(changes_of_leader_do_not_disturb_it),
         cmocka_unit_test(a_sole_voter_says_that_its_clock_jumped),
         cmocka_unit_test(a_node_tells_the_clusters_clock),
+        cmocka_unit_test(a_replaced_machine_votes_once_on_the_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
