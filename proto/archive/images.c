@@ -10,21 +10,19 @@ void archive_seal_encode(const struct archive_seal *s, struct buf *out)
     buf_u64(out, s->id);
     buf_u64(out, s->version);
     buf_u64(out, s->clock_ms);
-    buf_append(out, s->slots.bits, SLOT_SET_BYTES);
+    slot_set_encode(&s->slots, out);
 }
 
 enum status archive_seal_decode(struct slice bytes, struct archive_seal *out)
 {
     struct reader in = reader_of(bytes);
-    struct slice slots;
 
     out->id = reader_u64(&in);
     out->version = reader_u64(&in);
     out->clock_ms = reader_u64(&in);
-    slots = reader_bytes(&in, SLOT_SET_BYTES);
-    if (in.failed)
-        return STATUS_BAD_MESSAGE;
-    memcpy(out->slots.bits, slots.data, SLOT_SET_BYTES);
+    if (in.failed ||
+        slot_set_decode(reader_bytes(&in, reader_left(&in)), &out->slots))
+        return STATUS_CORRUPT;
     return STATUS_OK;
 }
 

@@ -9,7 +9,7 @@
  *   NOT_FOUND  the group is past cut `to`, but did not take part in it
  *   INVALID    `at` is not a position between the cuts
  *
- *   seal  u64 id | u64 version | u64 clock | SLOT_SET_BYTES
+ *   seal  u64 id | u64 version | u64 clock | slots (slot_set.h)
  *   page  u64 id | u32 size, rows | next
  *   row   u16 slot | u64 cut | u64 since | item (copy_item.h)
  *
@@ -20,14 +20,16 @@
 #include "proto/backup/copy_item.h"
 #include "proto/slot_set.h"
 
-/* A group at a cut. */
+/* A group at a cut, as it is stored and sent. Transactions that held locks then
+ * may commit before the cut with later versions, which restore_version()
+ * covers. */
 struct archive_seal {
     uint64_t id, version, clock_ms;
     /* Includes frozen slots, which their target may list as well. */
     struct slot_set slots;
 };
 void archive_seal_encode(const struct archive_seal *s, struct buf *out);
-/* Fails with BAD_MESSAGE. */
+/* Fails with CORRUPT. */
 MUST_CHECK enum status archive_seal_decode(struct slice bytes,
                                            struct archive_seal *out);
 

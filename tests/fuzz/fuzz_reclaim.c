@@ -81,14 +81,11 @@ static void image_rows(struct slice bytes)
 {
     uint8_t prefix[IMAGE_PREFIX_BYTES];
     struct buf again = {0};
-    struct image_seal seal;
     struct images state;
     struct image_key k;
 
     if (image_state_decode(bytes, &state) == STATUS_OK)
         image_state_encode(&state, &again);
-    if (image_seal_decode(bytes, &seal) == STATUS_OK)
-        image_seal_encode(&seal, &again);
     if (image_key_parse(bytes, &k) == STATUS_OK &&
         memcmp(image_prefix(prefix, &k).data, bytes.data, sizeof prefix))
         abort();

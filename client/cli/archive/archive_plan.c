@@ -274,7 +274,7 @@ static bool verify_base(struct archive_plan *p, const struct indexed_base *b)
         (void)cli_error(p->cli, EXIT_REFUSED, "restore: %s was replaced by "
                         "another backup", path);
     else
-        ok = !backup_restore_check(p->cli, &p->chain);
+        ok = !backup_restore_check(p->cli, "restore", &p->chain, true);
     free(path);
     return ok;
 }

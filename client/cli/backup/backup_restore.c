@@ -397,6 +397,7 @@ static void send_all(struct restore_job *x)
 
 struct checking {
     struct cli *cli;
+    const char *command;
     struct progress progress;
     uint64_t whole;
 };
@@ -406,17 +407,20 @@ static void on_progress(uint64_t chunks, const char *damage, void *user)
     struct checking *c = user;
 
     if (damage)
-        (void)cli_error(c->cli, EXIT_REFUSED, "restore: %s", damage);
+        (void)cli_error(c->cli, EXIT_REFUSED, "%s: %s", c->command, damage);
     progress_at(&c->progress, chunks, chunks, c->whole);
 }
 
-unsigned backup_restore_check(struct cli *cli, struct backup_chain *chain)
+unsigned backup_restore_check(struct cli *cli, const char *command,
+                              struct backup_chain *chain, bool logged)
 {
-    struct checking c = {.cli = cli, .whole = backup_chain_chunks(chain)};
+    struct checking c = {.cli = cli, .command = command,
+                         .whole = backup_chain_chunks(chain)};
     unsigned damaged;
 
     progress_begin(&c.progress, cli->err, cli->err_is_terminal, "chunks read");
-    progress_log_as(&c.progress, "restore");
+    if (logged)
+        progress_log_as(&c.progress, command);
     damaged = backup_chain_check(chain, on_progress, &c);
     progress_clear(&c.progress);
     return damaged;

@@ -26,8 +26,10 @@ struct backup_restore {
     bool resumed;     /* an earlier run had restored some records */
 };
 
-/* Runs backup_chain_check(), and prints its progress and any damage. */
-unsigned backup_restore_check(struct cli *cli, struct backup_chain *chain);
+/* Runs backup_chain_check(), and prints its progress and any damage. Without a
+ * terminal, progress is printed only if `logged`. */
+unsigned backup_restore_check(struct cli *cli, const char *command,
+                              struct backup_chain *chain, bool logged);
 
 /* Reports keys that a restore would skip because the backup does not list their
  * keyspace. Call after backup_chain_check(). Returns a failure exit code if

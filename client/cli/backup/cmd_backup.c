@@ -20,7 +20,6 @@
 #include "client/cli/backup/backup_series.h"
 #include "client/cli/backup/backup_users.h"
 #include "client/cli/parse.h"
-#include "client/cli/progress.h"
 #include "client/cli/report.h"
 
 enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_NO_CONSISTENT, KEY_KEEP, KEY_RATE };
@@ -456,21 +455,6 @@ static int make(struct cli *cli, const struct backup_args *a,
 
 /* ---- verification ---- */
 
-struct verifying {
-    struct cli *cli;
-    struct progress progress;
-    uint64_t whole;
-};
-
-static void on_progress(uint64_t chunks, const char *damage, void *user)
-{
-    struct verifying *v = user;
-
-    if (damage)
-        (void)cli_error(v->cli, EXIT_REFUSED, "backup verify: %s", damage);
-    progress_at(&v->progress, chunks, chunks, v->whole);
-}
-
 static void print_verified(struct cli *cli, const struct backup_chain *c)
 {
     const struct backup_manifest *m = &c->dirs[0].m;
@@ -512,9 +496,7 @@ static void print_verified(struct cli *cli, const struct backup_chain *c)
 
 static int verify(struct cli *cli, const char *path, bool quiet)
 {
-    struct verifying v = {.cli = cli};
     struct backup_chain c;
-    unsigned damaged;
     int code = 0;
 
     if (!backup_chain_open(&c, path)) {
@@ -522,12 +504,8 @@ static int verify(struct cli *cli, const char *path, bool quiet)
         backup_chain_close(&c);
         return code;
     }
-    v.whole = backup_chain_chunks(&c);
-    progress_begin(&v.progress, cli->err, cli->err_is_terminal, "chunks");
-    damaged = backup_chain_check(&c, on_progress, &v);
-    progress_clear(&v.progress);
-    if (damaged)
-        code = EXIT_REFUSED; /* the callback has printed the errors */
+    if (backup_restore_check(cli, "backup verify", &c, false))
+        code = EXIT_REFUSED; /* it has printed the errors */
     else if (!backup_chain_fits(&c))
         code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
     else

@@ -155,7 +155,7 @@ static int refuse_in_use(struct cli *cli)
 
 static int check(struct cli *cli, struct backup_chain *chain)
 {
-    unsigned damaged = backup_restore_check(cli, chain);
+    unsigned damaged = backup_restore_check(cli, "restore", chain, true);
 
     if (chain->remote_failed)
         return cli_error(cli, EXIT_REFUSED, "restore: nothing was restored: "

@@ -34,7 +34,7 @@ struct merge {
 };
 
 static enum status read_seal(const struct copy_source *view, uint64_t from,
-                             uint64_t to, struct image_seal *seal)
+                             uint64_t to, struct archive_seal *seal)
 {
     uint8_t key[IMAGE_CUT_KEY_BYTES];
     struct images state = {0};
@@ -53,7 +53,7 @@ static enum status read_seal(const struct copy_source *view, uint64_t from,
     if (!view->get(view->of, image_cut_key(key, HISTORY_SEAL, to), &value,
                    &size))
         return STATUS_NOT_FOUND;
-    return image_seal_decode(value, seal);
+    return archive_seal_decode(value, seal);
 }
 
 /* Parses the iterator's key. Returns false after the requested cuts. */
@@ -179,7 +179,7 @@ static enum status read_page(const struct copy_source *view,
     struct merge m = {
         .view = view, .request = request, .at = request->at,
         .limit = request->bytes ? request->bytes : ARCHIVE_PAGE_BYTES};
-    struct image_seal seal;
+    struct archive_seal seal;
 
     if (request->from > request->to)
         return STATUS_INVALID;
@@ -206,15 +206,13 @@ static enum status read_page(const struct copy_source *view,
 enum status image_read(const struct copy_source *view,
                        const struct archive_request *request, struct buf *out)
 {
-    struct image_seal seal;
+    struct archive_seal seal;
     enum status st;
 
     if (request->kind == ARCHIVE_IMAGES)
         return read_page(view, request, out);
     st = read_seal(view, request->to, request->to, &seal);
     if (st == STATUS_OK)
-        archive_seal_encode(&(struct archive_seal){seal.id, seal.version,
-                                                   seal.clock_ms, seal.slots},
-                            out);
+        archive_seal_encode(&seal, out);
     return st;
 }

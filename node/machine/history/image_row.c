@@ -42,27 +42,6 @@ struct copy_item image_item(const struct image_key *k, struct slice value,
     return item;
 }
 
-void image_seal_encode(const struct image_seal *seal, struct buf *out)
-{
-    buf_u64(out, seal->id);
-    buf_u64(out, seal->version);
-    buf_u64(out, seal->clock_ms);
-    slot_set_encode(&seal->slots, out);
-}
-
-enum status image_seal_decode(struct slice value, struct image_seal *out)
-{
-    struct reader r = reader_of(value);
-
-    out->id = reader_u64(&r);
-    out->version = reader_u64(&r);
-    out->clock_ms = reader_u64(&r);
-    if (r.failed ||
-        slot_set_decode(reader_bytes(&r, reader_left(&r)), &out->slots))
-        return STATUS_CORRUPT;
-    return STATUS_OK;
-}
-
 struct slice image_state_key(void)
 {
     static const uint8_t key[] = {LAYOUT_HISTORY, HISTORY_KEPT, HISTORY_IMAGE};

@@ -20,8 +20,7 @@
 
 #include "node/machine/history/images.h"
 #include "node/store/layout.h"
-#include "proto/backup/copy_item.h"
-#include "proto/slot_set.h"
+#include "proto/archive/images.h"
 
 enum {
     IMAGE_CUT_KEY_BYTES = 10,
@@ -68,19 +67,6 @@ MUST_CHECK enum status image_key_parse(struct slice key, struct image_key *out);
  * `value` and `scratch`. */
 struct copy_item image_item(const struct image_key *k, struct slice value,
                             struct buf *scratch);
-
-/* A group at a cut. Transactions that held locks then may commit before the cut
- * with later versions, which restore_version() covers. */
-struct image_seal {
-    uint64_t id, version, clock_ms;
-    /* Includes frozen slots, which their target may also have taken by now. */
-    struct slot_set slots;
-};
-
-void image_seal_encode(const struct image_seal *seal, struct buf *out);
-/* Fails with CORRUPT. */
-MUST_CHECK enum status image_seal_decode(struct slice value,
-                                         struct image_seal *out);
 
 /* The key of the state. A group without this record has a zeroed state. */
 struct slice image_state_key(void);

@@ -66,13 +66,13 @@ enum status images_cut_known(const struct machine *m, const struct operation *o)
 static void put_seal(struct doing *d, uint64_t id)
 {
     struct machine_step *s = d->s;
-    struct image_seal seal = {.id = id, .clock_ms = s->clock_ms,
-                              .version = machine_version(d->m, s->index)};
+    struct archive_seal seal = {.id = id, .clock_ms = s->clock_ms,
+                                .version = machine_version(d->m, s->index)};
     uint8_t key[IMAGE_CUT_KEY_BYTES];
 
     held_slots(d, &seal.slots);
     buf_clear(&s->key);
-    image_seal_encode(&seal, &s->key);
+    archive_seal_encode(&seal, &s->key);
     write_set_put(&s->set, image_cut_key(key, HISTORY_SEAL, d->m->images.cut),
                   buf_slice(&s->key));
 }

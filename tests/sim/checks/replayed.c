@@ -115,20 +115,21 @@ struct images stored_images(const struct mem_table *t)
 }
 
 bool stored_seal(const struct mem_table *t, uint64_t number,
-                 struct image_seal *seal)
+                 struct archive_seal *seal)
 {
     uint8_t key[IMAGE_CUT_KEY_BYTES];
     const struct mem_row *row =
         mem_table_get(t, image_cut_key(key, HISTORY_SEAL, number));
 
     if (row)
-        must_parse(image_seal_decode(mem_row_value(row), seal));
+        must_parse(archive_seal_decode(mem_row_value(row), seal));
     return row;
 }
 
 /* A frozen slot counts as its source's until another group owns it. */
 void group_stores_add(struct group_stores *stores, uint8_t group,
-                      const struct mem_table *t, const struct image_seal *seal)
+                      const struct mem_table *t,
+                      const struct archive_seal *seal)
 {
     struct slot_set owned;
 

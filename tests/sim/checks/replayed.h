@@ -25,7 +25,7 @@ struct layout_value replayed_value(const struct replayed *x, struct slice name);
 /* Read a group's store. */
 struct images stored_images(const struct mem_table *t);
 bool stored_seal(const struct mem_table *t, uint64_t number,
-                 struct image_seal *seal);
+                 struct archive_seal *seal);
 
 /* One store of each group. */
 struct group_stores {
@@ -36,7 +36,8 @@ struct group_stores {
 };
 /* Adds a group's store at the CUT entry of `seal`. Release its locks later. */
 void group_stores_add(struct group_stores *stores, uint8_t group,
-                      const struct mem_table *t, const struct image_seal *seal);
+                      const struct mem_table *t,
+                      const struct archive_seal *seal);
 
 /* Fails the trial unless both sides have the same keys, fencing tokens and
  * pages of live trees in the catalog's keyspaces. Skips locked slots, whose

@@ -247,7 +247,7 @@ static void on_applied(struct rows *r UNUSED, void *row, struct sim_replica *x)
     struct archive_row *s = row;
     const struct mem_table *t = &x->open->live;
     uint64_t number = stored_images(t).cut;
-    struct image_seal seal;
+    struct archive_seal seal;
 
     if (number <= s->numbers[x->group] || !stored_seal(t, number, &seal))
         return;
@@ -263,7 +263,7 @@ static void check_stores(const struct rows *r, const struct true_cut *cut,
     const struct slot_seen *seen = (const void *)cut->sightings.data;
     struct group_stores stores = {.name = "the primary"};
     uint64_t versions[GROUPS] = {0};
-    struct image_seal seal;
+    struct archive_seal seal;
 
     for (unsigned g = 1; g < GROUPS; g++) {
         if (!stored_seal(&cut->stores[g], x->log.number, &seal))

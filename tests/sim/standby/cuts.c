@@ -91,7 +91,7 @@ static void drop_stores(struct cut_stores **at)
 void cuts_applied(struct region *g, uint32_t group, const struct mem_table *t)
 {
     uint64_t number = stored_images(t).cut;
-    struct image_seal seal;
+    struct archive_seal seal;
     struct cut_stores *s;
 
     g->compared = false;
@@ -121,7 +121,7 @@ static void check_primary(struct region *g, const struct replayed *x,
 {
     struct cut_stores **at = stores_of(g->w, x->log.id);
     struct group_stores stores = {.name = name};
-    struct image_seal seal;
+    struct archive_seal seal;
 
     for (unsigned i = 1; i < GROUPS; i++)
         if (stored_seal(&(*at)->tables[i], (*at)->number, &seal))

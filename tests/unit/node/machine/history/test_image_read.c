@@ -47,7 +47,8 @@ static int setup(void **state UNUSED)
         store_row(slice_of(key, sizeof key), &value);
     }
     for (uint64_t cut = 10; cut <= 50; cut += 10) {
-        image_seal_encode(&(struct image_seal){cut + 1, 2, 3, {{4}}}, &value);
+        archive_seal_encode(&(struct archive_seal){cut + 1, 2, 3, {{4}}},
+                            &value);
         store_row(image_cut_key(key, HISTORY_SEAL, cut), &value);
     }
     set_state(10, 50);

@@ -176,7 +176,7 @@ static void a_new_group_records_its_first_write(void **state UNUSED)
     struct move_spec move = {1, 1, 2, slots.bits};
     uint8_t key[IMAGE_CUT_KEY_BYTES];
     const struct mem_row *row;
-    struct image_seal seal;
+    struct archive_seal seal;
 
     rig_says(r, "mset a 1 b{a} 1");
     slot_set_add(&slots, slot);
@@ -184,7 +184,7 @@ static void a_new_group_records_its_first_write(void **state UNUSED)
         assert_true(sides_step(&g, &target, &move, 1000, true));
     cut(&g, 5);
     row = mem_table_get(&r->store, image_cut_key(key, HISTORY_SEAL, 5));
-    assert_int_equal(image_seal_decode(mem_row_value(row), &seal), STATUS_OK);
+    assert_int_equal(archive_seal_decode(mem_row_value(row), &seal), STATUS_OK);
     assert_int_equal(seal.id, 105);
     assert_true(slot_set_has(&seal.slots, slot));
     while (sides_step(&g, &target, &move, 1000, true))
