@@ -73,7 +73,8 @@ const char *history_role_note(const struct cluster_map *map)
         [CLUSTER_DEPOSED] = "the cluster was deposed, and refuses writes",
     };
 
-    return map->role.kind == CLUSTER_STANDBY && map->restoring
+    return map->role.kind == CLUSTER_STANDBY &&
+                   (map->restoring || map->role.catching_up)
                ? "the standby serves no clients until its agent has loaded it"
                : notes[map->role.kind];
 }

@@ -25,6 +25,7 @@ void map_role_encode(const struct map_role *role, struct buf *out)
     buf_u64(out, role->version);
     buf_u64(out, role->clock_ms);
     buf_append(out, role->lineage, ID_BYTES);
+    buf_u8(out, role->catching_up);
 }
 
 void map_role_read(struct reader *in, struct map_role *out)
@@ -39,6 +40,7 @@ void map_role_read(struct reader *in, struct map_role *out)
     out->version = reader_u64(in);
     out->clock_ms = reader_u64(in);
     lineage = reader_bytes(in, ID_BYTES);
+    out->catching_up = reader_u8(in);
     in->failed |= kind > CLUSTER_ROLE_LAST || (kind && !out->epoch);
     if (in->failed)
         return;

@@ -28,6 +28,9 @@ struct map_role {
     uint64_t forced;
     uint64_t version, clock_ms; /* the floors that its last promotion set */
     uint8_t lineage[ID_BYTES];  /* see map_lineage() */
+    /* A new standby has its base, but has yet to reach the end of the archive.
+     * It serves no reads, because the base may be a day old. */
+    bool catching_up;
 };
 
 /* Such as "primary". */

@@ -6,6 +6,7 @@
 #include "proto/archive/lineage.h"
 
 enum { LATE_MS = 30000, LATE_INTERVALS = 2 };
+enum { LOCKOUT_MS = 3000 }; /* until every node enforces new users */
 
 #define RECREATE "recreate it with `coatcheck cluster init --standby`"
 
@@ -114,12 +115,25 @@ static enum standby_condition condition_of(const struct standby_status *s,
     return STANDBY_HEALTHY;
 }
 
+/* An agent whose login is rejected cannot report that. */
+static bool seems_locked_out(const struct standby_status *s)
+{
+    return !s->archive.agent && s->state.users_ms &&
+           s->archive.reported_ms >= s->state.users_ms &&
+           s->archive.reported_ms <= s->state.users_ms + LOCKOUT_MS;
+}
+
 static void describe_standby(const struct standby_status *s,
                              struct standby_diagnosis *d)
 {
     const struct standby_state *state = &s->state;
 
-    if (!s->archive.agent && d->condition != STANDBY_STOPPED)
+    if (seems_locked_out(s) && d->condition != STANDBY_STOPPED)
+        describe(d, no_agent, "it fell silent when the primary's users "
+                 "arrived, so its login was probably rejected",
+                 "run `coatcheck archive run LOCATION` on the admin socket, or "
+                 "as an administrator of the primary");
+    else if (!s->archive.agent && d->condition != STANDBY_STOPPED)
         describe(d, no_agent, s->loading ? "the standby has no data yet" : "",
                  start_agent);
     else if (state->trouble)
@@ -137,6 +151,9 @@ static void describe_standby(const struct standby_status *s,
                  "if this lasts, run `coatcheck standby switch` again and "
                  "check the successor's agent; if the successor is lost, run "
                  "`coatcheck standby promote --force` here");
+    else if (s->role.catching_up)
+        describe(d, "the standby is catching up, and serves no reads yet", "",
+                 "wait; if the lag grows, see the agent's log");
     else if (d->condition == STANDBY_HEALTHY)
         describe(d, "following the archive", "", NULL);
     else if (state->file.cut.id || age_ms(s, state->advanced_ms) < LATE_MS / 2)

@@ -76,6 +76,17 @@ static bool has_lease(const struct follower *f)
     return !f->over && f->status.archive.agent == f->options.agent;
 }
 
+static bool has_begun(const struct follower *f)
+{
+    return f->status.state.file.cut.id && !f->status.state.catalog_pending;
+}
+
+static bool has_caught_up(const struct follower *f)
+{
+    return f->fetcher.exhausted &&
+           (f->applied || !log_run_files(&f->fetcher.run));
+}
+
 static instant next_attempt(const struct follower *f)
 {
     uint64_t ms = RETRY_MS + instant_since(f->now, f->ready_at).ms / 4;
@@ -120,7 +131,7 @@ static void update_trouble(struct follower *f)
 
 void follower_advance(struct follower *f, instant now)
 {
-    bool begun = f->status.state.file.cut.id;
+    bool begun = has_begun(f);
 
     f->now = f->transfers.now = now;
     if (!has_lease(f))
@@ -148,7 +159,7 @@ static void choose_step(const struct follower *f, struct standby_request *r)
 
     r->previous = x->run.from.cut;
     r->position = x->run.to;
-    if (x->state == FETCHER_READY && !f->status.state.file.cut.id) {
+    if (x->state == FETCHER_READY && !has_begun(f)) {
         r->kind = STANDBY_BEGIN;
         r->catalog = buf_slice(&x->run.catalog);
     } else if (f->applied) {
@@ -167,11 +178,14 @@ static void choose_step(const struct follower *f, struct standby_request *r)
 static void choose_change(const struct follower *f, struct standby_request *r)
 {
     bool may_retry = instant_reached(f->now, f->retry_at);
-    bool has_news = !has_lease(f) || f->trouble.kind != f->status.state.trouble;
+    bool has_news = !has_lease(f) ||
+                    f->trouble.kind != f->status.state.trouble ||
+                    (f->status.role.catching_up && has_caught_up(f));
 
     r->epoch = f->status.role.epoch;
     r->agent = f->options.agent;
     r->generation = f->fetcher.generation;
+    r->behind = !has_caught_up(f);
     r->trouble = f->trouble.kind;
     if (r->trouble)
         snprintf(r->text, sizeof r->text, "%s", f->trouble.text);

@@ -2,6 +2,8 @@
  * have set the step. */
 #include "proto/standby/promotion.h"
 
+#include <inttypes.h>
+
 #include "proto/standby/diagnosis.h"
 
 /* The standby is quiet after one interval between cuts and this margin. */
@@ -42,6 +44,16 @@ static bool check_archive(struct promotion *p, const struct standby_status *s,
                          "the agent has yet to report");
 }
 
+/* A cut that was applied late says nothing about when the next is due. */
+static bool next_cut_is_overdue(const struct standby_status *s)
+{
+    const uint64_t last_ms = MIN_OF(
+        s->state.advanced_ms, s->state.position.cut.time_ms + QUIET_MAX_MS);
+
+    return s->archive.now_ms >=
+           last_ms + s->state.interval_ms + QUIET_MARGIN_MS;
+}
+
 static bool check_primary(const struct promotion *p,
                           const struct standby_status *s,
                           struct role_step *step)
@@ -63,6 +75,17 @@ static bool check_primary(const struct promotion *p,
     if (s->archive.now_ms < MAX_OF(changed_ms, p->blocked_ms) + quiet_ms)
         return role_step_set(step, ROLE_WAIT, use_switch,
                              "the primary may still be archiving");
+    if (!p->without_archive && (state->file.cut.id || state->trouble))
+        return role_step_set(step, ROLE_WAIT, "see `coatcheck standby status`",
+                             "the standby cannot tell whether the primary is "
+                             "alive until it has applied a log file%s%s",
+                             state->trouble ? ": " : "", state->text);
+    if (!next_cut_is_overdue(s))
+        return role_step_set(step, ROLE_WAIT, use_switch,
+                             "the primary may be alive: its cuts are %" PRIu64
+                             " s apart, and the next is not overdue yet "
+                             "(--even-if-alive skips this check)",
+                             state->interval_ms / 1000);
     return false;
 }
 

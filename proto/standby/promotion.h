@@ -1,9 +1,9 @@
 /* promotion.h - decides the steps of a forced promotion.
  *
  * Before it starts, a promotion waits until the standby has received nothing
- * for a few seconds. It is refused if a cut arrives that was taken after the
- * command began, since the primary is then alive. Silence proves nothing: the
- * primary may only be cut off from the archive.
+ * for a few seconds, and the next cut is overdue. It is refused if a cut
+ * arrives that was taken after the command began, since the primary is then
+ * alive. Silence proves nothing: it may only be cut off from the archive.
  *
  * After the one request, the cluster and its agent finish by themselves.
  * Pure. */

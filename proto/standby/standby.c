@@ -80,6 +80,7 @@ void standby_request_encode(const struct standby_request *r, struct buf *out)
     put_position(out, &r->position);
     buf_u8(out, (uint8_t)r->trouble);
     put_text(out, r->text, sizeof r->text);
+    buf_u8(out, r->behind);
     buf_append(out, r->catalog.data, r->catalog.size);
 }
 
@@ -128,6 +129,7 @@ enum status standby_request_decode(struct slice value,
     read_position(&in, &out->position);
     out->trouble = read_trouble(&in);
     read_text(&in, out->text, sizeof out->text);
+    out->behind = reader_u8(&in);
     out->catalog = reader_bytes(&in, reader_left(&in));
     if (in.failed)
         return STATUS_BAD_MESSAGE;
@@ -149,6 +151,8 @@ void standby_state_encode(const struct standby_state *s, struct buf *out)
     put_position(out, &s->position);
     put_position(out, &s->file);
     buf_u64(out, s->advanced_ms);
+    buf_u64(out, s->users_ms);
+    buf_u8(out, s->catalog_pending);
     buf_u8(out, s->draining);
     buf_u8(out, (uint8_t)s->trouble);
     put_text(out, s->text, sizeof s->text);
@@ -170,6 +174,8 @@ void standby_state_read(struct reader *in, struct standby_state *out)
     read_position(in, &out->position);
     read_position(in, &out->file);
     out->advanced_ms = reader_u64(in);
+    out->users_ms = reader_u64(in);
+    out->catalog_pending = reader_u8(in);
     out->draining = reader_u8(in);
     out->trouble = read_trouble(in);
     read_text(in, out->text, sizeof out->text);

@@ -75,11 +75,13 @@ enum standby_kind {
      * unless that is zero. Another lineage than before is refused.
      *
      * A catalog may fail with CORRUPT, WRONG_VERSION or TOO_LARGE, or with BUSY
-     * until the groups have purged dropped keyspaces. */
+     * until the groups have purged dropped keyspaces. A BEGIN that gets BUSY
+     * has started its file, and must be repeated before any page is sent. */
 
     STANDBY_REPORT,
-    /* Ends the loading at `position`, applies `catalog`, and admits clients.
-     * All groups must have taken their slots. */
+    /* Ends the loading at `position`, and applies `catalog`. All groups must
+     * have taken their slots. Clients are admitted by the first of the agent's
+     * requests, from this one on, that is not `behind`. */
     STANDBY_OPEN,
     /* Starts the file, or run of files, from `previous` to the later `position`
      * on the same timeline. Applies `catalog`, unless it is empty. `previous`
@@ -135,6 +137,7 @@ struct standby_request {
     struct standby_position position;
     enum standby_trouble trouble;
     char text[STANDBY_TEXT_BYTES];
+    bool behind;          /* the archive may have more than was applied */
     struct slice catalog; /* borrowed */
 };
 /* Appends the whole value of the OP_ARCHIVE. */
@@ -164,6 +167,8 @@ struct standby_state {
     struct standby_position position; /* all groups have it; none if loading */
     struct standby_position file;     /* in progress */
     uint64_t advanced_ms;             /* when the position last changed */
+    uint64_t users_ms;                /* when a catalog last changed users */
+    bool catalog_pending;             /* `file` needs another BEGIN */
     bool draining;
     enum standby_trouble trouble;
     char text[STANDBY_TEXT_BYTES];
@@ -181,7 +186,7 @@ struct standby_status {
     uint8_t cluster[ID_BYTES];
     struct map_role role; /* its `lineage` is map_lineage() */
     uint32_t level;
-    bool loading; /* no clients are served yet */
+    bool loading; /* it does not have its base yet */
     bool moving;  /* slots are moving, or about to */
     /* All data groups are known to have applied the role. If not, the blocker
      * in `archive` names one. */

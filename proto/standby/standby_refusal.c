@@ -82,6 +82,10 @@ static const char *check_standby(const struct standby_status *s,
         return NULL;
     if (r->kind >= STANDBY_DRAINED)
         return check_promotion(s, r);
+    if (s->state.catalog_pending &&
+        (r->kind != STANDBY_BEGIN || !r->catalog.size ||
+         !standby_same_cut(r->position.cut, s->state.file.cut)))
+        return "a catalog is only partly applied";
     return continues(&s->state, r) ? NULL
                                    : "the standby is at another position";
 }

@@ -91,7 +91,8 @@ json_t *role_report_json(const struct standby_status *s)
     j = json_pack(
         "{so ss sb sb sb sb so so so so so}", "cluster", id_json(s->cluster),
         "role", cluster_role_name(s->role.kind), "writable",
-        standby_takes_writes(s), "loading", s->loading, "draining",
+        standby_takes_writes(s), "loading",
+        s->loading || s->role.catching_up, "draining",
         s->state.draining, "agent", s->archive.agent != 0, "generation",
         json_u64(s->role.generation), "successor",
         has_successor(s) ? id_json(s->state.successor.cluster) : json_null(),

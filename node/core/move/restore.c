@@ -177,6 +177,7 @@ bool restore_refuses(struct shard *s, const struct request *q,
 {
     enum op op = q->operation.op;
     const bool standby = s->map->role.kind == CLUSTER_STANDBY;
+    const bool catching_up = s->map->role.catching_up;
     const struct reply r = {
         .status = STATUS_UNAVAILABLE,
         .detail = standby
@@ -185,9 +186,9 @@ bool restore_refuses(struct shard *s, const struct request *q,
 
     /* Keyspace changes are refused too: the backup assigns the keyspace IDs,
      * and a dropped ID can never hold records again. */
-    if (!s->map->restoring || op == OP_RESTORE ||
+    if ((!s->map->restoring && !catching_up) || op == OP_RESTORE ||
         (standby && op == OP_ARCHIVE) ||
-        (operation_is(op, KIND_META) && op != OP_KEYSPACE))
+        (operation_is(op, KIND_META) && (op != OP_KEYSPACE || catching_up)))
         return false;
     replies_send(s, q->from, op, &r, fx);
     return true;

@@ -18,8 +18,8 @@ struct shard;
 /* Handles an OP_RESTORE on the group's leader. */
 void restore_serve(struct shard *s, struct replica *r, const struct routed *q,
                    struct effects *fx);
-/* Refuses `q` and returns true if the cluster is waiting for a restore and `q`
- * is not allowed until then. */
+/* Refuses `q` and returns true if the cluster is waiting for a restore, or is a
+ * new standby that has yet to catch up, and `q` is not allowed until then. */
 bool restore_refuses(struct shard *s, const struct request *q,
                      struct effects *fx);
 

@@ -95,6 +95,7 @@ static void set_role(struct doing *d, struct standby_state *state,
 
     memmove(map->role.lineage, map_lineage(map), ID_BYTES);
     map->role.kind = role;
+    map->role.catching_up = false;
     map->role.epoch = ++map->epoch;
     state->changed_ms = d->s->clock_ms;
     machine_map_changed(d->m, d->s);
@@ -236,17 +237,22 @@ static void note_report(struct doing *d, struct standby_state *state,
 static enum status take_catalog(struct doing *d, struct standby_state *state,
                                 struct slice catalog)
 {
+    const uint64_t access_epoch = d->m->map->access_epoch;
     struct archive_settings settings = {0};
     enum status st = catalog_apply(d, catalog, &settings);
 
+    if (d->m->map->access_epoch != access_epoch)
+        state->users_ms = d->s->clock_ms;
+    state->catalog_pending = st == STATUS_BUSY;
     state->interval_ms = settings.interval_ms;
     state->fence_ms = settings.fence_ms;
     return st;
 }
 
-static void finish_loading(struct doing *d)
+static void set_loaded(struct doing *d, bool catching_up)
 {
     d->m->map->restoring = false;
+    d->m->map->role.catching_up = catching_up;
     d->m->map->epoch++;
     machine_map_changed(d->m, d->s);
 }
@@ -262,7 +268,7 @@ static void carry_out(struct doing *d, struct standby_state *state,
         break;
     case STANDBY_OPEN:
         advance(d, state, r->position);
-        finish_loading(d);
+        set_loaded(d, r->behind);
         break;
     case STANDBY_BEGIN:
         if (!standby_same_cut(r->previous, state->position.cut))
@@ -319,11 +325,15 @@ enum status role_log_apply(struct doing *d, const struct standby_request *r)
     if ((r->kind == STANDBY_OPEN || r->kind == STANDBY_BEGIN) &&
         r->catalog.size)
         st = take_catalog(d, &status.state, r->catalog);
-    if (st != STATUS_OK)
+    /* After BUSY, keyspaces are gone that the old position had. */
+    if (st != STATUS_OK && (st != STATUS_BUSY || r->kind != STANDBY_BEGIN))
         return st;
-    if (standby_kind_takes_lease(r->kind))
+    if (standby_kind_takes_lease(r->kind)) {
         note_report(d, &status.state, r);
+        if (status.role.catching_up && !r->behind)
+            set_loaded(d, false);
+    }
     carry_out(d, &status.state, r);
     store(d, &status.state);
-    return STATUS_OK;
+    return st;
 }

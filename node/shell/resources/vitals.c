@@ -92,7 +92,8 @@ static void add_node(const struct loop *main, struct vitals *v)
     v->n_peers = vitals_peers(main->shard, v->peers);
     add_tunnels(n, v);
     v->cut_off = !vitals_reaches_majority(main->shard);
-    v->restoring = shard_map(main->shard)->restoring;
+    v->restoring = shard_map(main->shard)->restoring ||
+                   shard_map(main->shard)->role.catching_up;
     v->users_unknown = main->rights_unknown;
     v->clock_skew_ms = vitals_clock_skew(main->shard);
     v->clock_note = shard_clock_note(main->shard);

@@ -48,6 +48,7 @@ void fetcher_start(struct fetcher *f, instant now)
     f->state = f->run.resuming ? FETCHER_GATHER : FETCHER_CHOOSE;
     f->wake_at = f->progress_at = now;
     f->misses = 0;
+    f->exhausted = false;
 }
 
 bool fetcher_is_current(const struct fetcher *f)
@@ -246,13 +247,20 @@ static bool choose(struct fetcher *f, instant now)
 
 /* ---- the log ---- */
 
+static bool next_file_must_exist(const struct fetcher *f)
+{
+    struct lineage_step step = next_step(f);
+
+    return f->run.resuming || f->run.to.cut.sequence < f->overview.head ||
+           (step.action == LINEAGE_APPLY && step.last != UINT64_MAX);
+}
+
 static bool on_missing(struct fetcher *f, instant now)
 {
     uint64_t next = f->run.to.cut.sequence + 1;
     struct lineage_step step = next_step(f);
 
-    if (f->run.resuming || next <= f->overview.head ||
-        (step.action == LINEAGE_APPLY && step.last != UINT64_MAX)) {
+    if (next_file_must_exist(f)) {
         if (++f->misses >= GAP_MISSES)
             follow_missing_file(
                 &f->trouble, archive_log_name(f->run.to.timeline, next).text);
@@ -297,6 +305,8 @@ static bool gather(struct fetcher *f, instant now)
 {
     enum log_run_result rv = log_run_extend(&f->run, f->last, &f->trouble);
 
+    f->exhausted = rv == LOG_RUN_MISSING && !next_file_must_exist(f) &&
+                   next_step(f).action == LINEAGE_APPLY;
     if (rv == LOG_RUN_ADDED)
         return on_added(f, now);
     if (log_run_files(&f->run) && !f->run.resuming &&

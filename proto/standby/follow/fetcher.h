@@ -33,6 +33,7 @@ struct fetcher {
 
     enum fetcher_state state;
     struct log_run run;
+    bool exhausted;                 /* the archive had nothing after `run` */
     struct standby_position target; /* of a jump, or of a resumed run */
     struct archive_marker marker;
     uint64_t generation; /* the highest seen of another cluster */

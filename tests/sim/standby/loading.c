@@ -104,7 +104,7 @@ static void send_open(struct region *g, uint64_t agent)
         .kind = STANDBY_OPEN, .epoch = g->map->role.epoch, .agent = agent,
         .position = {.cut = {log->sequence, log->id, log->time_ms},
                      .version = log->version, .clock = log->clock},
-        .catalog = buf_slice(&cut->catalog)};
+        .catalog = buf_slice(&cut->catalog), .behind = true};
 
     memcpy(q.position.timeline, cut->timeline.text, STANDBY_TIMELINE_BYTES);
     memcpy(q.cluster, g->w->regions[0].map->cluster, ID_BYTES);

@@ -92,6 +92,55 @@ def a_load_waits_for_an_intact_base_and_resumes():
 
 
 @test(full=True)
+def a_new_standby_serves_no_reads_until_it_has_caught_up():
+    """Breaks if it shows the data of its base, or if it stays closed when the
+    primary is lost or it is promoted."""
+    with primary() as east:
+        east.set("k", b"old")
+        east.agent.wait_restorable()
+
+        def archive_more():
+            count = len(east.agent.files("*/log/*/*")) + 20
+            east.agent.wait(lambda: len(east.agent.files("*/log/*/*")) > count,
+                            "more files")
+            return sorted(east.agent.files("*/log/*/*"))[-10]
+        path = archive_more()
+        east.set("k", b"new")
+        archive_more()
+        east.agent.stop()
+        os.rename(path, east.folder + "/intact")
+        with open(path, "w") as file:
+            file.write("junk")
+        with standby_of(east) as west, standby_of(east) as north:
+            for c in west, north:
+                wait_state(c, "is damaged")
+                done = c.cli("--timeout", "500", "get", "k")
+                expect(done.code == 3 and role_of(c)["loading"], done.text)
+            north.agent.stop()
+            ask(north, "standby", "promote", "--force", "--without-archive")
+            expect(north.get("k") == b"old", "the promoted cluster")
+            os.rename(east.folder + "/intact", path)
+            west.agent.wait(lambda: not role_of(west)["loading"], "it opens")
+            expect(west.get("k") == b"new", "it opened early")
+
+
+@test(full=True)
+def a_standby_catches_up_over_many_dropped_keyspaces():
+    with regions() as (east, west):
+        names = [f"k{i}" for i in range(70)]
+        for name in names:
+            ask(east, "keyspace", "create", name)
+        wait_caught_up(east, west)
+        west.agent.stop()
+        for name in names:
+            ask(east, "keyspace", "drop", name)
+        ask(east, "keyspace", "create", "k69")
+        ask(east, "-k", "k69", "set", "k", "v")
+        west.agent.start()
+        expect_equal(east, west)
+
+
+@test(full=True)
 def a_standby_names_what_stops_it_and_continues_after_a_repair():
     with regions() as (east, west):
         west.agent.stop()
@@ -178,6 +227,9 @@ def the_agent_outlasts_the_arrival_of_users():
             ask(east, "user", "add", "ops", "--role", "admin",
                 "--new-password-file", "-", stdin=b"password1234")
             west.agent.wait_said("a standby has the primary's users")
+            anonymous, west.prefix = west.prefix, prefix
+            wait_state(west, "its login was probably rejected")
+            west.prefix = anonymous
             west.agent.kill()
             with start_agent(west, path=path,
                              endpoint="unix:" + socket) as west.agent:

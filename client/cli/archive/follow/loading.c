@@ -131,7 +131,7 @@ static bool open_standby(struct loading *l)
     const struct archive_plan *p = &l->plan;
     struct standby_request r = {
         .kind = STANDBY_OPEN, .epoch = l->status->role.epoch,
-        .agent = l->agent->id,
+        .agent = l->agent->id, .behind = true,
         .position = {.cut = {p->cut.sequence, p->cut.id, p->cut.time_ms},
                      .version = p->cut.version, .clock = p->cut.clock},
         .catalog = buf_slice(&p->catalog_bytes)};
@@ -227,7 +227,8 @@ static bool report(struct agent *a, uint64_t epoch,
                    const struct follow_trouble *trouble)
 {
     struct standby_request r = {.kind = STANDBY_REPORT, .epoch = epoch,
-                                .agent = a->id, .trouble = trouble->kind};
+                                .agent = a->id, .trouble = trouble->kind,
+                                .behind = true};
     struct standby_status status;
     enum status rv;
 

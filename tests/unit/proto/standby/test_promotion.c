@@ -80,6 +80,26 @@ static void silence_counts_only_while_the_agent_works(void **state UNUSED)
     next(ROLE_WAIT, "may still be archiving");
 }
 
+static void silence_between_rare_cuts_does_not_count(void **state UNUSED)
+{
+    west.state.interval_ms = 60000;
+    west.archive.now_ms += 59000;
+    next(ROLE_WAIT, "60 s apart");
+    west.state.advanced_ms = west.archive.now_ms; /* it was applied late */
+    west.archive.now_ms += 13000;
+    sends(STANDBY_FORCE);
+}
+
+static void a_stuck_standby_cannot_judge_the_primary(void **state UNUSED)
+{
+    west.archive.now_ms += 60000;
+    west.state.file.cut = cut(101);
+    next(ROLE_WAIT, "cannot tell");
+    west.state.file.cut.id = 0;
+    west.state.trouble = STANDBY_TROUBLE_REFUSED;
+    next(ROLE_WAIT, "cannot tell");
+}
+
 static void skipping_the_archive_needs_a_whole_file(void **state UNUSED)
 {
     west.state.draining = true;
@@ -122,6 +142,8 @@ int main(void)
         TEST(a_backlog_is_not_a_sign_of_life),
         TEST(a_live_primary_needs_an_option),
         TEST(silence_counts_only_while_the_agent_works),
+        TEST(silence_between_rare_cuts_does_not_count),
+        TEST(a_stuck_standby_cannot_judge_the_primary),
         TEST(skipping_the_archive_needs_a_whole_file),
         TEST(a_lost_race_is_not_repeated),
         TEST(other_roles_are_refused),

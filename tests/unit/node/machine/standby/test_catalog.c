@@ -80,7 +80,8 @@ static void keyspaces_keep_their_ids(void **state UNUSED)
     assert_int_equal(west.m.map->epoch, epoch);
 }
 
-/* Would break: a standby that catches up over many drops stops for good. */
+/* Would break: a standby that catches up over many drops stops for good, or is
+ * promoted with only some of them. */
 static void many_drops_take_several_attempts(void **state UNUSED)
 {
     enum { COUNT = KEYSPACE_DROPPING_MAX + 1 };
@@ -96,6 +97,9 @@ static void many_drops_take_several_attempts(void **state UNUSED)
         purge(&east, i + 1);
     }
     assert_int_equal(follow(catalog_of(&east)), STATUS_BUSY);
+    REFUSED(ASK(&west, FORCE_NOW));
+    REFUSED(ASK(&west, END, .position = at(2)));
+    REFUSED(ASK(&west, BEGIN, .previous = at(2).cut, .position = at(3)));
     purge(&west, 1);
     OK(follow(catalog_of(&east)));
     assert_null(named(&west, names[COUNT - 1]));
