@@ -400,8 +400,8 @@ static void turn(struct shard *s, struct effects *fx)
     large_write_turn(s, fx);
     backup_barrier_turn(s);
     script_queue_turn(s, fx);
-    participant_turn(s, fx);
     coordinator_turn(s, fx); /* behind all that has waited for its locks */
+    participant_turn(s, fx); /* resumes this loop's own LOCKs too */
     log_pacing_turn(s);
     prefetch_submits(s);
     while (s->dirty) {

@@ -14,15 +14,21 @@
 static struct replay_position position;
 static char other[2]; /* in Y's group */
 
-static void become_standby(void)
+static void propose_mode(const char *key, enum gate_mode mode, uint64_t epoch)
 {
     uint8_t value[GATE_COMMAND_BYTES];
     const struct operation o =
-        gate_operation(value, (struct gate_command){GATE_STANDBY, 1});
+        gate_operation(value, (struct gate_command){mode, epoch});
     struct effects fx = {0};
 
-    assert_true(propose_own(leader_of(Y)->loops[0].shard, replica_of(Y), &o,
+    assert_true(propose_own(leader_of(key)->loops[0].shard, replica_of(key), &o,
                             RECEIVER_NONE, &fx));
+    ask(leader_of(key), 9, on_key(OP_GET, key), 0); /* wakes the loop */
+}
+
+static void become_standby(void)
+{
+    propose_mode(Y, GATE_STANDBY, 1);
     trial_run(&sim, 1500);
     position = (struct replay_position){0};
     for (other[0] = 'a'; group_of(other) != group_of(Y) || other[0] == Y[0];)
@@ -141,6 +147,47 @@ static void no_read_races_with_a_page(void **state UNUSED)
     assert_true(served > 50);
 }
 
+/* Would break: a LOCK from the group's own loop yields to the waiting read, and
+ * is not proposed until the group has other work. */
+static void a_lock_that_yields_is_resumed_at_once(void **state UNUSED)
+{
+    struct told *x;
+
+    Y[0] = X[0];
+    become_standby();
+    text_of(send_page(0, string("66"), true));
+    start_read(GET);
+    trial_run(&sim, 300);
+    x = ask(leader_of(X), 2, multi("exists %s %s", other, Z), 0);
+    trial_run(&sim, 100);
+    assert_string_equal(x->text, "[0]");
+}
+
+/* The round has read Y, and waits for Z until after the promotion. */
+static void a_round_that_lost_its_locks_never_writes(void **state UNUSED)
+{
+    struct told *x;
+
+    propose_mode(X, GATE_STANDBY, 1);
+    become_standby();
+    replica_of(Z)->machine.open_slot.now = slot_of(slice_str(Z)) + 1;
+    x = ask(leader_of(X), 1, multi("incr %s; incr %s", Y, Z), 1);
+    trial_run(&sim, 50);
+    assert_false(is_released(&sim, replica_of(Y)));
+    text_of(send_page(0, string("77"), false));
+    assert_true(is_released(&sim, replica_of(Y)));
+    assert_false(x->answered);
+    propose_mode(X, GATE_OPEN, 2);
+    propose_mode(Y, GATE_OPEN, 2);
+    trial_run(&sim, 50);
+    replica_of(Z)->machine.open_slot.now = 0;
+    propose_mode(Z, GATE_OPEN, 2);
+    text_of(x);
+    x = ask(leader_of(X), 2, multi("incr %s; incr %s", Y, Z), 1);
+    assert_string_equal(text_of(x), "[78 1]");
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "78");
+}
+
 static struct told *await_streams(uint64_t after)
 {
     const struct await a = {.kind = AWAIT_CHANGE, .id = 1, .key = slice_str(Y),
@@ -210,6 +257,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(every_read_waits_for_its_open_slot),
         TEST(no_read_races_with_a_page),
+        TEST(a_lock_that_yields_is_resumed_at_once),
+        TEST(a_round_that_lost_its_locks_never_writes),
         TEST(an_import_wakes_a_reader_of_several_streams),
         TEST(a_page_is_counted_in_a_new_keyspace),
         TEST(a_bad_page_never_enters_the_log),
