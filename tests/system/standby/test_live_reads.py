@@ -1,6 +1,9 @@
 """test_live_reads.py - a standby's clients, while changes arrive."""
 import contextlib
+import select
+import signal
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import expect
@@ -84,6 +87,90 @@ def no_read_of_a_standby_sees_half_a_slot():
         for name, reader in zip(READS, readers):
             expect(len(reader.result()) > 1, f"{name} saw no change")
         expect_equal(east, west)
+
+
+def pause_within_slot(r, west):
+    """Runs the agent in short bursts until it has left the slot open."""
+    with connect(west) as probe:
+        for letter in "bcdefghijklm":
+            west.agent.process.send_signal(signal.SIGSTOP)
+            rewrite(r, letter)
+            for _ in range(10_000):
+                west.agent.process.send_signal(signal.SIGCONT)
+                time.sleep(0.001)
+                west.agent.process.send_signal(signal.SIGSTOP)
+                time.sleep(0.01)
+                probe.send("GETRANGE", "{s}text", 0, 0)
+                if not select.select([probe.socket], [], [], 1)[0]:
+                    return
+                if probe.read() == letter.encode():
+                    break
+    expect(False, "no slot stayed open")
+
+
+def read_once(c, name):
+    with connect(c) as r:
+        return READS[name](r)
+
+
+@test(full=True)
+def a_slot_stays_open_across_a_restart():
+    """Breaks if a read from disk, with cold caches, sees half a slot."""
+    with regions() as (east, west), connect(east) as r, \
+            ThreadPoolExecutor(len(READS)) as pool:
+        rewrite(r, "a")
+        wait_caught_up(east, west)
+        pause_within_slot(r, west)
+        west.nodes[1].stop()
+        west.nodes[1].start().wait_ready()
+        replies = {name: pool.submit(read_once, west, name) for name in READS}
+        time.sleep(0.3)
+        west.agent.process.send_signal(signal.SIGCONT)
+        letter = set(r.ask("GETRANGE", "{s}text", 0, 0))
+        for name, reply in replies.items():
+            values = reply.result()
+            expect(all(isinstance(v, bytes) and set(v) == letter
+                       for v in values), f"{name}: {str(values)[:200]}")
+        expect_equal(east, west)
+
+
+PAIRS = [f"{{{tag}}}{half}" for tag in range(500) for half in "ab"]
+
+
+def read_pairs(c, node, commands, stopping):
+    """Returns how many reads of all pairs have succeeded. None may fail."""
+    last, count = [0] * len(PAIRS), 0
+    with connect(c, node) as r:
+        while not stopping.is_set():
+            reply = r.pipeline(commands)[-1]
+            expect(isinstance(reply, list), reply)
+            values = [int(v) for v in reply]
+            expect(values[::2] == values[1::2], "half of a slot")
+            expect(all(a <= b for a, b in zip(last, values)), "went back")
+            last, count = values, count + 1
+    return count
+
+
+@test(full=True)
+def reads_across_groups_survive_constant_imports():
+    """Breaks if such a read fails because each cut changes all its slots."""
+    stopping = threading.Event()
+    reads = [[("MGET", *PAIRS)],
+             [("MULTI",), *(("GET", key) for key in PAIRS), ("EXEC",)],
+             [("EVAL", "return redis.call('mget', unpack(ARGV))", 0, *PAIRS)]]
+    with regions(west=(3, 3)) as (east, west), connect(east) as r, \
+            ThreadPoolExecutor(len(reads)) as pool:
+        r.ask("MSET", *(x for key in PAIRS for x in (key, 0)))
+        wait_caught_up(east, west)
+        readers = [pool.submit(read_pairs, west, node, commands, stopping)
+                   for node, commands in enumerate(reads, 1)]
+        try:
+            for i in range(1, 400):
+                r.ask("MSET", *(x for key in PAIRS for x in (key, i)))
+            expect_equal(east, west)
+        finally:
+            stopping.set()
+        expect(all(reader.result() > 1 for reader in readers), "starved")
 
 
 @test(full=True)
