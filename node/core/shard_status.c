@@ -140,7 +140,8 @@ void shard_add_memory(const struct shard *s, struct node_memory *sum)
     sum->watches += s->watches->bytes;
     for (unsigned i = 0; i < s->n_replicas; i++) {
         sum->watches += s->replicas[i]->watched->recent.bytes;
-        sum->sessions += s->replicas[i]->machine.sessions.bytes;
+        sum->sessions += s->replicas[i]->machine.sessions.bytes +
+                         s->replicas[i]->machine.sessions.inherited_bytes;
     }
 }
 

@@ -336,6 +336,7 @@ static void import_item(struct doing *d, const struct copy_item *i,
                         enum import_mode mode)
 {
     struct sessions *sessions = &d->m->sessions;
+    const bool inherits = d->m->gate.mode == GATE_STANDBY;
 
     switch (i->kind) {
     case COPY_RECORD:
@@ -344,12 +345,19 @@ static void import_item(struct doing *d, const struct copy_item *i,
         import_record(d, i, mode);
         break;
     case COPY_RESULT:
-        if (!PLANTED(RESULTS_LEFT_BEHIND))
+        if (inherits)
+            sessions_inherit_result(sessions, i->key.data + 1, i->value,
+                                    d->s->clock_ms, &d->s->set);
+        else if (!PLANTED(RESULTS_LEFT_BEHIND))
             sessions_import_result(sessions, i->key.data + 1, i->value,
                                    d->s->clock_ms);
         break;
     case COPY_CLIENT:
-        if (!PLANTED(ACKNOWLEDGED_LEFT_BEHIND))
+        if (inherits)
+            sessions_inherit_client(sessions, i->key.data + 1,
+                                    get_u64(i->value.data),
+                                    get_u64(i->value.data + 8), d->s->clock_ms);
+        else if (!PLANTED(ACKNOWLEDGED_LEFT_BEHIND))
             sessions_import_client(sessions, i->key.data + 1,
                                    get_u64(i->value.data),
                                    get_u64(i->value.data + 8),

@@ -68,10 +68,37 @@ static int64_t record_cost(const struct session_record *r)
     return (int64_t)r->bytes.size + RECORD_OVERHEAD;
 }
 
-static void charge(struct sessions *s, struct session_client *c, int64_t bytes)
+static void charge(struct sessions *s, struct session_client *c,
+                   const struct session_record *r, int64_t bytes)
 {
+    if (r->inherited) {
+        s->inherited_bytes += (size_t)bytes;
+        return;
+    }
     c->bytes += (size_t)bytes;
     session_count(s, c, bytes);
+}
+
+static void set_inherited(struct sessions *s, struct session_client *c,
+                          bool inherited)
+{
+    const int64_t bytes = inherited ? CLIENT_OVERHEAD : -CLIENT_OVERHEAD;
+
+    if (c->inherited == inherited)
+        return;
+    c->inherited = inherited;
+    s->inherited_bytes += (size_t)bytes;
+    session_count(s, c, -bytes);
+}
+
+void session_inherit(struct sessions *s, struct session_client *c)
+{
+    struct session_record *r = c->tail;
+
+    charge(s, c, r, -record_cost(r));
+    r->inherited = true;
+    charge(s, c, r, record_cost(r));
+    set_inherited(s, c, true);
 }
 
 struct session_record *session_record_append(struct sessions *s,
@@ -86,8 +113,33 @@ struct session_record *session_record_append(struct sessions *s,
     c->tail = r;
     buf_reserve(&r->bytes, RECORD_USUAL);
     memset(buf_grow(&r->bytes, RECORD_HEADER), 0, RECORD_HEADER);
-    charge(s, c, record_cost(r));
+    charge(s, c, r, record_cost(r));
+    set_inherited(s, c, false);
     return r;
+}
+
+static void unindex_record(struct sessions *s, uint32_t client,
+                           struct session_record *r)
+{
+    struct reader in = reader_of(buf_slice(&r->bytes));
+
+    reader_bytes(&in, RECORD_HEADER);
+    for (unsigned i = 0; i < r->indexed; i++) {
+        session_row_remove(s, client, reader_u64(&in));
+        reader_u64(&in);
+        reader_bytes(&in, reader_u32(&in));
+    }
+    r->indexed = 0;
+    r->indexed_bytes = 0;
+}
+
+static void record_delete(const struct session_client *c,
+                          const struct session_record *r, struct write_set *set)
+{
+    uint8_t key[SESSION_KEY_BYTES];
+
+    key_write(key, c, r);
+    write_set_delete_once(set, slice_of(key, sizeof key));
 }
 
 /* Forget the client's oldest record. */
@@ -96,23 +148,17 @@ static void head_drop(struct sessions *s, uint32_t client,
 {
     struct session_client *c = &s->clients[client];
     struct session_record *r = c->head;
-    struct reader in = reader_of(buf_slice(&r->bytes));
-    uint8_t key[SESSION_KEY_BYTES];
 
-    reader_bytes(&in, RECORD_HEADER);
-    for (unsigned i = 0; i < r->indexed; i++) {
-        session_row_remove(s, client, reader_u64(&in));
-        reader_u64(&in);
-        reader_bytes(&in, reader_u32(&in));
-    }
-    key_write(key, c, r);
-    write_set_delete_once(set, slice_of(key, sizeof key));
-    charge(s, c, -record_cost(r));
+    unindex_record(s, client, r);
+    record_delete(c, r, set);
+    charge(s, c, r, -record_cost(r));
     c->head = r->next;
     if (c->unindexed == r)
         c->unindexed = r->next;
-    if (!c->head)
+    if (!c->head) {
         c->tail = NULL;
+        set_inherited(s, c, false);
+    }
     buf_release(&r->bytes);
     free(r);
 }
@@ -248,7 +294,7 @@ struct buf *sessions_remember(struct sessions *s, const struct session *q)
         if (!c->open)
             c->open = r;
     }
-    charge(s, c, -record_cost(r)); /* counted again when it is whole */
+    charge(s, c, r, -record_cost(r)); /* counted again when it is whole */
     s->result_at = r->bytes.size;
     buf_u64(&r->bytes, q->sequence);
     buf_u64(&r->bytes, q->not_after);
@@ -272,11 +318,60 @@ void sessions_remembered(struct sessions *s, const struct session *q)
     c->sequence_max = MAX_OF(c->sequence_max, q->sequence);
     r->sequence_max = MAX_OF(r->sequence_max, q->sequence);
     r->not_after = MAX_OF(r->not_after, q->not_after);
-    charge(s, c, record_cost(r));
+    charge(s, c, r, record_cost(r));
+}
+
+/* ---- replacing a result ---- */
+
+/* Makes a stored record the last of the current entry. It needs a new key,
+ * because write_set_delete_once() allows only one put of each. */
+static void reopen(struct session_client *c, struct session_record *r,
+                   struct write_set *set)
+{
+    struct session_record **link = &c->head;
+
+    record_delete(c, r, set);
+    r->index = 0;
+    r->part = c->open ? (uint16_t)(c->tail->part + 1) : 0;
+    if (!c->open)
+        c->open = r;
+    if (r == c->tail)
+        return;
+    while (*link != r)
+        link = &(*link)->next;
+    *link = r->next;
+    r->next = NULL;
+    c->tail->next = r;
+    c->tail = r;
+}
+
+void session_result_remove(struct sessions *s, struct session_row row,
+                           struct write_set *set)
+{
+    struct session_client *c = &s->clients[row.client];
+    struct session_record *r = row.record;
+    uint8_t *at = r->bytes.data + row.offset;
+    const size_t size = RESULT_HEADER + get_u32(at + 16);
+
+    if (r->index)
+        reopen(c, r, set);
+    unindex_record(s, row.client, r);
+    charge(s, c, r, -(int64_t)size);
+    r->bytes.size -= size;
+    memmove(at, at + size, r->bytes.size - row.offset);
+    r->n--;
+    index_record(s, row.client, r);
+    /* A replica that loads the record must arrive at the same maximums. */
+    r->sequence_max = r->not_after = 0;
+    at = r->bytes.data + RECORD_HEADER;
+    for (unsigned i = 0; i < r->n; i++) {
+        r->sequence_max = MAX_OF(r->sequence_max, get_u64(at));
+        r->not_after = MAX_OF(r->not_after, get_u64(at + 8));
+        at += RESULT_HEADER + get_u32(at + 16);
+    }
 }
 
 /* ---- the end of an entry ---- */
-
 
 /* May the oldest record go? Not the newest: it holds what was acknowledged. */
 static bool droppable(const struct session_client *c, uint64_t clock,
@@ -305,6 +400,7 @@ static void record_put(struct session_record *r,
 
     r->index = index;
     at[0] = RECORD_FORMAT;
+    at[1] = r->inherited;
     put_u16(at + 2, r->n);
     put_u64(at + 8, c->acknowledged);
     put_u64(at + 16, c->not_after_max);
@@ -459,7 +555,7 @@ enum status sessions_load(struct sessions *s, struct slice key,
         return STATUS_CORRUPT;
     if (value.data[0] != RECORD_FORMAT)
         return STATUS_WRONG_VERSION;
-    if (value.data[1] || get_u32(value.data + 4))
+    if (value.data[1] > 1 || get_u32(value.data + 4))
         return STATUS_CORRUPT;
     client = session_find(s, id);
     if (client == SESSION_NOBODY)
@@ -476,7 +572,9 @@ enum status sessions_load(struct sessions *s, struct slice key,
                value.size - RECORD_HEADER);
     memcpy(r->bytes.data, value.data, RECORD_HEADER);
     trim(&r->bytes);
-    charge(s, c, (int64_t)value.size - RECORD_HEADER);
+    charge(s, c, r, (int64_t)value.size - RECORD_HEADER);
+    if (value.data[1])
+        session_inherit(s, c);
     c->acknowledged = MAX_OF(c->acknowledged, get_u64(value.data + 8));
     c->not_after_max = MAX_OF(c->not_after_max, get_u64(value.data + 16));
     session_later(s, client);

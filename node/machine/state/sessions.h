@@ -8,7 +8,8 @@
  * MiB):
  *
  *   'r' client[16] index:u64be part:u16be ->
- *       format:u8 0:u8 results:u16 0:u32 acknowledged:u64 not_after_max:u64,
+ *       format:u8 inherited:u8 results:u16 0:u32 acknowledged:u64
+ *       not_after_max:u64,
  *       then each result: sequence:u64 not_after:u64 size:u32 reply
  *
  * so that it survives restarts and moves with snapshots. Everything decided
@@ -23,6 +24,9 @@
  *
  * Keyed sessions (proto/op/keyed_session.h) have a share of their own: half of
  * bytes_max, of which one user may take half. They count toward no other limit.
+ *
+ * A standby's group inherits the results of all the primary's groups (level 7).
+ * They count toward no limit, or the table could be full after a promotion.
  *
  * Full is also a table of SESSION_CLIENTS_MAX clients, until it has been
  * widened: that was the rule of earlier programs, and their logs are applied as
@@ -64,6 +68,7 @@ struct sessions {
     uint32_t last;                  /* place + 1 of the client seen last */
     size_t result_at;               /* of sessions_remember(), in its bytes */
     size_t bytes;
+    size_t inherited_bytes;         /* not part of bytes */
     uint32_t extra_drops;           /* of expired records, for this entry */
     bool wide;                      /* not bounded by clients_max */
     uint32_t clients_max;           /* as above; tests take less */
@@ -135,6 +140,14 @@ void sessions_import_result(struct sessions *s, const uint8_t *id,
 void sessions_import_client(struct sessions *s, const uint8_t *id,
                             uint64_t acknowledged, uint64_t not_after_max,
                             uint64_t clock);
+/* The same for a standby, which inherits them. The primary's result replaces a
+ * different one, because only the primary can have executed a write. */
+void sessions_inherit_result(struct sessions *s, const uint8_t *id,
+                             struct slice bytes, uint64_t clock,
+                             struct write_set *set);
+void sessions_inherit_client(struct sessions *s, const uint8_t *id,
+                             uint64_t acknowledged, uint64_t not_after_max,
+                             uint64_t clock);
 /* Would these bytes of a result be kept? */
 bool sessions_result_check(struct slice bytes);
 

@@ -24,6 +24,7 @@ struct session_record {
     struct session_record *next; /* of the client, by key */
     uint64_t index;
     uint16_t part;
+    bool inherited;
     uint16_t n;
     uint16_t indexed;            /* of its results have a row, */
     uint32_t indexed_bytes;      /* ... and take so much behind the header */
@@ -47,6 +48,7 @@ struct session_client {
     uint32_t time_at;            /* place in the heap */
     uint32_t next_free;          /* place + 1 */
     bool keyed;
+    bool inherited;              /* like its last record */
     bool touched;
 };
 
@@ -87,6 +89,12 @@ const struct session_row *session_result(struct sessions *s, uint32_t client,
 /* A new last record of the client, without results. */
 struct session_record *session_record_append(struct sessions *s,
                                              struct session_client *c);
+/* Exempts the client and its last record from the table's limits. */
+void session_inherit(struct sessions *s, struct session_client *c);
+/* Removes a result that session_result() has just found. The caller must then
+ * remember another one for this client. */
+void session_result_remove(struct sessions *s, struct session_row row,
+                           struct write_set *set);
 /* Is it what machine_session_remember() writes? What is not would be found out
  * only by the client that sends again, perhaps on one replica alone. */
 bool session_reply_fits(uint64_t sequence, struct slice reply);

@@ -7,6 +7,8 @@
 #include "proto/archive/images.h"
 #include "proto/backup/restore.h"
 #include "proto/base/rng.h"
+#include "proto/op/keyed_session.h"
+#include "proto/op/keyspace.h"
 #include "proto/standby/replay_split.h"
 
 enum { WHOLE = 1 << 22, PAGES_MAX = 1024 };
@@ -350,6 +352,135 @@ static void replies_expire_as_fast_as_they_arrive(void **state UNUSED)
     }
 }
 
+/* Adds an INCR on the primary, and on the standby a no-op that is cached. */
+static void add_attempt(struct side *g, const char *client, uint64_t sequence)
+{
+    struct session q = {.sequence = sequence, .not_after = now + 10000};
+    struct operation o = {.op = OP_INCR, .key = slice_str("n"), .argument = 1};
+
+    if (g == standby)
+        o = (struct operation){.op = OP_DELETE, .key = o.key,
+                               .flags = OPERATION_IF_VERSION,
+                               .if_version = UINT64_MAX};
+    snprintf((char *)q.client, sizeof q.client, "%s", client);
+    side_add(g, 0, &o, &q);
+}
+
+static enum status attempt(const char *client, uint64_t sequence)
+{
+    add_attempt(primary, client, sequence);
+    run(primary);
+    return primary->r.results[0].status;
+}
+
+static void restart_with_same_usage(struct side *g)
+{
+    const struct sessions before = g->r.m.sessions, *after = &g->r.m.sessions;
+
+    side_restart(g);
+    assert_int_equal(after->bytes, before.bytes);
+    assert_int_equal(after->keyed_bytes, before.keyed_bytes);
+    assert_int_equal(after->inherited_bytes, before.inherited_bytes);
+}
+
+static void inherited_replies_leave_room_for_writes(void **state UNUSED)
+{
+    static const char *const clients[] = {"c", KEYED_PREFIX "c"};
+    struct sessions *table = &standby->r.m.sessions;
+
+    table->bytes_max = table->client_bytes_max = 4000;
+    for (unsigned i = 1; i <= 200; i++)
+        assert_int_equal(attempt(clients[i % 2], i), STATUS_OK);
+    follow(1000);
+    restart_with_same_usage(standby);
+    assert_int_equal(table->bytes, 0);
+    switch_roles();
+    for (unsigned i = 1; i <= 202; i++)
+        assert_int_equal(attempt(clients[i % 2], i), STATUS_OK);
+    assert_true(rig_holds(&primary->r, "n", "202"));
+    for (unsigned i = 203; attempt("c", i) != STATUS_BUSY; i++)
+        assert_true(i < 250);
+    restart_with_same_usage(primary);
+    now += 20000;
+    while (table->n_clients)
+        says(primary, "del n");
+    assert_int_equal(table->bytes | table->inherited_bytes, 0);
+}
+
+/* The standby's replies are in three stored records and in the page's entry. */
+static void the_primarys_reply_replaces_a_standbys(void **state UNUSED)
+{
+    enum { REQUESTS = 15 };
+
+    for (unsigned i = 1; i <= REQUESTS; i++) {
+        add_attempt(standby, "c", i);
+        if (i % 4 == 0)
+            run(standby);
+        if (i % 2)
+            attempt("c", i);
+    }
+    archive(WHOLE);
+    add_encoded(standby, OP_IMPORT, 0, &pages[0]);
+    run(standby);
+    restart_with_same_usage(standby);
+    switch_roles();
+    for (unsigned i = 1; i <= REQUESTS; i++)
+        assert_int_equal(attempt("c", i) == STATUS_OK, i % 2);
+    assert_true(rig_holds(&primary->r, "n", "8"));
+}
+
+static void a_keyspace_may_be_dropped_within_a_slot(void **state UNUSED)
+{
+    struct buf value = {0};
+    struct operation push;
+    char line[2048];
+
+    snprintf(line, sizeof line, "rpush k %0*d", 2000, 0);
+    push = typed_call(line, &value);
+    for (unsigned i = 0; i < 10; i++)
+        side_add(primary, 1, &push, NULL);
+    run(primary);
+    buf_clear(&value);
+    archive(4000);
+    assert_int_equal(send_page(standby, 0), STATUS_OK);
+    assert_true(standby->r.m.open_slot.now);
+    keyspace_purge_encode(1, &value);
+    add_encoded(standby, OP_PURGE, 0, &value);
+    run(standby);
+    for (unsigned i = 1; i < page_count; i++)
+        assert_int_equal(send_page(standby, i), STATUS_OK);
+    assert_false(standby->r.m.open_slot.now);
+    assert_int_equal(rig_rows(&standby->r, LAYOUT_DATA), 0);
+    assert_int_equal(rig_rows(&standby->r, LAYOUT_PAGE), 0);
+    assert_int_equal(rig_rows(&standby->r, LAYOUT_OWNER), 0);
+}
+
+/* The standby derives usage, indexes and dead trees by itself. */
+static void a_closed_group_commits_over_expired_keys(void **state UNUSED)
+{
+    static const char *const lines[] = {"set {k}1 v", "rpush {k}2 v",
+                                        "hset {k}3 f w"};
+
+    rig_many(&primary->r, "rpush {k}1", 50, 200);
+    says(primary, "pexpire {k}1 100");
+    says(primary, "set {k}2 old px 100");
+    says(primary, "hsetex {k}3 px 100 fields 2 f v g v");
+    follow(WHOLE);
+    now += 1000;
+    epoch++;
+    set_mode(primary, GATE_CLOSED);
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        add_prepare(primary, i + 1, "k");
+        run(primary);
+        add_commit(primary, &(struct commit){{i + 1, 1}, now, 0, 1}, lines[i]);
+        run(primary);
+    }
+    follow(WHOLE);
+    must_be_equal();
+    assert_string_equal(says(standby, "exists {k}1 {k}2 {k}3"), "3");
+    assert_int_equal(rig_rows(&primary->r, LAYOUT_PAGE), 0);
+}
+
 static void a_fence_keeps_one_row_in_the_index(void **state UNUSED)
 {
     struct operation o = rig_op(OP_SET, "k", "v", OPERATION_IF_FENCE);
@@ -384,6 +515,10 @@ int main(void)
         TEST(late_and_early_pages_change_nothing),
         TEST(a_retry_is_not_applied_again_after_a_switch),
         TEST(replies_expire_as_fast_as_they_arrive),
+        TEST(inherited_replies_leave_room_for_writes),
+        TEST(the_primarys_reply_replaces_a_standbys),
+        TEST(a_keyspace_may_be_dropped_within_a_slot),
+        TEST(a_closed_group_commits_over_expired_keys),
         TEST(a_fence_keeps_one_row_in_the_index),
         TEST(a_page_lists_the_keys_that_it_changes),
     };

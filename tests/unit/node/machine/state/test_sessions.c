@@ -298,7 +298,7 @@ static void what_cannot_have_been_remembered_is_refused(void **state)
     assert_true(write_set_next(&b.set, &at, &r));
     assert_int_equal(load_with(&r, -1, '3'), STATUS_OK);
     /* Reserved bytes; a sequence of 0; later than the record's latest. */
-    assert_int_equal(load_with(&r, 1, 1), STATUS_CORRUPT);
+    assert_int_equal(load_with(&r, 1, 2), STATUS_CORRUPT);
     assert_int_equal(load_with(&r, 5, 1), STATUS_CORRUPT);
     assert_int_equal(load_with(&r, HEADER, 0), STATUS_CORRUPT);
     assert_int_equal(load_with(&r, HEADER + 15, 1), STATUS_CORRUPT);
