@@ -137,7 +137,7 @@ static void no_read_races_with_a_page(void **state UNUSED)
     for (unsigned i = 0; i < 12; i++)
         for (unsigned kind = 0; kind < SCAN; kind++) {
             struct told *page = send_page(0, string("66"), true), *x;
-            trial_run(&sim, 3 * i);
+            trial_run(&sim, UINT64_C(3) * i);
             x = start_read(kind);
             text_of(page);
             text_of(send_page(0, string("77"), false));
