@@ -5,7 +5,8 @@
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
-#                             limits|listing|
+#                             limits|listing|archive|images|replay|streams|
+#                             switchover|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|order|ycsb|kvrocks|all]
 #                            [OPTION...]
@@ -32,6 +33,11 @@
 #   bystanders how long other clients wait during a large MSET or DEL
 #   limits     one user's p99 while another, limited or not, floods the node
 #   listing    how long one level of a million keys takes to list
+#   archive    the archive's lag under load, and the time to catch up
+#   images     CPU per write with archiving on and off
+#   replay     changes per second in a restore from an archive
+#   streams    what a change stream costs, and how fast consumers catch up
+#   switchover a standby's lag, a switch's write pause, a promotion's duration
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
@@ -51,6 +57,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
     bystanders | limits | listing | resume | cloud | cuts | \
+    archive | images | replay | streams | switchover | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
@@ -89,7 +96,8 @@ list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
         large snapshot scale moves backup idle console secure transactions rest
-        bystanders limits listing resume latency nodes)
+        bystanders limits listing resume latency nodes archive images replay
+        streams switchover)
 for one in "${list[@]}"; do
     PYTHONPATH=$here python3 -B "$here/$one.py" --build "$build" "$@"
 done

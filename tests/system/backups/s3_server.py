@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import tempfile
+import time
 from unittest import mock
 
 import tools
@@ -16,14 +17,16 @@ from proxy import Proxy
 from real_servers import conda_program
 
 PARTS = ("s3", "master", "volume", "filer")
+METHODS = b"GET /", b"HEAD /", b"PUT /", b"POST /", b"DELETE /"
 
 
 class Link(Proxy):
-    """Calls `fault` once `after` more bytes have passed in either direction."""
+    """Calls `fault` once `after` more bytes have passed in either direction.
+    Each request waits for `delay` seconds."""
 
-    def __init__(self, port):
+    def __init__(self, port, delay):
         self.after, self.fault, self.silent = 0, None, False
-        super().__init__(port, 0, 0)
+        super().__init__(port, 0, 0, delay)
 
     def plan(self, after, fault):
         self.after, self.fault = after, fault
@@ -53,6 +56,8 @@ class Link(Proxy):
                         self.fault = None
                 if fault:
                     fault()
+                if self.delay and data.startswith(METHODS):
+                    time.sleep(self.delay)
                 if not self.silent:
                     sink.sendall(data)
         self._cut(pair)
@@ -103,13 +108,13 @@ def configure(path, endpoint):
 
 
 @contextlib.contextmanager
-def s3_server():
+def s3_server(delay=0):
     """Yields the Link."""
     tools.need("rclone")
     with tempfile.TemporaryDirectory(dir=data_folder()) as folder, \
             mock.patch.dict(os.environ):
         server, port = start_seaweedfs(folder)
-        link = Link(port)
+        link = Link(port, delay)
 
         def ready():
             with open(f"{folder}/log") as log:

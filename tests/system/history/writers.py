@@ -138,11 +138,12 @@ def execute(r, step):
 class Writer(threading.Thread):
     """Executes each step once, in a transaction that also counts it."""
 
-    def __init__(self, c, workload, number, seed):
+    def __init__(self, c, workload, number, seed, pause):
         super().__init__(name=f"{workload.__name__}{number}", daemon=True)
         tag = f"{{{self.name}}}"
         self.ports = [node.redis_port for node in c.nodes.values()]
         self.workload = workload(random.Random(seed + number), tag)
+        self.pause = pause
         self.counter = tag + "steps"
         self.steps, self.sent, self.acknowledged = [], [], []
         self.stopping = threading.Event()
@@ -165,15 +166,16 @@ class Writer(threading.Thread):
             try:
                 why = self.attempt()
             except OSError as error:
-                why, self.connection = repr(error), None
+                why = repr(error)
             if not why:
                 return
+            self.connection = None  # it may lead to a standby
             expect(time.time() < self.sent[-1] + 30 * BUSY, why)
             time.sleep(0.05)
 
     def run(self):
         try:
-            while not self.stopping.wait(0.02):
+            while not self.stopping.wait(self.pause):
                 self.steps.append([*next(self.workload),
                                    ("INCR", self.counter)])
                 self.sent.append(time.time())
@@ -197,9 +199,10 @@ class Writer(threading.Thread):
 
 
 @contextlib.contextmanager
-def writing(c, seed):
-    """Runs all workloads during the block, and yields their writers."""
-    writers = [Writer(c, workload, number, seed)
+def writing(c, seed, pause=0.02):
+    """Runs all workloads during the block, and yields their writers. Each
+    waits for `pause` seconds between its steps."""
+    writers = [Writer(c, workload, number, seed, pause)
                for number, workload in enumerate(WORKLOADS)]
     for w in writers:
         w.start()
