@@ -106,6 +106,16 @@ void cut_driver_wake(struct shard *x UNUSED)
 {
 }
 
+void role_driver_wake(struct shard *x UNUSED)
+{
+}
+
+bool role_driver_update_group(struct shard *x UNUSED, struct replica *y UNUSED,
+                              struct effects *out UNUSED)
+{
+    return true;
+}
+
 void archive_replies_release(struct archive_replies *replies UNUSED)
 {
 }
