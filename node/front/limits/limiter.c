@@ -14,6 +14,9 @@ enum {
     /* A connection above the limit stays open this long, so that its first
      * request can be refused with the reason. */
     SURPLUS_TICKS = 30,
+    /* Per user: delayed connections whose clients have stopped sending. */
+    ENDED_MAX = 16,
+    ENDED_TICKS = 10,
 };
 
 struct account {
@@ -24,6 +27,7 @@ struct account {
     pthread_mutex_t lock; /* guards the fields below */
     uint64_t epoch;       /* of the document that set the limits */
     struct allowance allowance;
+    unsigned ended; /* limiters with that flag */
 };
 
 struct accounts {
@@ -43,6 +47,7 @@ struct limiter {
     uint64_t output_until;  /* see limiter_delay_output() */
     unsigned surplus_ticks; /* time spent above the connection limit */
     bool delayed, refused;  /* the current request is in these metrics */
+    bool ended;             /* counted toward ENDED_MAX */
 };
 
 static uint64_t now_ns(void)
@@ -160,6 +165,7 @@ static void detach(struct limiter *m)
 {
     interrupt_wait(m);
     pacing_leave(&m->pacing, lock(m));
+    m->account->ended -= m->ended;
     unlock(m);
     account_unref(m->login->guard->accounts, m->account);
     LIST_REMOVE(m, link);
@@ -213,6 +219,27 @@ void limiter_follow(struct login_context *p)
         set_limits(p->limiter, u->limits);
 }
 
+/* A client that has timed out and left looks the same as one that has sent its
+ * last command and waits for the replies. So a few such connections are served,
+ * but no more, or reconnecting clients would pile them up without bound. */
+static void close_if_abandoned(struct limiter *m)
+{
+    struct conn *conn = m->login->conn;
+    struct allowance *a;
+
+    if (m->ended || m->pacing.internal || conn_closing(conn) ||
+        !uv_is_active((uv_handle_t *)&m->timer) || !conn_peer_has_ended(conn))
+        return;
+    a = lock(m);
+    m->ended = m->account->ended < ENDED_MAX;
+    m->account->ended += m->ended;
+    if (!m->ended)
+        pacing_abandon(&m->pacing, a);
+    unlock(m);
+    if (!m->ended)
+        conn_close(conn, STATUS_CLOSED, "it left while its user was limited");
+}
+
 void limiter_tick(struct authorizer *g)
 {
     struct limiter *m;
@@ -224,6 +251,8 @@ void limiter_tick(struct authorizer *g)
         m->surplus_ticks = fits ? 0 : m->surplus_ticks + 1;
         if (m->surplus_ticks >= SURPLUS_TICKS)
             m->login->events->news(m->login, LOGIN_OVER_LIMIT);
+        else if (g->l->ticks % ENDED_TICKS == 0)
+            close_if_abandoned(m);
     }
     if (!g->l->index && g->l->ticks % SWEEP_TICKS == 0)
         sweep(g->accounts, rights_access(g->l->rights));

@@ -17,7 +17,8 @@
 struct accounts *limiter_accounts_new(void);
 /* Creates, updates or frees p->limiter. Call whenever p->who was set. */
 void limiter_follow(struct login_context *p);
-/* Charges output, and reports LOGIN_OVER_LIMIT. Call every 100 ms. */
+/* Charges output, reports LOGIN_OVER_LIMIT, and closes abandoned connections.
+ * Call every 100 ms. */
 void limiter_tick(struct authorizer *g);
 
 /* ---- for frontends ---- */

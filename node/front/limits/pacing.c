@@ -38,7 +38,7 @@ void allowance_set(struct allowance *a, struct access_limits limits)
     if (limits.requests != a->limits.requests)
         a->requests_until = 0;
     if (limits.bytes != a->limits.bytes)
-        a->bytes_until = 0;
+        a->bytes_until = a->overhead_until = 0;
     a->limits = limits;
 }
 
@@ -100,6 +100,7 @@ static void reserve(struct pacing *p, struct allowance *a, uint64_t wait,
 {
     p->verdict = PACING_START;
     p->until = now + wait;
+    p->reserved = true;
     p->started++;
     spend(&a->requests_until, cost_of(1, a->limits.requests), now);
     spend(&a->bytes_until, cost_of(p->bytes, a->limits.bytes), now);
@@ -212,6 +213,18 @@ void pacing_reconsider(struct pacing *p)
 {
     p->verdict = PACING_WAIT;
     p->until = 0;
+    p->reserved = false;
+}
+
+void pacing_abandon(struct pacing *p, struct allowance *a)
+{
+    if (p->reserved) {
+        a->requests_until =
+            excess(a->requests_until, cost_of(1, a->limits.requests));
+        a->bytes_until =
+            excess(a->bytes_until, cost_of(p->bytes, a->limits.bytes));
+    }
+    pacing_reconsider(p);
 }
 
 void pacing_next(struct pacing *p)

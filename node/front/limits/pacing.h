@@ -71,6 +71,7 @@ struct pacing {
     uint64_t until; /* the end of its wait */
     uint64_t bytes;
     uint64_t input; /* from pacing_resume() */
+    bool reserved;  /* it has been charged to the rates */
     enum pacing_verdict verdict; /* valid from `until`; WAIT if undecided */
 
     /* The next `backlog` bytes of input had arrived by `backlog_since`. */
@@ -105,6 +106,8 @@ enum pacing_verdict pacing_decide(struct pacing *p, struct allowance *a,
 void pacing_resume(struct pacing *p, uint64_t input, uint64_t now);
 /* Discards the decision on a waiting request, because the limits changed. */
 void pacing_reconsider(struct pacing *p);
+/* Refunds a waiting request that will never start. */
+void pacing_abandon(struct pacing *p, struct allowance *a);
 /* Ends the current request. */
 void pacing_next(struct pacing *p);
 

@@ -1,5 +1,6 @@
 """test_user_limits.py - a user's limits hold on every port."""
 import json
+import socket
 import time
 
 import wire
@@ -37,6 +38,41 @@ def native_sets(count):
         wire.frame(wire.REQUEST, wire.SET,
                    wire.field(2, "k") + wire.field(3, str(i)), request=i)
         for i in range(1, count + 1))
+
+
+@test(full=True, plain=OWN_USERS)
+def an_oversized_upload_leaves_no_debt():
+    """Breaks if a body that was never read is charged."""
+    with one_node() as c:
+        node = limited(c, "--bytes", "1M")
+        for headers, status in (({"Content-Length": str(4 << 30)}, 413),
+                                ({}, 404)):
+            with Http(node, basic("app", "sesame")) as web:
+                got = web.request("PUT" if headers else "GET", "/v1/kv/k", None,
+                                  headers)
+                expect(got.status == status, f"{got}")
+
+
+@test(full=True, plain=OWN_USERS)
+def abandoned_pipelines_do_not_pile_up():
+    """Breaks if clients that left keep their connections or their turns, or if
+    one that has only stopped sending loses its commands."""
+    def send_and_end():
+        r = redis_as(node, "app")
+        r.socket.sendall(encode(["INCR", "n"]) * 4)
+        r.socket.shutdown(socket.SHUT_WR)
+        return r
+
+    with one_node() as c:
+        node = limited(c, "--requests", "2")
+        root, patient = redis_as(node, "root"), send_and_end()
+        expect([patient.read() for _ in range(4)] == [1, 2, 3, 4], "replies")
+        for _ in range(500):
+            send_and_end().close()
+        wait_until(lambda: root.ask("CLIENT", "LIST").count(b"user=app") <= 16,
+                   10, "the surplus is closed")
+        expect(redis_as(node, "app").pipeline([("PING",)] * 2)[0] == "PONG",
+               "a live client gets its turn")
 
 
 @test(plain=OWN_USERS)
