@@ -130,6 +130,8 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
         sum->event_bytes += event_logs_usage(&r->machine).bytes;
         sum->image_bytes += footprint_image_bytes(r);
         sum->trimmed_bytes += r->jobs->footprint.trimmed_bytes;
+        sum->data_replicas += fence_keeper_has_slots(r);
+        sum->fenced_replicas += fence_keeper_refuses(s, r);
         if (r->role != GROUP_LEADER)
             continue;
         if (has_gap(s, r) && !sum->gaps++)

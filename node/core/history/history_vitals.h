@@ -38,6 +38,7 @@ struct history_vitals {
     uint64_t bytes_max; /* `history-mib`; set by the shell */
     struct archive_vitals archive;
     struct standby_vitals standby;
+    unsigned data_replicas, fenced_replicas; /* of groups that have slots */
 
     /* The rest covers the groups that are led here. */
     unsigned gaps;      /* groups that lack unarchived images */

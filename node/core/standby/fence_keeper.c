@@ -10,7 +10,7 @@
 #include "node/machine/standby/write_fence.h"
 #include "proto/archive/archive.h"
 
-static bool has_slots(const struct replica *r)
+bool fence_keeper_has_slots(const struct replica *r)
 {
     static const uint8_t none[SLOT_TABLE_BYTES];
 
@@ -26,8 +26,8 @@ static void check_group(struct shard *s, struct replica *r, struct effects *fx)
 
     if (r->sealed || recover_waits(s, r) || !timekeeper_stamp(s, r, &clock_ms))
         return;
-    until_ms =
-        write_fence_limit(g, s->map->archive_fence_ms, clock_ms, has_slots(r));
+    until_ms = write_fence_limit(g, s->map->archive_fence_ms, clock_ms,
+                                 fence_keeper_has_slots(r));
     if (until_ms == g->writable_until_ms)
         return;
     /* The next check repeats it, until one has been applied. */
@@ -96,5 +96,5 @@ bool fence_keeper_awaits_agent(const struct shard *s, const struct replica *r)
 bool fence_keeper_refuses(const struct shard *s, const struct replica *r)
 {
     return r->machine.gate.writable_until_ms &&
-           fence_keeper_awaits_agent(s, r) && has_slots(r);
+           fence_keeper_awaits_agent(s, r) && fence_keeper_has_slots(r);
 }

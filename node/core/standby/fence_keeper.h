@@ -26,6 +26,8 @@ bool fence_keeper_before_role(struct shard *s, struct replica *r,
 bool fence_keeper_renew(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx);
 
+/* Returns false for a group whose fence affects no client. */
+bool fence_keeper_has_slots(const struct replica *r);
 /* Returns true if the group should have a deadline in the future, but has not.
  * No slots may begin to move to it then. */
 bool fence_keeper_awaits_agent(const struct shard *s, const struct replica *r);

@@ -38,12 +38,18 @@ struct gathered {
     struct buf texts[2]; /* the metrics, without and with groups */
 };
 
-/* Answers /primaryz with 503 and returns true, unless this is the primary. */
-static bool respond_not_primary(struct exchange *x)
+/* Answers /primaryz with 503 and returns true, unless this is the primary. A
+ * single fenced group may only have missed a renewal during an election. */
+static bool respond_not_primary(struct exchange *x,
+                                const struct history_vitals *v)
 {
     const struct shard *shard = x->server->l->shard;
     char text[80];
 
+    if (v->fenced_replicas && v->fenced_replicas == v->data_replicas) {
+        exchange_line(x, 503, "the write fence has expired");
+        return true;
+    }
     if (!shard || shard_map(shard)->role.kind == CLUSTER_PRIMARY)
         return false;
     snprintf(text, sizeof text, "the cluster's role is %s",
@@ -58,7 +64,8 @@ static void respond_gathered(struct exchange *x, void *arg)
     struct buf *text = &g->texts[x->page == PAGE_GROUPS];
     struct process_figures process;
 
-    if (x->page == PAGE_PRIMARY && respond_not_primary(x))
+    if (x->page == PAGE_PRIMARY &&
+        respond_not_primary(x, &g->v->shards.history))
         return;
     if (x->page != PAGE_METRICS && x->page != PAGE_GROUPS) {
         const char *why =

@@ -11,6 +11,7 @@ from cluster import Cluster, expect, wait_until
 from harness import test
 from history.agents import ask
 from resp import Resp
+from scrape import fetch
 from standby.regions import (expect_equal, primary, regions, standby_of,
                              start_agent, wait_caught_up)
 
@@ -142,6 +143,22 @@ def an_empty_location_renews_no_fence():
         os.rename(c.agent.path + ".away", c.agent.path)
         c.agent.start()
         c.agent.wait(lambda: c.cli("set", "k", "v").code == 0, "it opens")
+
+
+@test(full=True)
+def a_fenced_primary_fails_its_probe_on_every_node():
+    """Breaks if a proxy would keep clients on a node that leads no group."""
+    def wait_probes(code):
+        wait_until(lambda: all(fetch(n, "/primaryz")[0] == code
+                               for n in c.nodes.values()), 30, f"{code}")
+
+    with primary((3, 2)) as c:
+        ask(c, "archive", "start", "--fence", f"{FENCE}s")
+        c.agent.wait_restorable()
+        c.agent.kill()
+        wait_probes(503)
+        c.agent.start()
+        wait_probes(200)
 
 
 @test(full=True)
