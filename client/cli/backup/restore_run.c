@@ -3,6 +3,8 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <libgen.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -281,14 +283,30 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
     return code ? code : load(&g, m, number, out);
 }
 
+/* A base is taken without a pause, and only the log makes it consistent. */
+static void warn_if_base(struct cli *cli, const char *location)
+{
+    char *path = xstrdup(location);
+    uint64_t first;
+    uint32_t tag;
+
+    if (archive_parse_base(basename(path), &first, &tag))
+        fputs("coatcheck: restore: warning: this is an archive's base, and may "
+              "hold half a transaction; for a consistent state, name the "
+              "archive and use --at\n", cli->err);
+    free(path);
+}
+
 static int restore_backup(struct cli *cli, const struct restore_options *o,
                           struct restore_result *out)
 {
     struct backup_chain chain;
-    int code = backup_chain_open(&chain, o->location)
-                   ? restore_chain(cli, o, &chain, out)
-                   : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);
+    int code;
 
+    warn_if_base(cli, o->location);
+    code = backup_chain_open(&chain, o->location)
+               ? restore_chain(cli, o, &chain, out)
+               : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);
     backup_chain_close(&chain);
     return code;
 }

@@ -188,6 +188,21 @@ def lost_files_are_followed_by_a_new_base():
 
 
 @test(full=True)
+def a_missing_archive_and_a_lone_base_get_warnings():
+    """Breaks if either passes for the real archive."""
+    with archiving() as c, Agent(c) as agent, \
+            Cluster(1, 1, init=["--for-restore"]) as target:
+        agent.wait(lambda: "restorable from" in ask(c, "status"), "the report")
+        agent.stop()
+        expect("archive_replaced" not in agent.said(), agent.said())
+        done = target.cli("restore", agent.files("*/base-*/")[0])
+        expect(not done.code and "half a transaction" in done.err, done.err)
+        os.rename(agent.path, agent.path + ".unmounted")
+        agent.start()
+        agent.wait_said("warn archive_replaced")
+
+
+@test(full=True)
 def a_restart_of_archiving_or_a_rollback_starts_a_timeline():
     """Breaks if a gap is hidden, or the abandoned history is overwritten."""
     with archiving() as c, Agent(c) as agent:

@@ -135,6 +135,10 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
     if (rv == STATUS_COMPACTED) {
         uint32_t parent = 0;
 
+        if (!tail->generation && a->status.newest_ms)
+            log_warn("archive_replaced", "why=\"the cluster was archived "
+                     "before, but this location is empty: if its disk is not "
+                     "mounted, mount it and restart the agent\"");
         archive_parse_timeline(a->origin.parent, &parent);
         a->timeline = archive_timeline_name(
             MAX_OF(tail->generation, parent) + 1, (uint32_t)agent_random());
