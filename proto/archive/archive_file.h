@@ -1,6 +1,7 @@
 /* archive_file.h - the names and formats of the files in an archive.
  *
  *   archive                            the label: its cluster and retention
+ *   .probe                             a standby's agent tests its write access
  *   primary/000002-CLUSTERID           a marker of a promotion (lineage.h)
  *   000001-5f3a9c01/                   a timeline: an unbroken series of cuts
  *     timeline                         the cut after which its log starts
@@ -45,6 +46,7 @@ enum {
 /* ---- names ---- */
 
 #define ARCHIVE_LABEL_NAME "archive"
+#define ARCHIVE_PROBE_NAME ".probe"
 #define ARCHIVE_MARKER_FOLDER "primary"
 
 /* A path relative to the archive. */

@@ -154,6 +154,10 @@ static void describe_standby(const struct standby_status *s,
     else if (s->role.catching_up)
         describe(d, "the standby is catching up, and serves no reads yet", "",
                  "wait; if the lag grows, see the agent's log");
+    else if (d->condition == STANDBY_HEALTHY && !state->can_write)
+        describe(d, "following the archive", "the agent cannot write to it",
+                 "give the agent write access, which a switch or a promotion "
+                 "needs");
     else if (d->condition == STANDBY_HEALTHY)
         describe(d, "following the archive", "", NULL);
     else if (state->file.cut.id || age_ms(s, state->advanced_ms) < LATE_MS / 2)

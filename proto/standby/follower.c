@@ -20,6 +20,8 @@ enum {
     RETRY_MAX_MS = 10000,
     REFUSAL_MS = 3000, /* an election may cause shorter refusals */
     STALL_MS = 10000,
+    PROBE_MS = 600000,
+    PROBE_RETRY_MS = 10000,
 };
 
 struct follower {
@@ -39,6 +41,9 @@ struct follower {
     struct page_sender *sender;
     struct follow_trouble refusal; /* by the meta group */
     struct follow_trouble trouble;
+    struct transfer *probe;
+    instant probe_at;
+    bool can_write;
 };
 
 struct follower *follower_new(const struct cluster_map *map,
@@ -129,6 +134,22 @@ static void update_trouble(struct follower *f)
         f->trouble = *refusal;
 }
 
+/* Following only reads the archive, but the next primary has to write to it.
+ * The lineage is empty until the location is known to be the right one. */
+static void probe_write_access(struct follower *f)
+{
+    if (!instant_reached(f->now, f->probe_at) ||
+        f->fetcher.state == FETCHER_OVERVIEW ||
+        !f->fetcher.overview.lineage.count ||
+        !transfers_poll(&f->transfers, &f->probe, FOLLOWER_PROBE,
+                        ARCHIVE_PROBE_NAME))
+        return;
+    f->can_write = f->probe->status == STATUS_OK;
+    f->probe_at =
+        instant_add(f->now, MS(f->can_write ? PROBE_MS : PROBE_RETRY_MS));
+    transfer_drop(&f->probe);
+}
+
 void follower_advance(struct follower *f, instant now)
 {
     bool begun = has_begun(f);
@@ -147,6 +168,7 @@ void follower_advance(struct follower *f, instant now)
     if (begun && f->fetcher.state == FETCHER_READY &&
         instant_reached(now, f->resend_at))
         send_run(f);
+    probe_write_access(f);
     update_trouble(f);
 }
 
@@ -180,12 +202,14 @@ static void choose_change(const struct follower *f, struct standby_request *r)
     bool may_retry = instant_reached(f->now, f->retry_at);
     bool has_news = !has_lease(f) ||
                     f->trouble.kind != f->status.state.trouble ||
+                    f->can_write != f->status.state.can_write ||
                     (f->status.role.catching_up && has_caught_up(f));
 
     r->epoch = f->status.role.epoch;
     r->agent = f->options.agent;
     r->generation = f->fetcher.generation;
     r->behind = !has_caught_up(f);
+    r->can_write = f->can_write;
     r->trouble = f->trouble.kind;
     if (r->trouble)
         snprintf(r->text, sizeof r->text, "%s", f->trouble.text);
@@ -307,11 +331,6 @@ bool follower_is_over(const struct follower *f)
 bool follower_is_applying(const struct follower *f)
 {
     return f->fetcher.state == FETCHER_READY;
-}
-
-const char *follower_trouble(const struct follower *f)
-{
-    return f->trouble.kind ? f->trouble.text : NULL;
 }
 
 const struct standby_status *follower_status(const struct follower *f)

@@ -68,6 +68,7 @@ void follower_reply(struct follower *f, unsigned ticket, enum status status,
 enum follower_transfer_kind {
     FOLLOWER_GET,
     FOLLOWER_LIST,   /* yields the folder's entries, each followed by a NUL */
+    FOLLOWER_PROBE,  /* writes a file that nobody reads */
     FOLLOWER_CREATE, /* a marker */
 };
 struct follower_transfer {
@@ -87,8 +88,6 @@ void follower_transferred(struct follower *f, unsigned ticket,
 bool follower_is_over(const struct follower *f);
 /* Returns true if dropping it now could leave a run partly applied. */
 bool follower_is_applying(const struct follower *f);
-/* Returns the trouble that it reports to the cluster, or NULL. */
-const char *follower_trouble(const struct follower *f);
 /* Returns the cluster's latest status, which is zeroed at first. */
 const struct standby_status *follower_status(const struct follower *f);
 

@@ -81,6 +81,7 @@ void standby_request_encode(const struct standby_request *r, struct buf *out)
     buf_u8(out, (uint8_t)r->trouble);
     put_text(out, r->text, sizeof r->text);
     buf_u8(out, r->behind);
+    buf_u8(out, r->can_write);
     buf_append(out, r->catalog.data, r->catalog.size);
 }
 
@@ -130,6 +131,7 @@ enum status standby_request_decode(struct slice value,
     out->trouble = read_trouble(&in);
     read_text(&in, out->text, sizeof out->text);
     out->behind = reader_u8(&in);
+    out->can_write = reader_u8(&in);
     out->catalog = reader_bytes(&in, reader_left(&in));
     if (in.failed)
         return STATUS_BAD_MESSAGE;
@@ -154,6 +156,7 @@ void standby_state_encode(const struct standby_state *s, struct buf *out)
     buf_u64(out, s->users_ms);
     buf_u8(out, s->catalog_pending);
     buf_u8(out, s->draining);
+    buf_u8(out, s->can_write);
     buf_u8(out, (uint8_t)s->trouble);
     put_text(out, s->text, sizeof s->text);
     put_position(out, &s->parent);
@@ -177,6 +180,7 @@ void standby_state_read(struct reader *in, struct standby_state *out)
     out->users_ms = reader_u64(in);
     out->catalog_pending = reader_u8(in);
     out->draining = reader_u8(in);
+    out->can_write = reader_u8(in);
     out->trouble = read_trouble(in);
     read_text(in, out->text, sizeof out->text);
     read_position(in, &out->parent);

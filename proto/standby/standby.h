@@ -70,9 +70,10 @@ enum standby_kind {
      * agent has it. This is the lease of ARCHIVE_REPORT and ARCHIVE_RESIGN. It
      * outlasts role changes, so an agent must keep its number.
      *
-     * Each also records `trouble` and `text`, raises known_generation to
-     * `generation`, and sets the cluster's lineage to `cluster` (the label's)
-     * unless that is zero. Another lineage than before is refused.
+     * Each also records `trouble`, `text` and `can_write`, raises
+     * known_generation to `generation`, and sets the cluster's lineage to
+     * `cluster` (the label's) unless that is zero. Another lineage than before
+     * is refused.
      *
      * A catalog may fail with CORRUPT, WRONG_VERSION or TOO_LARGE, or with BUSY
      * until the groups have purged dropped keyspaces. A BEGIN that gets BUSY
@@ -138,6 +139,7 @@ struct standby_request {
     enum standby_trouble trouble;
     char text[STANDBY_TEXT_BYTES];
     bool behind;          /* the archive may have more than was applied */
+    bool can_write;       /* the agent's last probe of the archive succeeded */
     struct slice catalog; /* borrowed */
 };
 /* Appends the whole value of the OP_ARCHIVE. */
@@ -169,7 +171,7 @@ struct standby_state {
     uint64_t advanced_ms;             /* when the position last changed */
     uint64_t users_ms;                /* when a catalog last changed users */
     bool catalog_pending;             /* `file` needs another BEGIN */
-    bool draining;
+    bool draining, can_write;
     enum standby_trouble trouble;
     char text[STANDBY_TEXT_BYTES];
 

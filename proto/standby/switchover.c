@@ -182,7 +182,12 @@ static bool check_readiness(const struct view *v)
                              "again when the moves have ended",
                              "slots are moving in %s", v->from_name);
     }
-    return check_agents(v) || check_lag(v);
+    if (check_agents(v) || check_lag(v))
+        return true;
+    return !v->to->state.can_write &&
+           role_step_set(v->step, ROLE_WAIT, "give it write access",
+                         "the agent of %s cannot write to the archive",
+                         v->to_name);
 }
 
 /* ---- the steps ---- */

@@ -224,6 +224,7 @@ static void note_report(struct doing *d, struct standby_state *state,
     d->m->cuts.state.agent = r->agent;
     d->m->cuts.state.reported_ms = d->s->clock_ms;
     state->known_generation = MAX_OF(state->known_generation, r->generation);
+    state->can_write = r->can_write;
     state->trouble = r->trouble;
     memcpy(state->text, r->text, sizeof state->text);
     if (!memcmp(r->cluster, none, ID_BYTES) ||

@@ -206,6 +206,21 @@ def a_stopped_standby_raises_an_alarm_and_is_not_switched_to():
         says(west, ["promote", "--force"], 4, "forked", "--without-archive")
 
 
+@test(full=True)
+def a_standby_that_cannot_write_to_the_archive_is_not_switched_to():
+    """Breaks if the new primary would have no archive, and no way back."""
+    with primary() as east:
+        east.agent.wait_restorable()
+        obstacle = os.path.join(east.agent.path, ".probe", "in-the-way")
+        os.makedirs(obstacle)  # permissions would not stop root
+        with standby_of(east) as west:
+            wait_caught_up(east, west)
+            says(west, ["status"], 0, "cannot write")
+            says(west, switch(east, "--wait", "5s"), 3, writes(east))
+            os.removedirs(obstacle)
+            says(west, switch(east, "--wait", "2m"), 0, writes(west))
+
+
 @test(full=True, plain="it sets up its own TLS")
 def the_old_primary_may_need_other_credentials():
     with console_cluster(secure=True, nodes=1, groups=1) as east, \

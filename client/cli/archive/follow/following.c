@@ -160,7 +160,8 @@ static void start_transfers(struct following *f)
         } else if (t.kind == FOLLOWER_LIST) {
             storage_start_list(&d->transfer, storage, t.name.text, &d->list);
         } else {
-            log_info("draining", "marker=%s", t.name.text);
+            if (t.kind == FOLLOWER_CREATE)
+                log_info("draining", "marker=%s", t.name.text);
             buf_append(&bytes, LOCATION_MARKER_TEXT,
                        strlen(LOCATION_MARKER_TEXT));
             storage_start_put(&d->transfer, storage, t.name.text, &bytes);

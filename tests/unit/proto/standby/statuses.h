@@ -35,7 +35,7 @@ static inline struct standby_status following_status(void)
         .role = {.kind = CLUSTER_STANDBY, .epoch = 1, .lineage = {EAST}},
         .level = 7, .settled = true,
         .state = {.interval_ms = 1000, .position = {"t", cut(100)},
-                  .advanced_ms = 100000},
+                  .advanced_ms = 100000, .can_write = true},
         .archive = {.now_ms = 100000, .agent = 2}};
 }
 

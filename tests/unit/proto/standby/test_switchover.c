@@ -114,6 +114,8 @@ static void writes_go_on_unless_the_standby_is_ready(void **state UNUSED)
     east.archive.last_ms = 110000;
     next(ROLE_WAIT, "catch up");
     east.archive.last_ms = 101000;
+    west.state.can_write = false;
+    next(ROLE_WAIT, "cannot write");
     west.state.trouble = STANDBY_TROUBLE_UNREACHABLE;
     next(ROLE_WAIT, "unreachable");
     east.archive.agent = 0;
