@@ -8,6 +8,7 @@ import threading
 import time
 
 import cgroups
+from capacity.test_redis_limits import ALONE
 from cluster import Cluster, Hammer, expect, program, wait_until
 from harness import skip, test
 from resp import Error, Resp, encode
@@ -209,7 +210,7 @@ def nodes_of_256_mib_take_the_largest_values():
         eventually(c, 0, ("SET", 0, value), "OK")
 
 
-@test(full=True)
+@test(full=True, alone=ALONE)
 def nodes_of_256_mib_stop_greedy_scripts():
     """Would break: each script stays within its limit, but not all together."""
     loop = "local t = {} for i = 1, 1e9 do t[i] = ARGV[1] .. i "
@@ -249,7 +250,7 @@ def combined_load(c, value, heavy=False):
     return [scan.result().code for scan in scans]
 
 
-@test(full=True)
+@test(full=True, alone=ALONE)
 def nodes_of_256_mib_survive_a_combined_load():
     """Would break: each kind of load fits the limit, but not all together."""
     value = os.urandom(16 * MIB)

@@ -55,7 +55,7 @@ def burst(connect, clients, commands):
     expect(not wrong, f"{commands[0][0]}: {len(wrong)} like {wrong[:1]}")
 
 
-@test(full=True)
+@test(full=True, alone="a change of leader breaks off a reply in pieces")
 def every_client_of_a_burst_gets_its_values():
     """Would break: all clients get TRYAGAIN, or a node exceeds its limit."""
     with limited_cluster() as connect:

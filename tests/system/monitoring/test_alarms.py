@@ -106,7 +106,7 @@ def strand_locks(c, leader, keys):
     script = "redis.call('mget', unpack(KEYS)) while true do end"
     seen = c.replicas_seen()
     with contextlib.closing(connect(leader, 0)) as r:
-        for _ in range(10):  # each runs for 5 s
+        for _ in range(30):  # each runs for 5 s
             r.send("EVAL", script, len(keys), *keys)
         lock = wait_until(lambda: c.status()["locks"], 30, "locks")[0]
         nodes = {g: {n for h, n in seen if h == g} for g, _ in seen if g}
@@ -114,8 +114,11 @@ def strand_locks(c, leader, keys):
             ({leader.number, n}, g) for g in nodes
             for n in nodes[lock["coordinator"]] - {leader.number}
             if len(nodes[g] - {leader.number, n}) == 2)
-        leader.kill()
+        # The leader goes last, or its successor could release the locks.
         c.nodes[min(lost - {leader.number})].kill()
+        wait_until(lambda: any(k["group"] == group and int(k["age_ms"]) < 2000
+                               for k in c.status()["locks"]), 30, "a new lock")
+        leader.kill()
     return lost, group
 
 

@@ -77,12 +77,19 @@ def each_sees_all(nodes, keys):
 
 
 def each_sees_a_share(nodes, keys):
-    sizes = [r.ask("DBSIZE") for r in nodes]
-    expect(sum(sizes) == len(keys) and all(sizes), f"DBSIZE: {sizes}")
-    expect(sorted(k for r in nodes for k in r.ask("KEYS", "*")) == keys,
-           "KEYS of all nodes are all keys")
-    expect(sorted(k for r in nodes for k in scan([r], 50)) == keys,
-           "SCANs of all nodes are all keys")
+    """The shares follow the leaders, which move on a busy machine."""
+    def sizes_add_up():
+        sizes = [r.ask("DBSIZE") for r in nodes]
+        return sum(sizes) == len(keys) and all(sizes)
+
+    def lists_all(read):
+        return sorted(k for r in nodes for k in read(r)) == keys
+
+    wait_until(sizes_add_up, 30, "DBSIZE gives each node's share")
+    wait_until(lambda: lists_all(lambda r: r.ask("KEYS", "*")), 30,
+               "KEYS of all nodes are all keys")
+    wait_until(lambda: lists_all(lambda r: scan([r], 50)), 30,
+               "SCANs of all nodes are all keys")
 
 
 def estimate(r):

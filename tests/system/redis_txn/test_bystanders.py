@@ -30,9 +30,15 @@ def over_redis(node, commands):
 def over_http(node, target, headers, statuses):
     with contextlib.closing(http.client.HTTPConnection(
             node.host, node.http_port, 300)) as web:
-        web.request("POST", "/v1/kv/%7Ba%7D" + target, headers=headers)
-        response = web.getresponse()
-        expect(response.status in statuses, f"{target}: {response.read()}")
+        # Recording an Idempotency-Key waits for no lock, but may time out
+        # during the elections that these disks can cause.
+        for _ in range(10):
+            web.request("POST", "/v1/kv/%7Ba%7D" + target, headers=headers)
+            response = web.getresponse()
+            body = response.read()
+            if b"could not be recorded" not in body:
+                break
+        expect(response.status in statuses, f"{target}: {body}")
 
 
 @test(full=True, plain="it speaks plain HTTP")

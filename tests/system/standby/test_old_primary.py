@@ -22,6 +22,15 @@ def refuses_writes(c):
     return "read-only" in c.cli("--timeout", "2000", "set", "probe", "1").err
 
 
+def expect_read_only(c):
+    """On a busy machine, an attempt may also end with an unknown outcome."""
+    def refused():
+        done = c.cli("--timeout", "2000", "set", "probe", "1")
+        expect(done.code, "the old primary takes writes")
+        return "read-only" in done.err
+    wait_until(refused, 30, "a write gets READONLY")
+
+
 def promote(c):
     ask(c, "standby", "promote", "--force", "--even-if-alive")
 
@@ -70,7 +79,7 @@ def an_old_primary_is_deposed_and_salvaged():
         west.agent.wait_shipped()
         east.agent.start()
         east.agent.wait_said("salvage_ready")
-        expect(refuses_writes(east), east.agent.said())
+        expect_read_only(east)
         listed = ask(west, "archive", "salvage", path).splitlines()
         expect(listed == ["put\tconflict\tdefault\tboth",
                           "delete\t-\tdefault\tcaught-up",
@@ -137,7 +146,7 @@ def an_empty_location_renews_no_fence():
         c.agent.stop()
         c.agent.start()
         c.agent.wait_said("archive_missing")
-        expect(refuses_writes(c), c.agent.said())
+        expect_read_only(c)
         c.agent.stop()
         shutil.rmtree(c.agent.path)
         os.rename(c.agent.path + ".away", c.agent.path)

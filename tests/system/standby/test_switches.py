@@ -17,7 +17,7 @@ from resp import Resp
 from standby.regions import (expect_equal, regions, role_of, standby_of,
                              wait_caught_up)
 from standby.test_applications import PLAIN, haproxy
-from standby.test_old_primary import refuses_writes
+from standby.test_old_primary import expect_read_only
 from standby.test_role_commands import spawn, switch
 
 LOCATION = "vault:prod"
@@ -64,7 +64,7 @@ def switch_despite(fault, victim, old, new):
     said = command.communicate(timeout=300)[0]
     expect(command.returncode in (0, 3, 5), said)
     ask(new, "standby", *switch(old))
-    expect(refuses_writes(old), f"two primaries after {fault.__name__}")
+    expect_read_only(old)
 
 
 def switch_ten_times(east, west, writers):
@@ -116,7 +116,7 @@ def salvage(east, writers):
         node.start().wait_ready()
     east.agent.start()
     east.agent.wait_said("salvage_ready")
-    expect(refuses_writes(east), "the old primary takes writes")
+    expect_read_only(east)
     listed = ask(east, "archive", "salvage", LOCATION)
     expect(all(w.counter in listed for w in writers), listed[:2000])
     east.agent.stop()
