@@ -54,8 +54,8 @@ static const char *split(const char *files, unsigned pages)
     static struct map_keyspace keyspace;
     const struct backup_manifest catalog = {.keyspaces = &keyspace,
                                             .n_keyspaces = 1};
-    struct replay_split s = {.catalog = &catalog, .page_bytes = 3 * ITEM_BYTES,
-                             .on_page = on_page};
+    struct replay_split s = {.catalog = &catalog, .on_page = on_page,
+                             .page_bytes = (size_t)3 * ITEM_BYTES};
     struct archive_log log = {.sequence = 7};
     enum status st = STATUS_OK;
     struct buf items = {0};
