@@ -32,6 +32,9 @@ PATIENT = ("--timeout", "30000")  # before what a test itself says
 # Limits end what hangs. What a test says is plenty on a machine of its own; one
 # that others work on, with a slow disk, may take several times as long.
 BUSY = 4
+# Daemon options for a test that needs leaders to stay. With the defaults, a
+# busy machine that stalls a node for 0.3 s causes elections.
+STABLE_LEADERS = ("--election-ms", "3000")
 
 
 class Failure(Exception):

@@ -71,7 +71,8 @@ def shared_cluster():
     """A healthy cluster of three for tests that leave it as it was. Each node
     leads some groups: one that came late would lead none at first."""
     if not _shared:
-        _shared.append(cluster.Cluster(nodes=3, groups=6))
+        _shared.append(cluster.Cluster(nodes=3, groups=6,
+                                       options=cluster.STABLE_LEADERS))
     c = _shared[0]
     if c not in cluster.used:
         cluster.used.append(c)
