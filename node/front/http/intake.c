@@ -245,8 +245,10 @@ static enum pacing_verdict apply_limits(struct exchange *x,
                                         const struct http_request *r,
                                         size_t head_bytes)
 {
-    /* A body that is too large is never read. */
-    const uint64_t body = r->length > x->route->body_max ? 0 : r->length;
+    /* A body that is too large is read and discarded, unless the client waits
+     * for 100 Continue and so never sends it. */
+    const uint64_t body =
+        x->expects && r->length > x->route->body_max ? 0 : r->length;
     enum pacing_verdict verdict = limiter_admit(
         x->pass.limiter, (struct pacing_request){.kind = PACING_INDEPENDENT,
                                                  .bytes = head_bytes + body});

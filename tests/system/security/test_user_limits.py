@@ -41,16 +41,22 @@ def native_sets(count):
 
 
 @test(full=True, plain=OWN_USERS)
-def an_oversized_upload_leaves_no_debt():
-    """Breaks if a body that was never read is charged."""
+def an_oversized_upload_is_charged_only_if_it_is_sent():
+    """Breaks if a body that was never sent leaves a debt, or if a discarded one
+    escapes the limit."""
+    def expect_status(status, method, body=None, headers=None):
+        with Http(node, basic("app", "sesame")) as web:
+            got = web.request(method, "/v1/kv/k", body, headers)
+        expect(got.status == status, f"{got}")
+
+    size = 17 << 20
     with one_node() as c:
-        node = limited(c, "--bytes", "1M")
-        for headers, status in (({"Content-Length": str(4 << 30)}, 413),
-                                ({}, 404)):
-            with Http(node, basic("app", "sesame")) as web:
-                got = web.request("PUT" if headers else "GET", "/v1/kv/k", None,
-                                  headers)
-                expect(got.status == status, f"{got}")
+        node = limited(c, "--bytes", "10K")
+        expect_status(413, "PUT", None, {"Content-Length": str(size),
+                                         "Expect": "100-continue"})
+        expect_status(404, "GET")
+        expect_status(413, "PUT", bytes(size))
+        expect_status(429, "GET")
 
 
 @test(full=True, plain=OWN_USERS)
