@@ -50,6 +50,8 @@ static bool retry_next(struct retry *r, const struct storage *s,
         contacted = true;
         return false;
     }
+    if (s->flags & STORAGE_NO_RETRIES)
+        return false;
     /* Try at least twice: a large transfer may outlast the limit by itself. */
     if (r->pause_ms && uv_hrtime() / 1000000 - r->started_ms >= limit_ms)
         return false;

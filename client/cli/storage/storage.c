@@ -313,8 +313,10 @@ static void *run_transfer(void *transfer)
     struct storage_transfer *t = transfer;
 
     if (t->is_put) {
-        t->result =
-            storage_put(t->storage, t->name, buf_slice(&t->bytes), &t->error);
+        struct storage s = *t->storage;
+
+        s.flags |= t->put_flags;
+        t->result = storage_put(&s, t->name, buf_slice(&t->bytes), &t->error);
         buf_release(&t->bytes);
     } else if (t->list) {
         t->result = storage_list(t->storage, t->name, t->list, &t->error);
@@ -341,6 +343,15 @@ void storage_start_put(struct storage_transfer *t, struct storage *s,
     *t = (struct storage_transfer){.storage = s, .is_put = true,
                                    .bytes = *bytes};
     *bytes = (struct buf){0};
+    start_transfer(t, name);
+}
+
+void storage_start_probe(struct storage_transfer *t, struct storage *s,
+                         const char *name)
+{
+    *t = (struct storage_transfer){.storage = s, .is_put = true,
+                                   .put_flags = STORAGE_NO_RETRIES};
+    buf_u8(&t->bytes, '\n');
     start_transfer(t, name);
 }
 

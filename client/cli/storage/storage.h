@@ -32,6 +32,7 @@ enum storage_flag {
     /* Treat NAME:PATH as a directory if rclone has no remote NAME, instead of
      * failing. An existing directory is always accepted. */
     STORAGE_COLON_PATHS = 2,
+    STORAGE_NO_RETRIES = 4, /* a call to a remote is tried only once */
 };
 
 struct storage;
@@ -114,6 +115,7 @@ struct storage_transfer {
     struct storage *storage;
     size_t size_max;
     struct storage_list *list;
+    unsigned put_flags; /* added to those of the storage */
     bool is_put, has_thread;
     _Atomic bool done;
     enum storage_result result;
@@ -125,7 +127,10 @@ void storage_start_put(struct storage_transfer *t, struct storage *s,
                        const char *name, struct buf *bytes);
 void storage_start_get(struct storage_transfer *t, struct storage *s,
                        const char *name, size_t size_max);
-/* Likewise. `out` is valid after storage_wait(). */
+/* Tests write access with one attempt to put a small file. */
+void storage_start_probe(struct storage_transfer *t, struct storage *s,
+                         const char *name);
+/* Like a get. `out` is valid after storage_wait(). */
 void storage_start_list(struct storage_transfer *t, struct storage *s,
                         const char *folder, struct storage_list *out);
 /* Returns true if storage_wait() would not block. */

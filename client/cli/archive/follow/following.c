@@ -159,9 +159,10 @@ static void start_transfers(struct following *f)
                               ARCHIVE_FILE_BYTES_MAX);
         } else if (t.kind == FOLLOWER_LIST) {
             storage_start_list(&d->transfer, storage, t.name.text, &d->list);
+        } else if (t.kind == FOLLOWER_PROBE) {
+            storage_start_probe(&d->transfer, storage, t.name.text);
         } else {
-            if (t.kind == FOLLOWER_CREATE)
-                log_info("draining", "marker=%s", t.name.text);
+            log_info("draining", "marker=%s", t.name.text);
             buf_append(&bytes, LOCATION_MARKER_TEXT,
                        strlen(LOCATION_MARKER_TEXT));
             storage_start_put(&d->transfer, storage, t.name.text, &bytes);

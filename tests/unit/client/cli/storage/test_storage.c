@@ -216,6 +216,22 @@ static void a_killed_rclone_is_replaced(void **state UNUSED)
     storage_close(s);
 }
 
+/* Retries would keep an agent with a read-only key busy, and this test too. */
+static void a_failed_probe_is_not_retried(void **state UNUSED)
+{
+    struct storage_transfer t;
+    struct storage *s;
+
+    need_rclone();
+    s = must_open("disk:probed", STORAGE_CREATE);
+    s->timeout_ms = 3600000;
+    storage_start_probe(&t, s, "file");
+    assert_int_equal(storage_wait(&t), STORAGE_OK);
+    storage_start_probe(&t, s, "file/below");
+    assert_int_equal(storage_wait(&t), STORAGE_FAILED);
+    storage_close(s);
+}
+
 /* Ends rclone, so that the next one gets this thread's current settings. */
 static pid_t end_rclone(void)
 {
@@ -314,6 +330,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_colon_does_not_always_name_a_remote),
         cmocka_unit_test(rclone_needs_a_password_that_ps_does_not_show),
         cmocka_unit_test(a_killed_rclone_is_replaced),
+        cmocka_unit_test(a_failed_probe_is_not_retried),
         cmocka_unit_test(a_dead_rclones_port_gets_no_request),
         cmocka_unit_test(a_name_with_a_time_needs_no_working_remote),
         cmocka_unit_test(a_forbidden_folder_is_not_empty_or_missing),
