@@ -44,18 +44,25 @@ static bool respond_not_primary(struct exchange *x,
                                 const struct history_vitals *v)
 {
     const struct shard *shard = x->server->l->shard;
+    const struct cluster_map *map = shard ? shard_map(shard) : NULL;
     char text[80];
 
     if (v->fenced_replicas && v->fenced_replicas == v->data_replicas) {
         exchange_line(x, 503, "the write fence has expired");
         return true;
     }
-    if (!shard || shard_map(shard)->role.kind == CLUSTER_PRIMARY)
-        return false;
-    snprintf(text, sizeof text, "the cluster's role is %s",
-             cluster_role_name(shard_map(shard)->role.kind));
-    exchange_line(x, 503, text);
-    return true;
+    if (map && map->role.kind != CLUSTER_PRIMARY) {
+        snprintf(text, sizeof text, "the cluster's role is %s",
+                 cluster_role_name(map->role.kind));
+        exchange_line(x, 503, text);
+        return true;
+    }
+    if (map && map->archive_fence_ms && !v->data_replicas) {
+        exchange_line(x, 503, "it holds no data, and so cannot tell whether "
+                              "the write fence has expired");
+        return true;
+    }
+    return false;
 }
 
 static void respond_gathered(struct exchange *x, void *arg)

@@ -156,18 +156,21 @@ def an_empty_location_renews_no_fence():
 
 @test(full=True)
 def a_fenced_primary_fails_its_probe_on_every_node():
-    """Breaks if a proxy would keep clients on a node that leads no group."""
-    def wait_probes(code):
-        wait_until(lambda: all(fetch(n, "/primaryz")[0] == code
-                               for n in c.nodes.values()), 30, f"{code}")
+    """Breaks if a proxy would keep clients on a node that leads no group, or
+    that holds none."""
+    def wait_probes(*codes):
+        wait_until(lambda: codes == tuple(sorted(
+            fetch(n, "/primaryz")[0] for n in c.nodes.values())), 30,
+            f"{codes}")
 
-    with primary((3, 2)) as c:
+    with primary((4, 1)) as c:
+        wait_probes(200, 200, 200, 200)
         ask(c, "archive", "start", "--fence", f"{FENCE}s")
         c.agent.wait_restorable()
         c.agent.kill()
-        wait_probes(503)
+        wait_probes(503, 503, 503, 503)
         c.agent.start()
-        wait_probes(200)
+        wait_probes(200, 200, 200, 503)
 
 
 @test(full=True)
