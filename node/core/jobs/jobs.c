@@ -62,8 +62,25 @@ void group_jobs_free(struct group_jobs *j)
     free(j);
 }
 
+/* The drivers read the meta replica's map. A new leader may apply a map that
+ * its shard already has from a peer, and no jobs_map() follows then. */
+static void wake_drivers(struct shard *s, const struct replica *r)
+{
+    const struct cluster_map *map = r->machine.map;
+
+    if (r->group || r->role != GROUP_LEADER || !map ||
+        map->epoch == s->jobs->meta_epoch)
+        return;
+    s->jobs->meta_epoch = map->epoch;
+    if (map->epoch > s->map->epoch)
+        return;
+    cut_driver_wake(s);
+    role_driver_wake(s);
+}
+
 void jobs_applied(struct shard *s, struct replica *r)
 {
+    wake_drivers(s, r);
     reaper_applied(s, r);
     reclaimer_applied(s, r);
     leaving_applied(s, r);

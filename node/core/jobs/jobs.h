@@ -42,6 +42,7 @@ struct jobs {
     struct users_job users;
     struct cut_driver cuts;
     struct role_driver role;
+    uint64_t meta_epoch; /* of the meta leader's map, when last seen */
     struct archive_replies archive_replies;
     struct slowdown slowdown;
     struct log_pacing pacing;

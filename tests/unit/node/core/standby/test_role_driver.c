@@ -135,6 +135,35 @@ static void steps_survive_the_loss_of_any_leader(void **state UNUSED)
     }
 }
 
+static void stall_meta_followers(const struct sim_node *leader, bool stall)
+{
+    for (unsigned i = 0; i < 3; i++)
+        if (&t.c.nodes[i] != leader)
+            cluster_replica(&t.c.nodes[i], 0)->store_hangs = stall;
+}
+
+/* Would break: a new meta leader that had yet to apply the latest map makes no
+ * cuts, so archiving stops and a promotion never ends. */
+static void a_leader_that_applies_late_still_makes_cuts(void **state UNUSED)
+{
+    struct sim_node *leader;
+    uint64_t cuts;
+
+    start();
+    leader = trial_elect(&t, 0);
+    stall_meta_followers(leader, true);
+    set_archiving(ARCHIVE_STOP); /* they get no further than this */
+    set_archiving(ARCHIVE_START);
+    trial_run(&t, 100);
+    start_crash(&t.c, leader);
+    trial_run(&t, 300);
+    stall_meta_followers(leader, false);
+    trial_run(&t, 1000);
+    cuts = status().archive.valid_cuts;
+    start_node(&t.c, leader);
+    assert_int_not_equal(cuts, 0);
+}
+
 /* Would break: a group acknowledges writes after the final cut. */
 static void the_final_cut_waits_for_every_group(void **state UNUSED)
 {
@@ -196,6 +225,7 @@ int main(void)
         TEST(steps_wait_only_for_workers),
         TEST(only_a_forced_promotion_waits_for_the_fence),
         TEST(steps_survive_the_loss_of_any_leader),
+        TEST(a_leader_that_applies_late_still_makes_cuts),
         TEST(the_final_cut_waits_for_every_group),
         TEST(the_deadline_cancels_a_switch),
     };
