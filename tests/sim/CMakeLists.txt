@@ -60,10 +60,13 @@ target_compile_definitions(coat_planted PUBLIC COAT_PLANT=1)
 target_compile_options(coat_planted PUBLIC -O2)
 target_link_libraries(coat_planted PUBLIC coat_checker coat_proto m
   PkgConfig::RAFT)
+# Link all of it, or a file of coat_proto could pull in that library's copy of
+# a source, which has no planted bugs.
+set(all_planted -Wl,--whole-archive coat_planted -Wl,--no-whole-archive)
 add_executable(sim_planted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
-target_link_libraries(sim_planted PRIVATE coat_planted)
+target_link_libraries(sim_planted PRIVATE ${all_planted})
 add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
-target_link_libraries(sim_table PRIVATE coat_planted)
+target_link_libraries(sim_table PRIVATE ${all_planted})
 # Unit tests that show what no simulated cluster can.
 function(planted_tests)
   cmake_parse_arguments(A "" "" WITH ${ARGN})
