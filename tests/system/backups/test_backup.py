@@ -135,7 +135,8 @@ def a_bank_adds_up_in_a_consistent_backup():
         wait_until(lambda: all(t.moved > 20 or t.wrong for t in tellers), 60,
                    "money moves")
         try:
-            ask(c, "backup", path)
+            # Without the option, a leader change makes it inconsistent.
+            ask(c, "backup", path, "--consistent")
             done = [t.moved for t in tellers]
             wait_until(lambda: all(t.moved > m or t.wrong for t, m in
                                    zip(tellers, done)), 60, "it goes on")
