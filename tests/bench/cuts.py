@@ -48,7 +48,7 @@ def archive(c: Cluster, kind: int, interval_ms: int = 0) -> bytes:
     """Sends a request to the meta group and returns the encoded reply."""
     with open(f"{common.HERE}/../../proto/op/operation_table.h") as f:
         op = int(re.findall(r"X\(ARCHIVE, (\d+)", f.read())[0])
-    value = struct.pack("<IIQ60x", kind, 0, interval_ms)
+    value = struct.pack("<IIQ68x", kind, 0, interval_ms)
     operation = struct.pack("<BxH4xI8x", op, 1, len(value)) + b"-" + value
     with wire.Connection(c.nodes[1].port) as connection:
         reply = connection.ask_on(OPERATE, wire.field(2, operation))[1]
