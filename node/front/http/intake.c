@@ -115,8 +115,6 @@ static void dispatch_buffered(struct exchange *x)
     x->head = x->body = (struct buf){0};
     if (http_parse(buf_slice(&head), true, &r, &size) == HTTP_REQUEST) {
         r.body = body.size ? buf_slice(&body) : slice_str("");
-        if (r.chunked && x->pass.limiter)
-            limiter_charge(x->pass.limiter, body.size);
         dispatch(x, &r);
     }
     buf_release(&head);
@@ -144,11 +142,21 @@ static void refuse_size(struct exchange *x)
         x, max == BODY_VALUE ? STATUS_VALUE_TOO_LARGE : STATUS_TOO_LARGE, text);
 }
 
+/* Calls http_body_read(), and charges a chunked body as it arrives. */
+static enum http_result read_body(struct exchange *x, struct slice bytes,
+                                  struct buf *out, size_t *taken)
+{
+    enum http_result result = http_body_read(&x->reader, bytes, out, taken);
+
+    if (x->charge_chunks && x->pass.limiter)
+        limiter_charge(x->pass.limiter, *taken);
+    return result;
+}
+
 static size_t take_body(struct exchange *x, struct slice bytes)
 {
     size_t before = x->body.size, taken;
-    enum http_result result =
-        http_body_read(&x->reader, bytes, &x->body, &taken);
+    enum http_result result = read_body(x, bytes, &x->body, &taken);
 
     if (result == HTTP_REFUSED)
         exchange_refuse_last(x, 400, x->reader.why);
@@ -167,7 +175,7 @@ static size_t discard_body(struct exchange *x, struct slice bytes)
 {
     size_t taken;
 
-    if (http_body_read(&x->reader, bytes, NULL, &taken) == HTTP_REFUSED ||
+    if (read_body(x, bytes, NULL, &taken) == HTTP_REFUSED ||
         !is_discardable(x)) {
         x->reader = (struct http_body){0};
         x->last = true;
@@ -278,6 +286,7 @@ static size_t take_request(struct exchange *x, struct http_request *r,
     x->old = r->old;
     x->last = r->last;
     x->expects = r->expects && !complete;
+    x->charge_chunks = false;
     identify_client(x, r);
     x->reader = http_body_begin(r);
     if (!admit(x, r))
@@ -286,6 +295,7 @@ static size_t take_request(struct exchange *x, struct http_request *r,
         enum pacing_verdict verdict = apply_limits(x, r, size);
         if (verdict != PACING_START)
             return verdict == PACING_WAIT ? 0 : size;
+        x->charge_chunks = r->chunked;
     }
     if (!x->route) {
         probes_serve(x);

@@ -68,6 +68,7 @@ struct exchange {
     uint32_t began_us;
     size_t scanned;  /* bytes of an incomplete head already examined */
     bool large_head; /* counted in large_heads */
+    bool charge_chunks; /* the user's limits admitted a body of unknown size */
     size_t reserved; /* bytes counted in server->body_bytes */
     struct http_body reader;
     struct buf head, body; /* used only if the body arrives after the head */

@@ -60,6 +60,22 @@ def an_oversized_upload_is_charged_only_if_it_is_sent():
 
 
 @test(full=True, plain=OWN_USERS)
+def a_chunked_upload_is_charged_even_if_it_is_too_large():
+    """Breaks if only the chunked bodies that reach a handler are charged."""
+    for chunks, status in (([bytes(1 << 20)] * 4, 204),
+                           ([bytes(1 << 20)] * 17, 413),
+                           ([bytes(17 << 20)], 413)):
+        with one_node() as c:
+            node = limited(c, "--bytes", "10K")
+            with Http(node, basic("app", "sesame")) as web:
+                got = web.request("PUT", "/v1/kv/k", iter(chunks))
+                expect(got.status == status, f"{got}")
+            with Http(node, basic("app", "sesame")) as web:
+                got = web.request("GET", "/v1/kv/other")
+                expect(got.status == 429, f"{got}")
+
+
+@test(full=True, plain=OWN_USERS)
 def abandoned_pipelines_do_not_pile_up():
     """Breaks if clients that left keep their connections or their turns, or if
     one that has only stopped sending loses its commands."""
