@@ -51,6 +51,8 @@ struct controller {
     unsigned n_nodes, n_groups, n_broken;
     bool leads;
     instant since;               /* when this node became leader */
+    uint32_t newest_node;        /* the highest node ID that it has seen */
+    instant joined_at;           /* when it first saw that ID */
     bool proposed;               /* a map change is in flight */
     instant proposed_at;
     struct buf text;
@@ -353,7 +355,9 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
                           .cuts = archives ? &meta->machine.cuts : NULL,
                           .n_groups = add_failed_new_groups(s, clock_ms, groups,
                                                             c->n_groups),
-                          .since_ms = to_group_clock(s, clock_ms, c->since)};
+                          .since_ms = to_group_clock(s, clock_ms, c->since),
+                          .joined_ms =
+                              to_group_clock(s, clock_ms, c->joined_at)};
 }
 
 void controller_facts_free(struct facts *f)
@@ -380,6 +384,17 @@ static void propose(struct shard *s, struct replica *r, const struct plan *p,
                  (unsigned long)p->replica);
 }
 
+static void note_joins(struct shard *s, const struct cluster_map *map)
+{
+    struct controller *c = s->jobs->controller;
+    uint32_t newest = map->nodes[map->n_nodes - 1].id;
+
+    if (newest > c->newest_node) {
+        c->newest_node = newest;
+        c->joined_at = s->now;
+    }
+}
+
 /* Returns true if `r` leads the meta group and has caught up on applying. Then
  * sets `*clock_ms` to the group clock. */
 static bool leads(struct shard *s, struct replica *r, uint64_t *clock_ms)
@@ -394,6 +409,8 @@ static bool leads(struct shard *s, struct replica *r, uint64_t *clock_ms)
         c->n_groups = 0;
         c->proposed = false;
     }
+    if (now)
+        note_joins(s, r->machine.map);
     c->leads = now;
     return now;
 }

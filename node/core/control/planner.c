@@ -72,12 +72,14 @@ static bool silent_too_long(const struct planner *t, const struct map_node *n)
 
 /* ---- nodes ---- */
 
-static uint64_t heard_at(const struct planner *t, uint32_t node)
+static uint64_t heard_at(const struct planner *t, const struct map_node *n)
 {
     const struct node_facts *f =
-        SORTED_FIND(t->facts->nodes, t->facts->n_nodes, node, node);
+        SORTED_FIND(t->facts->nodes, t->facts->n_nodes, node, n->id);
 
-    return f ? MAX_OF(f->heard_ms, t->facts->since_ms) : t->facts->since_ms;
+    if (!f && n->silent_since)
+        return t->facts->since_ms;
+    return MAX_OF(f ? f->heard_ms : t->facts->joined_ms, t->facts->since_ms);
 }
 
 /* Returns true if the map overstates the node's silence because the group clock
@@ -112,7 +114,7 @@ static struct plan nodes(struct planner *t)
         return change(shorter, PLAN_LEAVING);
     for (unsigned i = 0; i < t->map->n_nodes; i++) {
         const struct map_node *n = &t->map->nodes[i];
-        uint64_t heard = heard_at(t, n->id);
+        uint64_t heard = heard_at(t, n);
         struct map_change c = {.node = n->id, .epoch = t->map->epoch};
         if (!n->silent_since && heard + SILENT_AFTER_MS < t->clock_ms) {
             c.kind = MAP_NODE_SILENT;

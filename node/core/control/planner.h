@@ -101,6 +101,9 @@ struct facts {
     /* When this leader began to collect reports. A node that it has never heard
      * counts as silent from this time at the earliest. */
     uint64_t since_ms;
+    /* When it last saw a node join. That node may not have reported yet, so the
+     * silence of a node without an entry starts no earlier. */
+    uint64_t joined_ms;
     const struct cut_log *cuts; /* borrowed; NULL if the archive is off */
 };
 

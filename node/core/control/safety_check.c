@@ -249,7 +249,8 @@ static struct safety_check check_auto_replace(const struct view *v,
                                               uint32_t node)
 {
     const struct node_facts *f = of_node(v, node);
-    uint64_t heard = MAX_OF(f ? f->heard_ms : 0, v->facts->since_ms);
+    uint64_t heard =
+        MAX_OF(f ? f->heard_ms : v->facts->joined_ms, v->facts->since_ms);
     char name[NAME_SIZE];
 
     if (heard + FACTS_OLD_MS >= v->clock_ms)

@@ -114,6 +114,23 @@ static void change_map(struct map_change c)
     buf_release(&value);
 }
 
+/* Would break: a node counts as silent, since the leader's election, between
+ * its join and its first report, so `node replace --with` refuses it. */
+static void a_new_node_has_time_for_its_first_report(void **state UNUSED)
+{
+    start(3);
+    trial_run(&t, 40000);
+    change_map((struct map_change){.kind = MAP_NODE_ADD,
+                                   .row = {.directory = {0xee},
+                                           .client_address = "new:1",
+                                           .peer_address = "new:2"}});
+    trial_run(&t, 25000);
+    assert_int_equal(silent_since(4), 0);
+    trial_run(&t, 10000);
+    assert_int_not_equal(silent_since(4), 0);
+    end();
+}
+
 static void replace_after(uint64_t ms)
 {
     change_map((struct map_change){.kind = MAP_REPLACE_AFTER, .value = ms});
@@ -562,6 +579,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_node_is_written_down_until_it_answers),
         cmocka_unit_test(a_silence_outlives_the_leader_that_noticed_it),
+        cmocka_unit_test(a_new_node_has_time_for_its_first_report),
         cmocka_unit_test(a_dead_node_is_replaced_also_by_the_next_leader),
         cmocka_unit_test(a_removal_reports_waiting_for_a_dead_node),
         cmocka_unit_test(a_mostly_unreachable_node_is_reported),

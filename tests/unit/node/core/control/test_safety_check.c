@@ -136,6 +136,11 @@ static void auto_replace_needs_silence_and_majorities(void **state)
      * enough to declare it dead. */
     s->facts.since_ms = NOW - 1000;
     expect(s, c, STATUS_DENIED, "may still be running");
+    /* A node that has just joined may not have reported yet. */
+    s->facts.since_ms = NOW - 60000;
+    s->facts.joined_ms = NOW - 1000;
+    s->facts.n_nodes = 0;
+    expect(s, c, STATUS_DENIED, "may still be running");
     release(s);
 }
 
