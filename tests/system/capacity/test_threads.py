@@ -10,10 +10,10 @@ from recorder import Recorder
 from resp import Error, Resp
 
 MANY = 10**8
-# RocksDB is not instrumented: its reference counts would look like races. A
-# daemon exits without closing its stores, so it does not join their threads.
-TSAN_OPTIONS = ("exitcode=66 ignore_noninstrumented_modules=1 "
-                "report_thread_leaks=0")
+# A daemon exits without closing its stores, so it does not join their threads.
+TSAN_STRICT = "exitcode=66 report_thread_leaks=0"
+# RocksDB is not instrumented: its reference counts would look like races.
+TSAN_OPTIONS = f"{TSAN_STRICT} ignore_noninstrumented_modules=1"
 
 
 def stop_cleanly(c):
@@ -27,7 +27,7 @@ def threads_share_nothing_unseen_under_load_and_at_a_stop():
     """Breaks if loops, the disk thread, workers or RocksDB's own threads touch
     the same memory without order. Large values bring workers in (reads that
     miss the cache, flushes), a restart snapshots of the log."""
-    os.environ.setdefault("TSAN_OPTIONS", "exitcode=66 halt_on_error=0")
+    os.environ.setdefault("TSAN_OPTIONS", TSAN_STRICT)
     with Cluster(groups=4, options=("--threads", "2", "--cache-mib", "1",
                                     "--segment-mib", "32")) as c:
         with Recorder(c, timeout=10000) as r:
