@@ -64,7 +64,8 @@ static bool initialise(struct demo *d)
     demo_say(d, "creating the cluster: %s groups, %u replicas each",
              groups.text, d->config.nodes < 3 ? d->config.nodes : 3);
     if (!demo_run(d, d->cli->out,
-                  DEMO_WORDS("cluster", "init", "--groups", groups.text)))
+                  DEMO_WORDS("--timeout", "60000", "cluster", "init",
+                             "--groups", groups.text)))
         return false;
     d->config.initialised = true;
     return demo_write_config(d);
