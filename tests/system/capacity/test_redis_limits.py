@@ -4,7 +4,7 @@ import collections
 import contextlib
 import re
 
-from cluster import Cluster, expect, wait_until
+from cluster import STABLE_LEADERS, Cluster, expect, wait_until
 from harness import shared_cluster, test
 from redis_txn.test_scripts import same
 from resp import Error
@@ -62,9 +62,11 @@ def terms(c):
 
 @contextlib.contextmanager
 def calm_cluster(database):
-    """Yields connections to two nodes, and checks that no Raft term
-    changes."""
-    with Cluster(groups=3, options=("--memory-mib", "4096")) as c:
+    """Yields connections to two nodes, and checks that no Raft term changes. A
+    slow processor needs longer to apply the largest entries than the default
+    election timeout allows."""
+    with Cluster(groups=3,
+                 options=("--memory-mib", "4096", *STABLE_LEADERS)) as c:
         writer, reader = (connect(c.nodes[n], database, seconds=240)
                           for n in (1, 2))
         same(writer.ask("SET", "first", 1), "OK")
