@@ -675,6 +675,7 @@ void disk_reset(struct loop *l, uint32_t group, uint64_t token,
 void disk_stop(struct node *n)
 {
     struct disk *d = n->disk;
+    struct letters finished;
 
     while (d->file_work || d->files) /* workers look at it */
         uv_run(n->loops[0].uv, UV_RUN_ONCE);
@@ -685,6 +686,12 @@ void disk_stop(struct node *n)
     disk_probe_free(d->probe);
     mailbox_free(d->to_thread); /* the thread has taken all of it */
     d->to_thread = NULL;
+    /* Drop the result of a write that was in flight: the log is freed below. */
+    mailbox_take(d->to_loop, &finished);
+    if (finished.count)
+        d->fd = d->job.fd;
+    mailbox_free(d->to_loop);
+    d->to_loop = NULL;
     if (d->fd >= 0)
         close(d->fd);
     d->fd = -1;

@@ -128,6 +128,28 @@ static void a_write_waits_until_its_segment_can_be_opened(void **state)
     bare_must_read(b, 1, 2, "waits");
 }
 
+/* Would break: the loop delivers the result of a write to a freed log. */
+static void a_write_in_flight_is_not_reported_after_the_stop(void **state)
+{
+    struct bare *b = *state;
+    char root[SCRATCH_PATH];
+
+    bare_reset(b, 1, 1);
+    assert_int_equal(disk_settle(&b->n, true), STATUS_OK);
+    bare_append(b, 1, "in flight");
+    b->n.n_loops = 2; /* forces the write onto the disk thread */
+    assert_false(disk_pump(&b->n));
+    b->n.n_loops = 1;
+    snprintf(root, sizeof root, "%s", b->n.dir.path);
+    bare_release(b);
+
+    bare_init(b, root);
+    uv_run(b->n.loops[0].uv, UV_RUN_NOWAIT);
+    assert_int_equal(disk_syncs(b->n.disk), 0);
+    bare_must_open_log(b);
+    bare_must_read(b, 1, 2, "in flight");
+}
+
 /* Would break: an acknowledgement of what no disk holds. The daemon's files may
  * not grow or be written beyond one block any more: the next write of the log
  * fails, nobody is answered, and the process ends. What was answered before is
@@ -170,6 +192,7 @@ int main(void)
         T(a_segment_has_time_while_the_reserve_is_whole),
         T(a_file_that_fails_again_and_again_is_told_once),
         T(a_write_waits_until_its_segment_can_be_opened),
+        T(a_write_in_flight_is_not_reported_after_the_stop),
         cmocka_unit_test(failed_log_write_ends_the_daemon_without_an_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
