@@ -56,6 +56,9 @@ enum {
     ENTRY_PARTS = 2,
     ENTRY_US = 400,    /* sync time that adds one entry to the window */
     WINDOW_ENTRIES_MAX = 5, /* shared by all large writes */
+    /* Bytes of one write per loop iteration. A coordinator on this loop replies
+     * synchronously, so the window does not limit what is sent to it. */
+    TURN_BYTES = 4 << 20,
     SYNC_SAMPLES = 10, /* one second of samples */
     ACTIVE = 4,        /* only the oldest ACTIVE writes send parts */
     AGAIN_MS = 5,      /* retry delay after a refusal */
@@ -411,6 +414,7 @@ static void send_parts(struct shard *s, struct large_write *x,
                        struct effects *fx)
 {
     instant from = x->again.ms > x->rested.ms ? x->again : x->rested;
+    size_t until;
 
     if (!instant_reached(s->now, from)) {
         shard_wake_by(&s->large_writes->next, from);
@@ -422,7 +426,8 @@ static void send_parts(struct shard *s, struct large_write *x,
         x->sent = x->have; /* resend any lost parts */
         x->sent_at = x->timer_start = s->now;
     }
-    while (x->in_flight < window(s, x) && x->sent < value_of(x).size &&
+    until = MIN_OF(value_of(x).size, x->sent + TURN_BYTES);
+    while (x->in_flight < window(s, x) && x->sent < until &&
            instant_reached(s->now, x->again))
         send_part(s, x, fx);
     if (!instant_reached(s->now, x->again))

@@ -537,7 +537,8 @@ static bool owes(const struct loop *l)
 
     for (uint32_t i = 0; i < d->n_clients; i++)
         if (d->clients[i]->conn &&
-            (d->clients[i]->count || d->clients[i]->pipeline.batch) &&
+            (redis_has_unfinished(d->clients[i]) ||
+             d->clients[i]->pipeline.batch) &&
             !conn_closing(d->clients[i]->conn))
             return true;
     return redis_lingers(d);

@@ -1,6 +1,8 @@
 /* abandoned.c - see abandoned.h. */
 #include "node/front/redis/commands/abandoned.h"
 
+#include "node/front/redis/commands/multi.h"
+
 static bool close_if_gone(struct redis_client *c)
 {
     /* Close the connection only if the client has hung up. Exempt a client with
@@ -20,7 +22,7 @@ void redis_abandoned_tick(struct redis *d)
         return;
     d->stale_input_until = instant_add(d->last_ran, MS(REDIS_FREEZE_MS));
     for (uint32_t i = 0; i < d->n_clients; i++)
-        if (d->clients[i]->conn && d->clients[i]->count)
+        if (d->clients[i]->conn && redis_has_unfinished(d->clients[i]))
             (void)close_if_gone(d->clients[i]);
 }
 

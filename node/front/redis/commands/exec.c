@@ -9,6 +9,7 @@
 
 enum {
     REPLY_BYTES = 1 << 20, /* output after which EXEC yields the loop */
+    COPY_BYTES = 4 << 20,  /* of queued calls, per loop iteration */
 };
 
 /* ---- the request ---- */
@@ -18,10 +19,8 @@ static uint32_t calls_sent(const struct redis_multi *m)
     return m->n_calls + (uint32_t)(m->skips.size / sizeof(uint32_t));
 }
 
-/* Builds `m->request` from the routing key and the encoded calls, which may be
- * large and are copied only once. Returns false if a watched key is in another
- * database. */
-static bool encode(struct redis_client *c)
+/* Allocates `m->request`, and writes everything that precedes the calls. */
+static void begin_request(struct redis_client *c)
 {
     struct redis_multi *m = c->multi;
     struct buf checks = {0}, head = {0};
@@ -40,11 +39,27 @@ static bool encode(struct redis_client *c)
         exec_encode(&e, &head);
     m->request = blob_new(head.size + m->calls.size);
     memcpy(m->request->data, head.data, head.size);
-    if (m->calls.size)
-        memcpy(m->request->data + head.size, m->calls.data, m->calls.size);
+    m->uncopied = m->calls.size;
+    m->foreign_watch = !whole;
     buf_release(&checks);
     buf_release(&head);
-    return whole;
+}
+
+/* Copies up to `bytes_max` more bytes of the calls into `m->request`. Returns
+ * true if the request is complete. */
+static bool encode(struct redis_client *c, size_t bytes_max)
+{
+    struct redis_multi *m = c->multi;
+    size_t size;
+
+    if (!m->request)
+        begin_request(c);
+    size = MIN_OF(m->uncopied, bytes_max);
+    if (size)
+        memcpy(m->request->data + m->request->size - m->uncopied,
+               m->calls.data + m->calls.size - m->uncopied, size);
+    m->uncopied -= size;
+    return !m->uncopied;
 }
 
 static struct operation operation_of(const struct redis_multi *m)
@@ -128,7 +143,8 @@ static void start_one(struct redis_cmd *cmd, const struct redis_args *a)
     struct redis_multi *m = c->multi;
 
     (void)a;
-    if (!encode(c)) {
+    (void)encode(c, SIZE_MAX);
+    if (m->foreign_watch) {
         redis_fail(cmd, "ERR not executed: a transaction that writes can watch "
                         "only keys of its own database");
         return;
@@ -197,7 +213,7 @@ static void start_readonly(struct redis_cmd *cmd, const struct redis_args *a)
     struct redis_multi *m = cmd->client->multi;
 
     (void)a;
-    (void)encode(cmd->client);
+    (void)encode(cmd->client, SIZE_MAX);
     m->phase = REDIS_DECIDING;
     cmd->whole = readonly_whole;
     redis_go_parts(cmd, m->n_calls != 0, readonly_part, readonly_gather,
@@ -289,6 +305,11 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
     if (m->spoiled)
         return abort_exec(c, a, "EXECABORT Transaction discarded because of "
                                 "previous errors.");
+    /* Copying a large request at once would delay heartbeats. */
+    if (m->calls.size > COPY_BYTES && !encode(c, COPY_BYTES)) {
+        redis_yield(c);
+        return false;
+    }
     refusal = m->n_keyless && !redis_batch_covers(c)
                   ? keyless_refusal(c, text, sizeof text)
                   : NULL;

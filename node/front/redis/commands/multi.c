@@ -15,6 +15,7 @@ enum {
     EXEC_HEAD_BYTES = 24,
     CHECK_HEAD_BYTES = 18,
     ROOM_KEPT = 4096, /* buffer capacity kept between transactions */
+    LARGE_QUEUE_BYTES = 12 << 20,
 };
 
 /* ---- per-client state ---- */
@@ -318,6 +319,17 @@ static const char *limit_error(struct redis_client *c, char *text, size_t size)
                                   "reached";
 }
 
+/* Gives a large queue its final capacity, because doubling it would copy up to
+ * 128 MiB at once. Pages that are never written use no memory. */
+static void reserve_calls(struct redis_client *c)
+{
+    struct buf *calls = &c->multi->calls;
+    size_t most = c->door->l->node->transaction_bytes_max + VALUE_BYTES_MAX;
+
+    if (calls->size > LARGE_QUEUE_BYTES && calls->cap < most)
+        (void)buf_reserve(calls, most - calls->size);
+}
+
 static bool add(struct redis_client *c, const struct redis_command *what,
                 const struct redis_args *a, struct buf *out)
 {
@@ -329,6 +341,7 @@ static bool add(struct redis_client *c, const struct redis_command *what,
         error = redis_function_queue(c, what);
     /* Queue nothing after an error, because EXEC will abort anyway. */
     if (!error && !c->multi->spoiled) {
+        reserve_calls(c);
         if (what->call)
             added = add_call(c, what, a, out);
         else if (what->flags & REDIS_SCRIPT)

@@ -72,8 +72,10 @@ struct redis_multi {
     struct redis_watches watches;
     size_t counted;       /* bytes accounted for in `door->queued` */
 
-    /* Used in the phases DECIDING and REPLYING. */
+    /* Used by EXEC. */
     struct blob *request; /* the operation's key and value */
+    size_t uncopied;      /* trailing bytes of `calls` not yet in `request` */
+    bool foreign_watch;   /* it writes, and watches another database */
     struct buf answers;
     bool published;       /* the leader has published the messages */
     bool begun;           /* the reply's array header is written */
@@ -85,6 +87,13 @@ struct redis_multi {
 static inline bool redis_multi_is_open(const struct redis_client *c)
 {
     return c->multi && c->multi->phase == REDIS_OPEN;
+}
+
+/* Returns true if the client has commands in flight, or an EXEC whose request
+ * is still being built. */
+static inline bool redis_has_unfinished(const struct redis_client *c)
+{
+    return c->count || (redis_multi_is_open(c) && c->multi->request);
 }
 
 /* Returns true if an EXEC's reply may be partly written, so that no other

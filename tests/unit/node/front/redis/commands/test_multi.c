@@ -194,6 +194,29 @@ static void a_transaction_may_exceed_a_log_entry(void **state UNUSED)
     talk_close(fd);
 }
 
+/* A large request is built over several loop iterations. Breaks if that loses
+ * a watch or a command, or lets a pipelined command overtake the EXEC. */
+static void a_large_transaction_keeps_its_watches_and_order(void **state UNUSED)
+{
+    static const char *const cases[][3] = {
+        {"watch p\r\nset p 1\r\n", OK OK, "*-1\r\n:1\r\n"},
+        {"select 1\r\nwatch p\r\nselect 0\r\n", OK OK OK,
+         "-ERR not executed: a transaction that writes can watch only keys of "
+         "its own database\r\n:1\r\n"},
+        {"watch p\r\n", OK, "*3\r\n" OK ":0\r\n:5000001\r\n:5000001\r\n"}};
+    int fd = talk_open();
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        talk(fd, cases[i][0], cases[i][1]);
+        talk_send(fd, "multi\r\n");
+        send_large_set(fd, 5000000);
+        talk(fd, "publish none 1\r\nappend p y\r\nexec\r\nstrlen p\r\n",
+             OK Q Q Q);
+        talk_expect(fd, cases[i][2]);
+    }
+    talk_close(fd);
+}
+
 /* Reads the long reply to COMMAND into `table`. */
 static void read_table(int fd, struct buf *table)
 {
@@ -247,6 +270,7 @@ int main(void)
         cmocka_unit_test(scripts_with_undeclared_keys_keep_their_order),
         cmocka_unit_test(a_message_is_published_once),
         cmocka_unit_test(a_transaction_may_exceed_a_log_entry),
+        cmocka_unit_test(a_large_transaction_keeps_its_watches_and_order),
         cmocka_unit_test(replies_of_commands_without_keys_wait_for_room),
     };
 
