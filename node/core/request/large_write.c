@@ -56,7 +56,7 @@ enum {
     ENTRY_PARTS = 2,
     ENTRY_US = 400,    /* sync time that adds one entry to the window */
     WINDOW_ENTRIES_MAX = 5, /* shared by all large writes */
-    /* Bytes of one write per loop iteration. A coordinator on this loop replies
+    /* Bytes of one write per turn. A coordinator on this loop replies
      * synchronously, so the window does not limit what is sent to it. */
     TURN_BYTES = 4 << 20,
     SYNC_SAMPLES = 10, /* one second of samples */
