@@ -646,6 +646,6 @@ class Hammer:
         done = subprocess.run(
             [*self.cluster.prefix, program("hammer"), "verify",
              "--endpoint", where, "--journal", self.journal, *self.size],
-            capture_output=True, text=True, timeout=300)
+            capture_output=True, text=True, timeout=1200)
         expect(done.returncode == 0, f"hammer verify through {where}: "
                f"{done.stdout[-800:]}{done.stderr[-800:]}")

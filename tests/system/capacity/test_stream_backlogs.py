@@ -88,7 +88,7 @@ def check_reads(r, ids, other):
         read += ids_of(got[0][1])
 
 
-@test(full=True)
+@test(full=True, alone="on a busy machine, its scripts exceed their 5 seconds")
 def a_large_backlog_is_claimed_and_read_in_parts():
     """Breaks if a consumer fails forever above 16 MiB, skips an entry, or owns
     one that it was not sent."""

@@ -16,16 +16,22 @@ from scrape import metric
 LIVE_MIB = 2
 
 
+def try_overwrite(r):
+    """Returns False if a slow disk made the node refuse a write as busy."""
+    replies = set(map(str, r.pipeline([("SET", f"k{k}", os.urandom(4096))
+                                       for k in range(256 * LIVE_MIB)])))
+    expect(replies <= {"OK", "TRYAGAIN busy, try again later"}, str(replies))
+    return replies == {"OK"}
+
+
 def overwrite(c, mib):
     """Rewrites LIVE_MIB with incompressible values, at most ten times a second.
     Returns the largest size of a node's stores, in MiB."""
     peak = 0
     with closing(Resp(c.nodes[1].redis_port)) as r:
         for i in range(mib // LIVE_MIB):
-            replies = r.pipeline([("SET", f"k{k}", os.urandom(4096))
-                                  for k in range(256 * LIVE_MIB)])
-            expect(all(reply == "OK" for reply in replies),
-                   f"after {i * LIVE_MIB} MiB: {set(map(str, replies))}")
+            wait_until(lambda: try_overwrite(r), 30,
+                       f"the writes after {i * LIVE_MIB} MiB")
             peak = max(peak, stores_mib(c))
             time.sleep(0.1)
     return peak

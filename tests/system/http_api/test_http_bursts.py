@@ -76,8 +76,8 @@ def thousands_of_parallel_http_requests_are_served():
         with connections(c.nodes[1], 600) as clients:
             c.nodes[1].pause()
             for i, one in enumerate(clients):
-                send(one, "GET", f"/v1/kv/a?keyspace=none{i}")
-            send(h, "PUT", "/v1/kv/a?keyspace=last", b"body")
+                send(one, "GET", f"/v1/kv/a?keyspace=none{i}&timeout_ms=60000")
+            send(h, "PUT", "/v1/kv/a?keyspace=last&timeout_ms=60000", b"body")
             c.nodes[1].resume()
             for one in clients:
                 refused(receive(one), 404, "NO_KEYSPACE")

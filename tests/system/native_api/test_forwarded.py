@@ -274,7 +274,7 @@ def recover_reaches_all_survivors_through_one_port():
         expect(int(ask(c, "count")) == 13, "all keys are there")
 
 
-@test(full=True)
+@test(full=True, alone="a stalled node interrupts the watches")
 def many_watches_share_the_peer_connection():
     """Breaks if watches end when one change fills the connection to the
     endpoint's node."""
