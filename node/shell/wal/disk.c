@@ -73,7 +73,6 @@ struct disk {
     unsigned told[2];    /* failures of making and of removing files, a bit for
                             each kind: they are tried again and again */
     uv_thread_t thread;
-    bool thread_runs;
     struct mailbox *to_thread, *to_loop;
     bool file_work; /* a worker makes or removes a segment file */
     struct file_job *files; /* waiting for that */
@@ -236,7 +235,6 @@ struct disk *disk_new(struct node *n)
     d->sync_us = n->dir.fsync_us > 0 ? n->dir.fsync_us : INLINE_US_MAX;
     if (uv_thread_create(&d->thread, disk_thread, d))
         node_die("disk_thread", "cannot start");
-    d->thread_runs = true;
     d->probe = disk_probe_new(n->dir.path);
     return d;
 }
@@ -680,9 +678,7 @@ void disk_stop(struct node *n)
     while (d->file_work || d->files) /* workers look at it */
         uv_run(n->loops[0].uv, UV_RUN_ONCE);
     mailbox_close(d->to_thread);
-    if (d->thread_runs)
-        uv_thread_join(&d->thread);
-    d->thread_runs = false;
+    uv_thread_join(&d->thread);
     disk_probe_free(d->probe);
     mailbox_free(d->to_thread); /* the thread has taken all of it */
     d->to_thread = NULL;
