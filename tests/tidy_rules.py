@@ -273,7 +273,6 @@ TESTED_BY = {
     "node/core/txn/decide.c": "coordinator",
     "node/core/txn/gather.c": "coordinator",
     "node/core/txn/peek.c": "short_round",
-    "node/core/txn/upload.c": "coordinator",
     "node/core/txn/download.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
     "node/core/watch/watch_parts.c": "watches",

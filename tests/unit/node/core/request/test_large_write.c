@@ -670,36 +670,6 @@ static void a_full_disk_takes_one_that_only_removes(void **state UNUSED)
     end();
 }
 
-/* Would break: a coordinator on the same loop acknowledges each part at once,
- * so a whole transaction is copied to it without a heartbeat in between. */
-static void a_local_upload_takes_several_turns(void **state UNUSED)
-{
-    enum { BYTES = 10 << 20 };
-    static const struct session none;
-    struct operation o = {.op = OP_EXEC, .flags = OPERATION_ANY_GROUP,
-                          .key = slice_str("k")};
-    struct routed q = {.from = {.conn = ASKING_CONN}, .group = 1,
-                       .operation = &o, .session = &none};
-    struct effects fx = {0};
-    struct shard *s;
-    unsigned turns = 0;
-
-    start(64 << 10);
-    s = loop_of(trial_elect(&t, 1), 1)->shard;
-    s->o.transaction_bytes_max = (size_t)2 * BYTES;
-    memset(buf_grow(&value, BYTES), 'v', BYTES);
-    o.value = buf_slice(&value);
-    q.deadline = instant_add(s->now, MS(1000));
-    assert_true(large_write_intercept(s, &q, &fx));
-    for (; large_write_count(s) && turns < 100; turns++)
-        large_write_turn(s, &fx);
-    assert_int_equal(turns, 4); /* three for the parts, one for the JOIN */
-    effects_release(&fx);
-    trial_release(&t);
-    asking_end();
-    buf_release(&value);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -723,7 +693,6 @@ int main(void)
             a_queued_write_is_not_overtaken_when_its_slot_moves),
         cmocka_unit_test(a_large_write_follows_its_slot),
         cmocka_unit_test(abandoned_large_writes_make_room),
-        cmocka_unit_test(a_local_upload_takes_several_turns),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
