@@ -51,7 +51,7 @@ struct shard {
     struct group_effects raft_fx;
     struct group **dead;       /* stopped; effects may still point into them */
     unsigned n_dead;
-    size_t apply_left;         /* bytes of log that may be applied this turn */
+    size_t apply_left;         /* this turn's apply budget, in log bytes */
     bool apply_waiting;        /* some replica waits for the next turn */
     instant asked_at;          /* when one last did what clients had asked for
                                   in one piece */

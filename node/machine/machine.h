@@ -330,6 +330,9 @@ void machine_step_end(struct machine_step *s);
 /* Has the step looked at and written so much that it has to end with this
  * entry? (The next one's records could have been cut if it came alone.) */
 bool machine_step_full(const struct machine_step *s);
+/* Estimates the processor time of the step's Redis commands, as their work
+ * units plus their key and page lookups. For scheduling only. */
+uint64_t machine_step_cost(const struct machine_step *s);
 
 /* A piece's bytes; for results, once nothing more is applied. Empty for none.*/
 struct slice machine_bytes(const struct machine_step *s, struct piece p);

@@ -19,6 +19,8 @@ enum {
     STEP_KEYS = 512,
     STEP_CALLS = 128, /* the pages of more leave the processor's cache */
     STEP_WISHES = 64, /* mostly whole old values, of up to 1 MiB each */
+    COST_UNIT_BYTES = 512, /* a unit of machine_step_cost(), in log bytes */
+    LAG_ENTRIES = 32,      /* a replica with more to apply lags */
 };
 
 static unsigned entries_max(const struct applying *a)
@@ -496,6 +498,17 @@ static void publish_map(struct replica *r, struct effects *fx)
     e->map_save.map = r->machine.map;
 }
 
+/* Takes a step's cost from the turn's budget, because small entries can be
+ * expensive. This follows the step, so all waiting groups have begun theirs. A
+ * replica that lags is exempt: it would have to catch up during a failover. */
+static void charge_cost(struct shard *s, struct replica *r)
+{
+    uint64_t cost = machine_step_cost(applying_step(&r->apply));
+
+    if (r->committed <= r->applied + LAG_ENTRIES)
+        s->apply_left -= MIN_OF(s->apply_left, cost * COST_UNIT_BYTES);
+}
+
 static void applied(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct applying *a = &r->apply;
@@ -518,6 +531,7 @@ static void applied(struct shard *s, struct replica *r, struct effects *fx)
         r->applied_clock_at = s->now;
     r->applied_clock_ms = a->clock_ms;
     r->unflushed_bytes += a->bytes;
+    charge_cost(s, r);
     write_set_done(&applying_step(a)->set); /* it may stay for long */
     r->restarts = 0;
     if (applying_step(a)->reowned)

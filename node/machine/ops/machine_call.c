@@ -35,7 +35,7 @@ struct calling {
     struct buf answer;       /* the command's reply */
     struct buf messages;     /* to publish; see struct script_task */
     struct buf discarded;      /* discarded replies of dry runs */
-    uint64_t entry_work, entry_bytes, step_work;
+    uint64_t entry_work, entry_bytes, step_work, step_lookups;
     uint64_t unpaused_work;  /* removal work since the last pause */
     /* Dry runs still allowed before the missing records are fetched. */
     unsigned trials;
@@ -84,13 +84,18 @@ void machine_calls_clear(struct calling *x)
 {
     overlay_clear(x->host.overlay);
     page_prefetch_clear(&x->prefetch);
-    x->step_work = 0;
+    x->step_work = x->step_lookups = 0;
     x->open = x->listing = false;
 }
 
 void machine_calls_entry(struct calling *x)
 {
     x->entry_work = x->entry_bytes = x->host.sum.previous = 0;
+}
+
+uint64_t machine_step_cost(const struct machine_step *s)
+{
+    return s->calling ? s->calling->step_work + s->calling->step_lookups : 0;
 }
 
 bool machine_calls_full(const struct machine_step *s)
@@ -440,6 +445,7 @@ static void end(struct calling *x, enum status st, struct slice answer,
     x->entry_work += h->sum.work + h->sum.freed;
     x->entry_bytes += h->sum.bytes + answer.size;
     x->step_work += h->sum.work + h->sum.freed;
+    x->step_lookups += h->sum.lookups;
     x->open = false;
     r->status = st == STATUS_OK ? count(h->doing, &h->sum) : st;
     if (r->status != STATUS_OK) {

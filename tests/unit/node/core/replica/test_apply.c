@@ -532,6 +532,64 @@ static void a_replica_whose_flushes_fail_goes_on(void **state)
     trial_release(&t);
 }
 
+static struct sim_node *behind;
+static uint64_t yielded_at; /* its applied index when it first yielded */
+
+static void note_yield(void *arg, struct sim_loop *l)
+{
+    if (l == loop_of(behind, 1) && l->shard->apply_waiting && !yielded_at)
+        yielded_at = trial_replica(behind, 1)->applied;
+    steps.others.stepped(arg, l);
+}
+
+/* Lets a follower fall behind by `entries` transactions of `commands` commands.
+ * Returns how many of them it then applies in one turn. */
+static uint64_t applied_in_a_turn(unsigned entries, unsigned commands)
+{
+    struct replica *r = trial_replica(behind, 1);
+    struct buf lines = {0}, room = {0};
+    uint64_t before = r->applied;
+    struct operation o;
+
+    for (unsigned i = 0; i < commands; i++)
+        buf_append(&lines, "incr k;", 7);
+    buf_append(&lines, "", 1);
+    o = typed_exec((struct exec){0}, (const char *)lines.data, &room);
+    r->apply.state = APPLY_FETCHING; /* as if a read took long */
+    for (unsigned i = 0; i < entries; i++)
+        assert_int_equal(ask_op(trial_leader(&t, 1), "", o, NULL)->status,
+                         STATUS_OK);
+    trial_run(&t, 200);
+    r->apply.state = APPLY_IDLE;
+    loop_of(behind, 1)->shard->next_apply = (instant){0};
+    yielded_at = 0;
+    trial_run(&t, 200);
+    assert_int_equal(r->applied, r->committed);
+    buf_release(&lines);
+    buf_release(&room);
+    return (yielded_at ? yielded_at : r->applied) - before;
+}
+
+/* Would break: only log bytes count, so one turn applies tens of thousands of
+ * small commands while heartbeats and other clients wait. A step takes 128 of
+ * these entries. */
+static void many_small_commands_end_a_turn(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+
+    trial_start(&t, &o);
+    trial_run(&t, 5000); /* leadership is where the map wants it */
+    behind = trial_other(&t, trial_elect(&t, 1));
+    asking_begin(&t);
+    steps.others = t.c.judge;
+    t.c.judge.stepped = note_yield;
+    assert_true(applied_in_a_turn(140, 20) < 140);
+    assert_true(applied_in_a_turn(140, 1) >= 140);  /* cheap ones do not */
+    assert_true(applied_in_a_turn(200, 20) >= 200); /* nor while it lags */
+    trial_release(&t);
+    asking_end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -547,6 +605,7 @@ int main(void)
         cmocka_unit_test(a_write_that_meets_damage_quarantines),
         cmocka_unit_test(an_unwritable_store_is_opened_anew_a_few_times),
         cmocka_unit_test(a_replica_whose_flushes_fail_goes_on),
+        cmocka_unit_test(many_small_commands_end_a_turn),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
