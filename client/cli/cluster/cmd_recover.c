@@ -514,7 +514,7 @@ struct found {
     struct recover_input q;
 };
 
-static int refresh(struct cli *cli, struct found *f)
+static int survey_once(struct cli *cli, struct found *f)
 {
     int code;
 
@@ -531,6 +531,27 @@ static int refresh(struct cli *cli, struct found *f)
     f->q.n_told = f->s.n_nodes;
     f->q.map = f->s.map;
     return 0;
+}
+
+static bool map_is_outdated(const struct recover_input *q)
+{
+    for (unsigned i = 0; i < q->n_told; i++)
+        if (q->told[i].answered && q->told[i].status.map_epoch > q->map->epoch)
+            return true;
+    return false;
+}
+
+/* Surveys the cluster, again if its map changed meanwhile. That is likely while
+ * the controller reacts to the lost nodes. */
+static int refresh(struct cli *cli, struct found *f)
+{
+    enum { SURVEYS_MAX = 8 };
+    int code = survey_once(cli, f);
+
+    for (unsigned i = 1; i < SURVEYS_MAX && !code && map_is_outdated(&f->q);
+         i++)
+        code = survey_once(cli, f);
+    return code;
 }
 
 /* Verifies the surviving stores, unless recovery would be refused anyway. That

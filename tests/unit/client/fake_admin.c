@@ -47,6 +47,10 @@ void fake_status(struct fake_node *n, struct conn *c,
         m.node.state = slice_str(n->created ? "created" : "accepted");
     m.node.uptime_ms = 90061000;
     m.node.level = n->level;
+    if (n->map_changes) {
+        n->map_changes--;
+        f->map->epoch++;
+    }
     m.node.map_epoch = n->not_initialised ? 0 : f->map->epoch;
     m.node.resident_bytes = n->resident_bytes;
     m.node.has_memory = n->memory != NULL;

@@ -63,6 +63,7 @@ struct fake_node {
     unsigned requests;   /* get, set, delete received */
     unsigned answers;    /* to so many of them, then to none; 0: to all */
     unsigned map_requests;
+    unsigned map_changes; /* status requests that a new epoch will precede */
     unsigned reported_errors;
     bool rejects_reports; /* as release 3 does */
     unsigned watches, cancels; /* asked for; told to end */

@@ -91,6 +91,27 @@ static void a_cluster_that_is_being_restored_is_refused(void **state)
     nodes_stop(t);
 }
 
+/* Breaks if a map change between the command's requests causes a refusal, or
+ * if the command proceeds although it never gets the newest map. */
+static void a_changing_map_is_read_again(void **state UNUSED)
+{
+    struct nodes *t = begin(2);
+    struct run *r;
+
+    fake_thread_pause(&t->f);
+    t->f.nodes[0].map_changes = 3;
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", e, "recover", "--lost=2,3");
+    fake_thread_pause(&t->f);
+    t->f.nodes[0].map_changes = 1000;
+    fake_thread_start(&t->f);
+    r = RUN("-e", e, "recover", "--lost=2,3");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "has a newer cluster map");
+    free(r);
+    nodes_stop(t);
+}
+
 /* The kind of map change whose reply is lost, and how often that change was
  * applied to group 1. */
 static unsigned lost_kind, times;
@@ -166,6 +187,7 @@ int main(void)
         cmocka_unit_test(it_says_what_is_left),
         cmocka_unit_test(a_cluster_that_can_go_on_is_left_alone),
         cmocka_unit_test(a_cluster_that_is_being_restored_is_refused),
+        cmocka_unit_test(a_changing_map_is_read_again),
         cmocka_unit_test(nonsense_is_a_usage_error),
         cmocka_unit_test(a_group_settles_once_though_the_answer_is_lost),
         cmocka_unit_test(a_group_is_dropped_though_the_answer_is_lost),
