@@ -1,9 +1,9 @@
 # tests: unit tests mirror the tree; each folder of tests/unit has its own list.
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
-# gold links a test program in about half the time of the default linker.
+# gold links a test program two to three times as fast as the default linker.
 include(CheckLinkerFlag)
-set(test_link_options LINKER:-S)
+set(test_link_options "$<$<CONFIG:Release>:LINKER:-S>")
 if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)
   check_linker_flag(C -fuse-ld=gold COAT_HAS_GOLD)
   if(COAT_HAS_GOLD)
@@ -12,14 +12,13 @@ if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)
 endif()
 set(test_compile_options "$<$<CONFIG:Release>:-O0;-g0>")
 
-# coat_test_program(NAME SOURCES...): there are some 650 of these, so in a
+# coat_test_program(NAME SOURCES...): there are some 800 of these, so in a
 # release build their own code is not optimized and they have no debug
 # information. The libraries under test are built as they are shipped.
 function(coat_test_program name)
   add_executable(${name} ${ARGN})
   target_compile_options(${name} PRIVATE "${test_compile_options}")
-  target_link_options(${name} PRIVATE
-    "$<$<CONFIG:Release>:${test_link_options}>")
+  target_link_options(${name} PRIVATE ${test_link_options})
 endfunction()
 
 # coat_unit_test(NAME SOURCES... LIBS...): one cmocka program = one ctest.
