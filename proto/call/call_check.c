@@ -277,12 +277,8 @@ static bool has_absent_name(const struct operation *o)
     return has;
 }
 
-static unsigned level_of_call(const struct operation *o)
+static unsigned level_of_arguments(const struct operation *o)
 {
-    const struct call_kind *kind = call_kind_of(o);
-
-    if (!kind)
-        return LEVEL_OF_CALLS;
     if (o->argument & CALL_NEW_OPTION && has_absent_name(o))
         return LEVEL_OF_ABSENT_NAMES;
     if (call_adds_long_member(o))
@@ -290,7 +286,18 @@ static unsigned level_of_call(const struct operation *o)
     if (call_has_argument_of_7(o))
         return SINCE_7;
     return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS
-                                         : call_kind_level(kind);
+                                         : LEVEL_OF_CALLS;
+}
+
+static unsigned level_of_call(const struct operation *o)
+{
+    const struct call_kind *kind = call_kind_of(o);
+    unsigned level;
+
+    if (!kind)
+        return LEVEL_OF_CALLS;
+    level = level_of_arguments(o);
+    return MAX_OF(level, call_kind_level(kind));
 }
 
 static unsigned level_of_list(struct slice checks, struct slice calls)

@@ -21,8 +21,11 @@
 #ifndef PROTO_CALL_CALLS_H
 #define PROTO_CALL_CALLS_H
 
+#include <assert.h>
+
 #include "proto/call/call_table.h"
 #include "proto/levels.h"
+#include "proto/limits.h"
 #include "proto/op/operation.h"
 
 enum {
@@ -88,9 +91,12 @@ const struct call_kind *call_kind_named(struct slice name);
 /* Returns the feature level that introduced the call. */
 static inline unsigned call_kind_level(const struct call_kind *k)
 {
-    return k->number <= CALL_MEMORY   ? SINCE_5
-           : k->number <= CALL_MSETEX ? SINCE_6
-                                      : SINCE_7;
+    static_assert(FEATURE_LEVEL == 8, "name the last call of level 8 here");
+
+    return k->number <= CALL_MEMORY    ? SINCE_5
+           : k->number <= CALL_MSETEX  ? SINCE_6
+           : k->number <= CALL_XACKDEL ? SINCE_7
+                                       : SINCE_8;
 }
 
 /* Returns true if a STORE option can name a second key, as in SORT. */

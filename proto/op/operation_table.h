@@ -76,6 +76,7 @@ enum operation_since {
     SINCE_5 = 5,
     SINCE_6 = 6,
     SINCE_7 = 7,
+    SINCE_8 = 8,
 };
 
 /* Sorted by number. Columns: name, number on the wire and in logs, feature

@@ -122,6 +122,9 @@ static const struct {
     [7] = {HELLO_KNOWS_LEVEL_7,
            "the peer's release is too old for this cluster, which uses feature "
            "level 7: upgrade it"},
+    [8] = {HELLO_KNOWS_LEVEL_8,
+           "the peer's release is too old for this cluster, which uses feature "
+           "level 8: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 

@@ -34,6 +34,7 @@ static uint32_t known_to(const struct sim_node *n)
            : n->level == 4 ? HELLO_KNOWS_CALLS - 1
            : n->level == 5 ? HELLO_KNOWS_LEVEL_6 - 1
            : n->level == 6 ? HELLO_KNOWS_LEVEL_7 - 1
+           : n->level == 7 ? HELLO_KNOWS_LEVEL_8 - 1
                            : HELLO_KNOWS;
 }
 
