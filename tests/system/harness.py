@@ -45,8 +45,8 @@ def skip(why):
 class Test:
     """A registered one."""
 
-    def __init__(self, function, long, alone, plain, slow, full):
-        self.slow, self.full = slow, full or slow or long
+    def __init__(self, function, long, alone, plain, slow, full, ci):
+        self.slow, self.full = slow, full or slow or long or ci
         self.place = ""  # in the run: "3/120"
         self.function, self.long, self.alone = function, long, alone
         self.module = function.__module__.rpartition(".")[2]
@@ -60,9 +60,9 @@ class Test:
 
 
 def test(function=None, long=False, alone="", plain="", slow=False,
-         full=False):
+         full=False, ci=False):
     def register(f):
-        _tests.append(Test(f, long, alone, plain, slow, full))
+        _tests.append(Test(f, long, alone, plain, slow, full, ci))
         return f
     return register(function) if function else register
 
