@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """lint_test.py - does tests/lint still find what it is there for?
 
-A small tree with one mistake in each language; then the same files exempt."""
+A small tree with one mistake in each language; then the same files exempt.
+Then the cache, which must notice each change that can cause a finding."""
 import json
 import os
 import re
@@ -24,12 +25,12 @@ FOUND = ["a.c:3: ", "b.sh:2: ", "c.py:1: ", "d.mjs:1: ",
          "node/console/e.js:1: TS"]
 
 
-def lint(exempt):
+def lint(cache, exempt=(), tree=TREE, flags=("",)):
     """Its exit code and what it prints in that tree."""
     with tempfile.TemporaryDirectory() as folder:
         commands = [{"directory": folder, "file": "a.c",
-                     "command": "cc -c a.c"}]
-        files = dict(TREE)
+                     "command": f"cc {f} -c a.c"} for f in flags]
+        files = dict(tree)
         files["build/compile_commands.json"] = json.dumps(commands)
         files["tests/lint_exempt.txt"] = "\n".join(
             [f"# {len(exempt)} files", *exempt, ""])
@@ -42,18 +43,41 @@ def lint(exempt):
         done = subprocess.run(
             [os.path.join(HERE, "lint"), "--build",
              os.path.join(folder, "build")], text=True, capture_output=True,
-            env={**os.environ, "COAT_TIDY_ROOT": folder})
+            env={**os.environ, "COAT_TIDY_ROOT": folder,
+                 "XDG_CACHE_HOME": cache})
         return done.returncode, done.stdout + done.stderr
 
 
-def main():
-    code, out = lint([])
+def check_cache(cache):
+    with open(os.path.join(HERE, "../.clang-tidy")) as f:
+        ours = f.read()
+    clean = {".clang-tidy": ours, "a.h": "",
+             "a.c": '#include "a.h"\n#ifdef COAT_PLANT\nint _Bad;\n#endif\n'}
+    bad = {"a.h": "#define COAT_PLANT\n"}
+    for changed, flags, wanted in (
+            ({}, ("",), "1 of 1 files"),
+            ({}, ("",), "0 of 1 files"),  # in another folder
+            ({"a.c": "#define _BAD\n"}, ("",), "a.c:1: "),
+            ({}, ("", "-DCOAT_PLANT", ""), "a.c:3: "),
+            (bad | {".clang-tidy": "Checks: '-*,performance-*'"}, ("",),
+             " 0 findings"),
+            (bad, ("",), "a.c:3: "),
+            (bad, ("",), "a.c:3: ")):
+        _, out = lint(cache, tree=clean | changed, flags=flags)
+        if out.count(wanted) != 1:
+            print(f"with {changed} {flags}, expected '{wanted}':\n{out}")
+            return 1
+    return 0
+
+
+def main(cache):
+    code, out = lint(cache)
     missed = [f for f in FOUND
               if not re.search(f"^(note: )?{re.escape(f)}", out, flags=re.M)]
     if code != 1 or missed:
         print(f"not found: {missed}\n{out}")
         return 1
-    code, out = lint([f.split(":")[0] for f in FOUND])
+    code, out = lint(cache, [f.split(":")[0] for f in FOUND])
     if code != 0:
         print(f"exempt files have findings:\n{out}")
         return 1
@@ -61,4 +85,5 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with tempfile.TemporaryDirectory() as scratch:
+        sys.exit(main(scratch) or check_cache(scratch))

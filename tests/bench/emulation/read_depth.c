@@ -3,8 +3,10 @@
  * Loaded with LD_PRELOAD. READ_DEPTH_FILE names a file with a struct counts,
  * which a test shares. While `wanted` is set, each pread() sleeps like one from
  * a disk, and waits a while for that many reads to be in flight. */
+/* NOLINTBEGIN(clang-diagnostic-reserved-*) */
 #undef _FORTIFY_SOURCE /* it would define its own pread() */
 #undef _FILE_OFFSET_BITS
+/* NOLINTEND(clang-diagnostic-reserved-*) */
 
 #include <fcntl.h>
 #include <stdatomic.h>

@@ -8,8 +8,10 @@
  * SLOW_DISK_MB_S     megabytes written per second; 0: no limit
  *
  * The limits cover all files that the process opens with open(). */
+/* NOLINTBEGIN(clang-diagnostic-reserved-*) */
 #undef _FORTIFY_SOURCE /* it would define its own open() */
 #undef _FILE_OFFSET_BITS
+/* NOLINTEND(clang-diagnostic-reserved-*) */
 
 #include <errno.h>
 #include <fcntl.h>
