@@ -96,4 +96,5 @@ if(COAT_TESTS)
   # These are compiled elsewhere, but tests/lint needs their compile commands.
   file(GLOB deploy_sources deploy/*/*.c)
   add_library(deploy_sources OBJECT EXCLUDE_FROM_ALL ${deploy_sources})
+  target_link_libraries(deploy_sources PRIVATE PkgConfig::RAFT)
 endif()

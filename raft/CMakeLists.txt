@@ -1,7 +1,7 @@
 # raft: one replicated group on libraft's I/O-free core, and the log on disk.
 # Older versions of libraft can lose acknowledged writes: refuse them.
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET GLOBAL raft>=0.22.1)
-if(COAT_PACKAGES)
+if(COAT_PACKAGES AND NOT COAT_RAFT_PRIVATE) # a private one is always static
   # Debian 12 has it only in its backports: who installs shall not need them.
   find_library(RAFT_STATIC libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
   set_property(TARGET PkgConfig::RAFT PROPERTY INTERFACE_LINK_LIBRARIES

@@ -125,7 +125,11 @@ and its service.")
   install(FILES ${monitoring}/alerts.yml ${monitoring}/dashboard.json
     ${monitoring}/prometheus.yml DESTINATION share/coatcheck/monitoring)
   # Ship libraft's copyright notice, because the daemon links it statically.
-  install(FILES /usr/share/doc/libraft-dev/copyright RENAME copyright.libraft
+  set(raft_doc /usr/share/doc/libraft-dev)
+  if(COAT_RAFT_PRIVATE)
+    set(raft_doc ${COAT_RAFT_PRIVATE})
+  endif()
+  install(FILES ${raft_doc}/copyright RENAME copyright.libraft
     DESTINATION share/doc/coatcheck-server)
   # Ship Chart.js's copyright notice, because the daemon embeds it.
   install(FILES /usr/share/doc/libjs-chart.js/copyright RENAME copyright.chartjs

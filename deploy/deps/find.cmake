@@ -73,7 +73,27 @@ CMAKE_CROSSCOMPILING_EMULATOR, or COAT_RAFT_PROBE=OFF" PARENT_SCOPE)
   endif()
 endfunction()
 
+# Points pkg-config at the libraft that deploy/setup has built, if there is one.
+# Sets COAT_RAFT_PRIVATE to its folder, or to nothing.
+function(coat_prefer_private_libraft)
+  set(folder ${PROJECT_SOURCE_DIR}/build-libraft)
+  if(EXISTS ${folder}/raft.pc AND NOT CMAKE_CROSSCOMPILING)
+    string(JOIN : path ${folder} $ENV{PKG_CONFIG_PATH})
+    set(ENV{PKG_CONFIG_PATH} ${path})
+  else()
+    set(folder "")
+  endif()
+  if(NOT folder STREQUAL "${COAT_RAFT_PRIVATE}") # forget the other library
+    foreach(name COAT_DEP_raft_FOUND pkgcfg_lib_COAT_DEP_raft_raft
+        RAFT_FOUND pkgcfg_lib_RAFT_raft RAFT_STATIC)
+      unset(${name} CACHE)
+    endforeach()
+  endif()
+  set(COAT_RAFT_PRIVATE "${folder}" CACHE INTERNAL "")
+endfunction()
+
 function(coat_find_libraft minimum)
+  coat_prefer_private_libraft()
   coat_find_module(COAT_DEP_raft raft ${minimum})
   if(COAT_RAFT_PROBE AND NOT problem)
     coat_probe_libraft()

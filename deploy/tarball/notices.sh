@@ -46,6 +46,7 @@ version, run: cc -static launcher.o
 
 The packages come from $(. /etc/os-release && echo "$PRETTY_NAME").
 To get the source code there, run: apt-get source SOURCE=VERSION
+The notice of any software that is not listed here names its source.
 
 PACKAGE                  SOURCE=VERSION
 END

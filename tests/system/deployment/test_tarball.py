@@ -219,6 +219,8 @@ def the_tarball_has_its_checksum_notices_and_service():
         notices = c.tree / "share/third-party"
         sources = dict(re.findall(r"^(\S+) +(\S+)=\d",
                                   (notices / "README").read_text(), re.M))
+        if (notices / "libraft.copyright").exists():  # a private build
+            sources["libraft"] = "raft"
         expect({"glibc", "rocksdb", "raft", "lua5.1", "lua-cjson", "openssl",
                 "node-chart.js", "libedit"} <= set(sources.values()), sources)
         for package in sources:
