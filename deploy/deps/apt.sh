@@ -140,3 +140,17 @@ add_suite() { # KIND SUITE FROM
     echo "$1 ${key:+[signed-by=$key] }$uri $2 main" |
         "${sudo[@]}" tee "$file" >/dev/null
 }
+
+# Adds the backports. If they have no libraft, empties `raft_suite` and removes
+# our sources again: a suite that is gone fails every `apt-get update`.
+try_backports() {
+    if ! knows deb "$raft_suite" && knows deb "$codename"; then
+        add_suite deb "$raft_suite" "$codename"
+    fi
+    apt_step "looking for libraft in $raft_suite" update 2>/dev/null || true
+    ! grep -q " $raft_suite/.* Packages" <(apt-cache madison libraft-dev) ||
+        return 0
+    say "libraft is not available from $raft_suite"
+    "${sudo[@]}" rm -f "/etc/apt/sources.list.d/coatcheck-$raft_suite"-*.list
+    raft_suite=''
+}

@@ -51,6 +51,8 @@ find_missing() {
             [ -z "${problem[$p]}" ] || cmake_error=''
         elif [[ -n ${PART[$p]-} && $cmake_ran == 1 ]]; then
             problem[$p]=$(sed -n "s/^$p //p" <<<"$report")
+        elif [ "$p" = libraft-dev ] && has_private_libraft; then
+            problem[$p]=''
         elif [ $apt = 1 ]; then
             problem[$p]="not installed"
         elif [ -n "${PART[$p]-}" ]; then

@@ -14,17 +14,20 @@ from tools import need
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BASIC = """bash env dirname mktemp rm cat sed awk sort head tail tee find flock
-    true uname""".split()
+    true uname grep mkdir tar""".split()
 COMPILERS = "cc as ld cmake ninja pkg-config protoc-c".split()
 # Mock programs. Their state is in $TOP: installed/PACKAGE, offers/PACKAGE (the
-# available version), and lists (not empty once apt-get has run).
+# available version), lists (not empty once apt-get has run), and no-backports.
 APT = {
     "dpkg-query": '[ -e "$TOP/installed/$4" ] && echo installed 99',
-    "apt-cache": """shift; for p; do v=99
+    "apt-cache": """[ "$1" != madison ] || [ -e "$TOP/no-backports" ] ||
+            echo "$2 | 99 | file:/archive bookworm-backports/main all Packages"
+        shift; for p; do v=99
         [ ! -e "$TOP/offers/$p" ] || read -r v <"$TOP/offers/$p"
         printf '%s:\\n  Candidate: %s\\n' "$p" "$v"; done""",
     "apt-get": """[ "$1" != indextargets ] || exec cat "$TOP/lists"
         echo "$*" >>"$TOP/calls"; echo yes >"$TOP/lists"; echo noise of apt
+        [ ! -e "$TOP/no-backports" ] || ! grep -r backports etc || exit 100
         case $* in *install*) [ ! -e "$TOP/broken" ] || exit 100
             for p; do : >"$TOP/installed/${p%/*}"; done ;; esac""",
     "id": "echo 0",
@@ -36,7 +39,8 @@ APT = {
 class Machine:
     def __init__(self, top):
         self.top = pathlib.Path(top)
-        self.env = {"PATH": f"{top}/bin", "TOP": top, "TMPDIR": top}
+        self.env = {"PATH": f"{top}/bin", "TOP": top, "TMPDIR": top,
+                    "COAT_LIBRAFT_SOURCE": f"{top}/absent"}  # never download
         self.program("id", "echo 0")
         self.link(BASIC)
         shutil.copytree(ROOT / "deploy", self.top / "deploy")
@@ -179,7 +183,7 @@ def setup_lists_all_that_is_too_old_before_it_installs():
 
 @test
 def setup_accepts_a_libraft_from_source_where_apts_is_too_old():
-    """Breaks if the manual's steps for libraft end in the same refusal."""
+    """Breaks if setup ignores a libraft that the user has installed."""
     with with_apt("ubuntu", "noble", {"libraft-dev": "0.22.0-1"}) as m:
         has(m.setup(3), "apt has 0.22.0-1", "#building-libraft")
         m.setup(0, "client", "autoconf")
@@ -304,7 +308,6 @@ def install_copies_into_a_prefix_where_there_is_no_apt():
     """Breaks if Fedora is asked for Debian's packaging tools."""
     with tempfile.TemporaryDirectory() as top:
         m = Machine(top)
-        m.link(["mkdir"])
         m.write("deploy/setup", "#!/bin/sh\n").chmod(0o755)
         m.program("cmake", 'echo "$*" >>"$TOP/calls"')
         m.program("ninja", "")
