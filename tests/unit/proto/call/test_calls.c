@@ -131,6 +131,23 @@ static void integers_are_strict(void **state UNUSED)
     assert_true(n == INT64_MIN);
 }
 
+/* Breaks if two releases disagree on which calls a cluster may use. */
+static void released_calls_keep_their_level(void **state UNUSED)
+{
+    assert_int_equal(CALL_XACKDEL, 191);
+    for (unsigned number = 1; number <= CALL_XACKDEL; number++)
+        assert_int_equal(call_kind_level(call_kind(number)),
+                         number <= 143 ? 5 : number <= 189 ? 6 : 7);
+}
+
+/* Breaks if a new call can reach a replica of version 0.2.0. */
+static void the_next_call_needs_level_8(void **state UNUSED)
+{
+    const struct call_kind next = {.number = CALL_XACKDEL + 1};
+
+    assert_int_equal(call_kind_level(&next), 8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +155,8 @@ int main(void)
         cmocka_unit_test(rows_are_found),
         cmocka_unit_test(arguments_round_trip),
         cmocka_unit_test(integers_are_strict),
+        cmocka_unit_test(released_calls_keep_their_level),
+        cmocka_unit_test(the_next_call_needs_level_8),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -295,6 +295,24 @@ static void a_level_has_all_that_came_before(void **state)
     assert_int_equal(hello_level(UINT32_MAX), FEATURE_LEVEL);
 }
 
+/* Breaks if version 0.2.0 is refused before the upgrade, or admitted after. */
+static void a_level_7_peer_is_refused_from_level_8(void **state UNUSED)
+{
+    struct checking c = {.map = sample_map(3, 1, 3)};
+    struct hello h = hello_of(c.map, 2, 1);
+
+    h.knows = 0xff; /* as that version sends it */
+    assert_int_equal(hello_level(h.knows), 7);
+    c.map->level = 7;
+    check(&c, &h, c.map, STATUS_OK);
+    c.map->level = 8;
+    check(&c, &h, c.map, STATUS_WRONG_VERSION);
+    h.knows |= HELLO_KNOWS_LEVEL_8;
+    check(&c, &h, c.map, STATUS_OK);
+    boots_release(&c.boots);
+    map_free(c.map);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +327,7 @@ int main(void)
         cmocka_unit_test(a_refused_hello_leaves_no_trace),
         cmocka_unit_test(who_does_not_know_what_the_data_needs_stays_out),
         cmocka_unit_test(a_level_has_all_that_came_before),
+        cmocka_unit_test(a_level_7_peer_is_refused_from_level_8),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
