@@ -503,6 +503,24 @@ static void a_page_lists_the_keys_that_it_changes(void **state UNUSED)
     assert_string_equal(rig_key_events(&standby->r), "D:{a}1::0 P:{a}2::0 ");
 }
 
+/* A span begins with its epoch, whose first byte can be that of any record. */
+static void a_span_is_not_read_as_a_key(void **state UNUSED)
+{
+    struct machine_step step = {0};
+    struct buf span = {0};
+
+    view_init(&step.view, 1);
+    for (unsigned i = 0; i <= UINT8_MAX; i++) {
+        buf_clear(&span);
+        replay_span_encode(&(struct replay_span){.epoch = i}, &span);
+        replay_page_need(&step, &(struct copy_item){.kind = COPY_HERE,
+                                                    .key = buf_slice(&span)});
+        assert_int_equal(step.view.n, 0);
+    }
+    view_release(&step.view);
+    buf_release(&span);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -521,6 +539,7 @@ int main(void)
         TEST(a_closed_group_commits_over_expired_keys),
         TEST(a_fence_keeps_one_row_in_the_index),
         TEST(a_page_lists_the_keys_that_it_changes),
+        TEST(a_span_is_not_read_as_a_key),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

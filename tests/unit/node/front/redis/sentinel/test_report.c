@@ -53,11 +53,32 @@ static void a_malformed_report_is_refused(void **state UNUSED)
     buf_release(&b);
 }
 
+/* Breaks if a peer can make the decoder write past the list of nodes. */
+static void a_report_of_too_many_nodes_is_refused(void **state UNUSED)
+{
+    struct sentinel_report empty = sent;
+    struct buf b = {0};
+    size_t count_at;
+
+    empty.n_heard = 0;
+    sentinel_report_encode(&empty, &b);
+    count_at = b.size - 2;
+    for (unsigned n = 1; n <= NODE_COUNT_MAX + 1; n++) {
+        put_u16(b.data + count_at, (uint16_t)n);
+        buf_u32(&b, n);
+        buf_u8(&b, SENTINEL_NEW);
+        assert_int_equal(decode(&b, b.size),
+                         n <= NODE_COUNT_MAX ? STATUS_OK : STATUS_BAD_MESSAGE);
+    }
+    buf_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_report_survives_the_wire),
         cmocka_unit_test(a_malformed_report_is_refused),
+        cmocka_unit_test(a_report_of_too_many_nodes_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -73,6 +73,18 @@ static void the_choice_is_the_same_in_every_release(void **state UNUSED)
     assert_string_equal(chosen, "331221122132");
 }
 
+/* Breaks if adding or removing the last node does not count as a change. */
+static void views_of_different_sizes_differ(void **state UNUSED)
+{
+    struct sentinel_node nodes[] = {{.id = 1}, {.id = 2}};
+    const struct sentinel_view one = {.nodes = nodes, .n = 1},
+                               two = {.nodes = nodes, .n = 2};
+
+    assert_true(sentinel_view_equal(&two, &two));
+    assert_false(sentinel_view_equal(&one, &two));
+    assert_false(sentinel_view_equal(&two, &one));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -80,6 +92,7 @@ int main(void)
         cmocka_unit_test(only_the_names_of_a_failed_node_move),
         cmocka_unit_test(a_worse_node_is_only_a_last_resort),
         cmocka_unit_test(the_choice_is_the_same_in_every_release),
+        cmocka_unit_test(views_of_different_sizes_differ),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
