@@ -9,11 +9,12 @@ from library import Library, install, output_of
 from paths import SYSTEM_TESTS
 from upgrades.test_mixed_releases import release_path
 
-RELEASE = os.path.join(SYSTEM_TESTS, "releases/3")
+RELEASES = os.path.join(SYSTEM_TESTS, "releases")
+VERSIONS = {3: "0.1.0", 4: "0.2.0"}
 
 
-def released_abi():
-    with open(f"{RELEASE}/abi.txt") as f:
+def released_abi(number):
+    with open(f"{RELEASES}/{number}/abi.txt") as f:
         return set(f.read().splitlines())
 
 
@@ -22,23 +23,36 @@ def the_released_binary_interface_is_only_extended():
     """Breaks if a released symbol, prototype, constant or struct layout is
     changed or removed."""
     with tempfile.TemporaryDirectory() as prefix:
-        lost = released_abi() - set(install(prefix).abi())
-    expect(not lost, f"no longer true: {sorted(lost)}")
+        abi = set(install(prefix).abi())
+    for number in VERSIONS:
+        lost = released_abi(number) - abi
+        expect(not lost, f"changed since release {number}: {sorted(lost)}")
+
+
+def binary_runs_with_the_new_library(number):
+    old = Library(release_path(number, "library"))
+    expect(set(old.abi()) == released_abi(number),
+           "abi.txt is not the release's")
+    with Cluster(3, 3) as c:
+        binary = f"{c.folder}/application"
+        old.compile(f"{RELEASES}/3/application.c", binary)
+        versions = [
+            output_of(binary, c.endpoints, keyspace,
+                      env={**library.environment, "LD_BIND_NOW": "1"})
+            for keyspace, library in (("old", old),
+                                      ("new", install(f"{c.folder}/prefix")))]
+    expect(versions[0] == f"{VERSIONS[number]}\n" != versions[1],
+           f"the wrong libraries were loaded: {versions}")
 
 
 @test(full=True, plain="the program has no options for TLS")
 def a_binary_of_release_3_runs_with_the_new_library():
     """Breaks if a released function behaves differently, or the library
     accesses more of a struct than a released program has allocated."""
-    old = Library(release_path(3, "library"))
-    expect(set(old.abi()) == released_abi(), "abi.txt is not the release's")
-    with Cluster(3, 3) as c:
-        binary = f"{c.folder}/application"
-        old.compile(f"{RELEASE}/application.c", binary)
-        versions = [
-            output_of(binary, c.endpoints, keyspace,
-                      env={**library.environment, "LD_BIND_NOW": "1"})
-            for keyspace, library in (("old", old),
-                                      ("new", install(f"{c.folder}/prefix")))]
-    expect(versions[0] == "0.1.0\n" != versions[1],
-           f"the wrong libraries were loaded: {versions}")
+    binary_runs_with_the_new_library(3)
+
+
+@test(full=True, plain="the program has no options for TLS")
+def a_binary_of_release_4_runs_with_the_new_library():
+    """Breaks as for release 3, with the struct sizes of release 4."""
+    binary_runs_with_the_new_library(4)

@@ -1,7 +1,10 @@
 """test_releases.py - what released versions have stored opens whole.
 
 Each folder of releases/ holds data as killed nodes left it (killed.tar.xz), how
-it was written (write.sh) and what must be in it (check.sh)."""
+it was written (write.sh) and what must be in it (check.sh).
+
+The samples hold deadlines and a change stream that expire. The daemons
+therefore run at the date of their sample, by libfaketime."""
 import collections
 import glob
 import os
@@ -10,14 +13,19 @@ import shutil
 import subprocess
 import tarfile
 import tempfile
+import time
 
 from cluster import Cluster, expect, program, wait_until
+from failures.test_machines import faketime_library
 from harness import test
+from history.agents import ask
+from history.test_streams import by_cli
 from namespaces import NetCluster
 from paths import SYSTEM_TESTS
 
 BASE_PORT = 18800
-# Of releases 2 and 3.
+SAMPLE_AGE_SECONDS = 3600
+# From release 2 on.
 ADMIN = ("COATCHECK_USER=admin", "COATCHECK_PASSWORD=sample-password")
 # Of collections-level-5.
 USER, PASSWORD = "root", "of the stored data"
@@ -46,6 +54,24 @@ def run_script(c, folder, name, *arguments, when=""):
         env={**os.environ, "PATH": f"{tools}:{os.environ['PATH']}"})
     expect(done.returncode == 0,
            f"{name} {when}: {done.stdout[-800:]}{done.stderr[-800:]}")
+
+
+def unpack(c, release, name):
+    """Extracts a sample into the cluster's folder, and sets the nodes' clocks
+    to shortly after it was written. Returns the variables that set a clock."""
+    with tarfile.open(os.path.join(release, name)) as archive:
+        archive.extractall(c.folder)
+        written = max(member.mtime for member in archive)
+    clock = {
+        "LD_PRELOAD": f"{faketime_library()} {os.getenv('LD_PRELOAD', '')}",
+        "FAKETIME": f"{written + SAMPLE_AGE_SECONDS - time.time():+.0f}",
+        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+        "FAKETIME_FORCE_MONOTONIC_FIX": "0"}  # or timed waits spin
+    for node in c.nodes.values():
+        # libfaketime does not work with the usual daemon's allocator.
+        node.daemon = "coatcheckd_failpoints"
+        node.environment = clock
+    return clock
 
 
 def none_is_atomic(c):
@@ -85,6 +111,7 @@ class Released(NetCluster):
     def __init__(self, release, login=(), **how):
         self.release = os.path.join(SYSTEM_TESTS, "releases", release)
         self.login = login
+        faketime_library()  # skip before there is a folder to keep
         super().__init__(**how)
 
     def _wire(self):
@@ -94,9 +121,7 @@ class Released(NetCluster):
         self.prefix = [*self.prefix, "env", *self.login]
 
     def start(self):
-        path = os.path.join(self.release, "killed.tar.xz")
-        with tarfile.open(path) as archive:
-            archive.extractall(self.folder)
+        unpack(self, self.release, "killed.tar.xz")
         for number, node in self.nodes.items():
             os.rmdir(node.data)
             os.rename(os.path.join(self.folder, "run", f"n{number}", "data"),
@@ -119,7 +144,7 @@ class Released(NetCluster):
         run_script(self, self.release, "check.sh", when=when)
 
 
-@test
+@test(ci=True)
 def data_of_release_1_opens_whole():
     """Breaks if a change of the log's, the stores' or the map's format leaves
     behind what users have; or if it is read once and written back wrong."""
@@ -142,7 +167,7 @@ def data_of_release_1_opens_whole():
         c.check("after upgrade, when all were killed")
 
 
-@test
+@test(ci=True)
 def data_of_release_2_opens_whole():
     """Breaks as for release 1, also for collections, scripts, settings, users
     and a group that was added later."""
@@ -171,7 +196,7 @@ def data_of_release_2_opens_whole():
         c.check("after upgrade, when all were killed")
 
 
-@test
+@test(ci=True)
 def data_of_release_3_opens_whole():
     """Breaks as for release 2, also for consumer groups, field deadlines,
     functions, eviction, leases and logged transactions across groups."""
@@ -184,15 +209,40 @@ def data_of_release_3_opens_whole():
         c.check("after upgrade, when all were killed")
 
 
+def stream_is_whole(c):
+    """Checks release 4's change stream. Groups deliver in any order."""
+    with open(os.path.join(c.release, "cursor")) as cursor:
+        events, _ = by_cli(c, cursor.read().strip(), 40, "-k", "orders")
+    got = {event["key"]: event["value"] for event in events}
+    expect(got == {f"order:{i}": str(i) for i in range(1, 41)}, events)
+
+
+@test
+def data_of_release_4_opens_whole():
+    """Breaks as for release 3, also for long members, paged strings, command
+    rules, limits, and a change stream with a cursor of that release."""
+    with Released("4", ADMIN, groups=7) as c:
+        c.check("at the first start")
+        stream_is_whole(c)
+        ask(c, "upgrade")
+        c.kill_all_and_start()
+        c.wait_healthy()
+        c.check("after upgrade, when all were killed")
+        stream_is_whole(c)
+
+
 def copy_is_whole(number, command, name, **how):
-    """A new cluster takes that backup or dump in with this command."""
+    """Fills a new cluster from a backup, dump or archive, and checks it."""
     release = os.path.join(SYSTEM_TESTS, "releases", str(number))
-    with Cluster(nodes=1, groups=2, **how) as c:
-        with tarfile.open(os.path.join(release, "copies.tar.xz")) as archive:
-            archive.extractall(c.folder)
-        done = c.cli(command, os.path.join(c.folder, name))
-        expect(done.code == 0, f"{command}: {done.code} {done.err}")
-        run_script(c, release, "check.sh", "copy", when=f"after {command}")
+    with Cluster(nodes=1, groups=2, start=False, **how) as c:
+        clock = unpack(c, release, "copies.tar.xz")
+        c.start()
+        # The command compares deadlines with its own clock.
+        c.prefix = ["env", *map("=".join, clock.items())]
+        ask(c, command, os.path.join(c.folder, name))
+        c.prefix = []
+        run_script(c, release, "check.sh", "" if name == "archive" else "copy",
+                   when=f"after {command}")
         if number == 2:
             none_is_atomic(c)
 
@@ -219,6 +269,25 @@ def a_backup_of_release_3_is_restored_whole():
 def a_dump_of_release_3_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(3, "load", "dump.jsonl")
+
+
+@test(ci=True)
+def a_backup_of_release_4_is_restored_whole():
+    """Breaks if backups that users keep can no longer be restored."""
+    copy_is_whole(4, "restore", "backup", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_dump_of_release_4_is_loaded_whole():
+    """Breaks if dumps that users keep can no longer be loaded."""
+    copy_is_whole(4, "load", "dump.jsonl")
+
+
+@test(ci=True)
+def an_archive_of_release_4_is_restored_whole():
+    """Breaks if archives that users keep can no longer be restored, with their
+    users, scripts and settings."""
+    copy_is_whole(4, "restore", "archive", init=("--for-restore",))
 
 
 @test(full=True)
