@@ -1,11 +1,13 @@
 """test_mixed_releases.py - rolling upgrades, with daemons of earlier releases
 that are built from this repository's history."""
+import json
 import os
 import subprocess
 
 import cluster
 from cluster import Cluster, Hammer, expect
 from harness import skip, test
+from history.agents import ask
 from monitoring.test_alarms import slow_syncs, wait_not_leading
 from paths import SYSTEM_TESTS
 from redis_api.test_redis_once import Counting, check
@@ -15,7 +17,8 @@ from resp import Error, Resp
 BUILD = os.path.join(SYSTEM_TESTS, "releases", "build")
 NO_HISTORY = 3  # BUILD's exit code if git lacks the release's commit
 MANY = 10**9  # never reached: the test interrupts the load
-FIRST, SECOND, THIRD = (f"coatcheckd of release {n}" for n in (1, 2, 3))
+FIRST, SECOND, THIRD, FOURTH = (f"coatcheckd of release {n}"
+                                for n in (1, 2, 3, 4))
 LIBRARY = "#!lua name=a\nredis.register_function('f', function() return 7 end)"
 # A command of each family that level 6 adds, and its reply after the upgrade.
 CALLS = [
@@ -48,8 +51,8 @@ def release_path(number, part):
 
 
 def build_release(number):
-    """Builds a release's daemon, and registers it as FIRST, SECOND or
-    THIRD."""
+    """Builds a release's daemon, and registers it as FIRST, SECOND, THIRD or
+    FOURTH."""
     cluster.add_daemon(f"coatcheckd of release {number}",
                        release_path(number, "daemon"), ("--segment-mib", "32"))
 
@@ -174,6 +177,23 @@ def upgrade_is_refused(c, number):
     cluster.wait_until(names_it, 60, f"node {number} is named as too old")
 
 
+def old_daemon_stays_out(c, daemon):
+    """Checks that node 3 cannot rejoin with `daemon` after the upgrade, and
+    that the attempt does it no harm."""
+    def refusals():
+        return sum(c.nodes[n].said().count("peer_refused") for n in (1, 2))
+    node = c.nodes[3]
+    node.stop()
+    before = refusals()
+    node.daemon = daemon
+    node.start()
+    cluster.wait_until(lambda: refusals() > before, 30, "node 3 is refused")
+    node.kill()
+    node.daemon = "coatcheckd"
+    node.start().wait_ready()
+    c.wait_healthy()
+
+
 @test(full=True)
 def all_of_the_first_release_is_dumped():
     """Breaks if the CLI waits for a reply that release 1 never sends."""
@@ -220,15 +240,7 @@ def an_older_daemon_beside_new_ones_is_upgraded_under_load():
         for when in ("mixed", "restarted", "new", "back"):
             for n in c.nodes:
                 expect(c.get(f"{when}-{n}") == b"by %d" % n, f"{when}-{n}")
-        c.nodes[3].stop()
-        c.nodes[3].daemon = FIRST
-        c.nodes[3].start()
-        cluster.wait_until(lambda: "peer_refused" in c.nodes[1].said() +
-                           c.nodes[2].said(), 30, "who is too old stays out")
-        c.nodes[3].kill()
-        c.nodes[3].daemon = "coatcheckd"
-        c.nodes[3].start().wait_ready()
-        c.wait_healthy()
+        old_daemon_stays_out(c, FIRST)
 
 
 @test(slow=True)
@@ -285,6 +297,16 @@ def transfer_through_each(c, done):
     return done
 
 
+def check_mixed(c, old_version, backup):
+    """Checks `upgrade`, `status` and `backup` while two releases run."""
+    upgrade_is_refused(c, min(n for n, node in c.nodes.items()
+                              if node.daemon != "coatcheckd"))
+    version, shown = ask(c, "--version").split()[1], c.cli("status").text
+    expect(version != old_version, f"version {version} is already released")
+    expect(f" {old_version} " in shown and f" {version} " in shown, shown)
+    ask(c, "backup", os.path.join(c.folder, backup))
+
+
 @test(full=True)
 def a_cluster_of_the_third_release_is_upgraded_under_load():
     """Breaks if release 3 and this one cannot run transactions and backups
@@ -300,17 +322,63 @@ def a_cluster_of_the_third_release_is_upgraded_under_load():
             for number in c.nodes:
                 change(c, number, daemon)
                 count = transfer_through_each(c, count)
-                if number != 2:
-                    continue
-                upgrade_is_refused(c, 1 if daemon == THIRD else 3)
-                shown = c.cli("status").text
-                expect(" 0.1.0 " in shown and " 0.2.0 " in shown, shown)
-                done = c.cli("backup", os.path.join(c.folder, f"copy{count}"))
-                expect(done.code == 0, f"backup: {done.err}")
+                if number == 2:
+                    check_mixed(c, "0.1.0", f"copy{count}")
         done = c.cli("upgrade")
         expect(done.code == 0, f"upgrade: {done.code} {done.err}")
         transfer_through_each(c, count)
         hammer.interrupt()
+        hammer.verify()
+
+
+def level_7_through_each(c, step):
+    """Uses long members, a paged string and XDELEX through each node, also in
+    MULTI and in a script. The replies depend on all earlier steps."""
+    for n, node in c.nodes.items():
+        count = step * len(c.nodes) + n
+        member = "m" * 5000 + str(count)
+        r = Resp(node.redis_port)
+        got = r.pipeline([
+            ("SETBIT", "bits", 1000000 + count, 1), ("BITCOUNT", "bits"),
+            ("MULTI",), ("ZADD", "long", 1, member),
+            ("XADD", "jobs", count, "f", "v"), ("EXEC",),
+            ("EVAL", "redis.call('zadd', 'long', 2, ARGV[1] .. '+') "
+             "return redis.call('xdelex', 'jobs', 'IDS', 1, ARGV[2])",
+             0, member, count), ("ZCARD", "long")])
+        r.close()
+        expect(got == [0, count, "OK", "QUEUED", "QUEUED", [1, b"%d-0" % count],
+                       [1], 2 * count], f"through node {n}: {got}")
+
+
+@test(ci=True)
+def a_cluster_of_the_fourth_release_is_upgraded_under_load():
+    """Breaks if release 4 and this one cannot serve level 7 together, if a
+    downgrade fails before `upgrade`, or if release 4 can rejoin after it."""
+    build_release(4)
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = FOURTH
+        c.start()
+        ask(c, "keyspace", "alter", "default", "--stream", "1h")
+        ask(c, "archive", "start")
+        hammer, count = Hammer(c, keys=MANY, concurrency=1), 0
+        steps = ((1, "coatcheckd"), (2, "coatcheckd"), (1, FOURTH),
+                 (3, "coatcheckd"), (1, "coatcheckd"))
+        for step, (number, daemon) in enumerate(steps):
+            change(c, number, daemon)
+            c.wait_homes()  # so that both releases lead groups
+            count = transfer_through_each(c, count)
+            level_7_through_each(c, step)
+            if number == 2:
+                check_mixed(c, "0.2.0", "copy")
+        done = json.loads(ask(c, "-o", "json", "upgrade"))
+        expect(done["changed"] and done["level"] > 7, f"upgrade: {done}")
+        c.wait_healthy()
+        hammer.interrupt()
+        old_daemon_stays_out(c, FOURTH)
+        transfer_through_each(c, count)
+        level_7_through_each(c, len(steps))
+        expect(hammer.acknowledged(), "there was no load")
         hammer.verify()
 
 

@@ -1,4 +1,4 @@
-"""test_upgrade_workloads.py - a rolling upgrade from the last release, while
+"""test_upgrade_workloads.py - rolling upgrades from the last releases, while
 clients run transactions on all data types."""
 import random
 from urllib.parse import quote
@@ -12,7 +12,7 @@ from history.test_streams import cursor_now, set_stream
 from history.writers import writing
 from http_api.event_stream import EventStream
 from http_client import API
-from upgrades.test_mixed_releases import THIRD, build_release, change
+from upgrades.test_mixed_releases import FOURTH, THIRD, build_release, change
 
 
 def roll(c, daemon, writers):
@@ -39,29 +39,52 @@ def check_stream(c, query, cursor):
     expect(counts == list(range(counts[0], counts[0] + 40)), counts)
 
 
-@test(full=True)
-def transactions_and_streams_survive_an_upgrade_from_the_third_release():
-    """Breaks if replicas of two releases differ, if a step is lost or repeated,
-    or if change streams and archives miss data that release 3 created."""
-    build_release(3)
+def start_history(c, query):
+    """Starts a change stream and an archive. Returns the stream's cursor."""
+    set_stream(c, "1h")
+    ask(c, "archive", "start")
+    cursor = cursor_now(c, query)
+    with Agent(c) as agent:
+        agent.wait_restorable()
+    return cursor
+
+
+def upgrade_from(old):
+    """Upgrades under load. The stream and the archive start as soon as the
+    cluster's level has them."""
     with Cluster(groups=3, start=False, options=API) as c:
         for node in c.nodes.values():
-            node.daemon = THIRD
+            node.daemon = old
         c.start()
         with writing(c, random.getrandbits(32)) as writers:
             wait_steps(writers, 50)
-            for daemon in "coatcheckd", THIRD, "coatcheckd":
+            query = "prefix=" + quote(writers[0].counter)
+            if old != THIRD:
+                cursor = start_history(c, query)
+            for daemon in "coatcheckd", old, "coatcheckd":
                 roll(c, daemon, writers)
             ask(c, "upgrade")
-            set_stream(c, "1h")
-            ask(c, "archive", "start")
-            query = "prefix=" + quote(writers[0].counter)
-            cursor = cursor_now(c, query)
-            with Agent(c) as agent:
-                agent.wait_restorable()
+            if old == THIRD:
+                cursor = start_history(c, query)
             roll(c, "coatcheckd", writers)
         check_stream(c, query, cursor)
         check_all_steps(c, writers)
         with Agent(c) as agent:
             agent.check_restore()
         check_replicas(c)
+
+
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_third_release():
+    """Breaks if replicas of two releases differ, if a step is lost or repeated,
+    or if change streams and archives miss data that release 3 created."""
+    build_release(3)
+    upgrade_from(THIRD)
+
+
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_fourth_release():
+    """Breaks as for release 3, or if a change stream or an archive that release
+    4 began does not continue through the upgrade."""
+    build_release(4)
+    upgrade_from(FOURTH)
