@@ -65,7 +65,7 @@ fetch_libraft() {
 
 # Compiles the core without libraft's I/O backend, which needs no autotools.
 # As in Debian's package, the v0 interface is on and assertions are off.
-compile_libraft() (
+compile_libraft() ( # [FLAG...]
     read -ra cc <<<"${CC-}"
     [ ${#cc[@]} -gt 0 ] || cc=("$(command -v cc gcc clang | sed -n 1p)")
     cd "$raft_work/source" &&
@@ -73,7 +73,8 @@ compile_libraft() (
         sed 's/@enable_v0@//' include/raft.h.in >include/raft.h &&
         "${cc[@]}" -c -std=c11 -O2 -g -fPIC -D_GNU_SOURCE -DNDEBUG \
             -fvisibility=hidden -fno-omit-frame-pointer \
-            -fstack-protector-strong "-ffile-prefix-map=$PWD=libraft" src/*.c &&
+            -fstack-protector-strong "-ffile-prefix-map=$PWD=libraft" \
+            "$@" src/*.c &&
         ar rcsD libraft.a ./*.o
 )
 
@@ -81,6 +82,8 @@ build_libraft() {
     local file owner=()
     fetch_libraft
     step "building libraft in $raft_folder" "$log" compile_libraft
+    # For tests/raft_asserted.
+    tar -cf "$raft_work/source.tar" -C "$raft_work" source/{include,src}
     cat - "$raft_work/source/LICENSE" >"$raft_work/copyright" <<END
 coatcheckd is linked statically with libraft $RAFT_VERSION. Its source is at
 $RAFT_URL
@@ -99,7 +102,7 @@ END
     [ -d "$raft_folder" ] || install -d "${owner[@]}" "$raft_folder"
     # Rename each file into place, and raft.pc last: an interrupted or
     # concurrent run then never exposes an incomplete library.
-    for file in source/{libraft.a,include/raft.h} copyright raft.pc; do
+    for file in source{.tar,/libraft.a,/include/raft.h} copyright raft.pc; do
         install -m 644 "${owner[@]}" "$raft_work/$file" "$raft_folder/new.$$"
         mv -f "$raft_folder/new.$$" "$raft_folder/${file##*/}"
     done
