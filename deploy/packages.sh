@@ -31,18 +31,18 @@ TEST_PACKAGES=(
     g++ make ca-certificates git strace
     procps curl psmisc iproute2 libfaketime openssl
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl haproxy
-    python3-celery python3-django-redis ruby-sidekiq python3-rq
-    php-cli php-redis php-illuminate-queue php-illuminate-redis
-    php-illuminate-events python3-yaml python3-jsonschema
-    prometheus-redis-exporter php-symfony-messenger php-symfony-redis-messenger
-    chromium fonts-inter dpkg-dev zsh fish promtool nginx rclone
+    python3-django-redis python3-yaml python3-jsonschema
+    prometheus-redis-exporter dpkg-dev zsh fish promtool nginx ccache
 )
 # Test tools whose packages start a service of the same name. Tests need none.
 TEST_SERVICES=(haproxy nginx prometheus prometheus-redis-exporter redis-server)
-# For the parts that `tests/run --full` adds.
+# For the parts that CI and `tests/run --full` add.
 FULL_TEST_PACKAGES=(
     clang clang-format clang-tidy libclang-rt-dev shellcheck pyflakes3
-    valgrind debootstrap autoconf automake libtool libcyaml-dev
+    valgrind debootstrap libcyaml-dev
+    chromium fonts-inter rclone python3-celery python3-rq ruby-sidekiq
+    php-cli php-redis php-illuminate-queue php-illuminate-redis
+    php-illuminate-events php-symfony-messenger php-symfony-redis-messenger
 )
 # For tests/packages/containers, which only `tests/run --full` runs.
 CONTAINER_PACKAGES=(

@@ -21,13 +21,45 @@ function(coat_test_program name)
   target_link_options(${name} PRIVATE ${test_link_options})
 endfunction()
 
+# Sets elapsed_NAME, in tenths of a second, and slots_NAME for each measured
+# test. tests/run gives CTest three slots per processor.
+set(kind release)
+if(COAT_SANITIZE)
+  set(kind asan)
+endif()
+file(STRINGS costs.txt rows REGEX "^${kind}/")
+foreach(row IN LISTS rows)
+  string(REPLACE . "" row "${row}")
+  string(REGEX MATCH "/([^ ]+) ([0-9]+) ([0-9]+)" row "${row}")
+  set(elapsed_${CMAKE_MATCH_1} ${CMAKE_MATCH_3})
+  math(EXPR slots_${CMAKE_MATCH_1}
+    "1 + 5 * ${CMAKE_MATCH_2} / (2 * ${CMAKE_MATCH_3})")
+endforeach()
+file(STRINGS slow_units.txt slow_units REGEX "^[^#]")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+  costs.txt slow_units.txt)
+
+# coat_test(NAME LABEL COMMAND...): a ctest. The longest start first, and each
+# takes as many slots as its CPU time needs.
+function(coat_test name labels)
+  if(name IN_LIST slow_units)
+    list(APPEND labels ci)
+  endif()
+  if(NOT DEFINED slots_${name})
+    set(slots_${name} 2)
+    set(elapsed_${name} 1)
+  endif()
+  add_test(NAME ${name} COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS "${labels}"
+    PROCESSORS ${slots_${name}} COST ${elapsed_${name}})
+endfunction()
+
 # coat_unit_test(NAME SOURCES... LIBS...): one cmocka program = one ctest.
 function(coat_unit_test name)
   cmake_parse_arguments(A "" "" "SOURCES;LIBS" ${ARGN})
   coat_test_program(${name} ${A_SOURCES})
   target_link_libraries(${name} PRIVATE ${A_LIBS} PkgConfig::CMOCKA)
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS unit)
+  coat_test(${name} unit ${name})
   if(COAT_SANITIZE MATCHES thread)
     # RocksDB is not built with it: what its locks and counters order cannot be
     # seen. Our own accesses all are.
@@ -70,8 +102,7 @@ function(coat_fuzz name)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   else()
     coat_test_program(${name} ${A_SOURCES} $<TARGET_OBJECTS:corpus_replay>)
-    add_test(NAME ${name}_corpus COMMAND ${name} ${A_CORPUS})
-    set_tests_properties(${name}_corpus PROPERTIES TIMEOUT 600 LABELS fuzz)
+    coat_test(${name}_corpus fuzz ${name} ${A_CORPUS})
   endif()
   target_link_libraries(${name} PRIVATE ${A_LIBS})
 endfunction()
@@ -87,27 +118,15 @@ add_subdirectory(fuzz)
 add_subdirectory(memory)
 
 # tidy: layers, sizes, banned calls, headers, symbols; tests/tidy_rules.py.
-add_test(NAME tidy COMMAND ${CMAKE_SOURCE_DIR}/tests/tidy
-  --build ${CMAKE_BINARY_DIR})
-add_test(NAME tidy_finds_each_mistake
-  COMMAND ${CMAKE_SOURCE_DIR}/tests/tidy_test.py)
-add_test(NAME lint_finds_each_mistake
-  COMMAND ${CMAKE_SOURCE_DIR}/tests/lint_test.py)
-add_test(NAME last_lines_tell_each_failure
-  COMMAND ${CMAKE_SOURCE_DIR}/tests/failed_test.py)
-add_test(NAME full_run_leaves_no_system_test_out
-  COMMAND ${CMAKE_SOURCE_DIR}/tests/system/choice_test.py)
-add_test(NAME only_a_release_build_is_shared
-  COMMAND ${CMAKE_SOURCE_DIR}/tests/parts_test.sh)
-set_tests_properties(tidy tidy_finds_each_mistake lint_finds_each_mistake
-  PROPERTIES TIMEOUT 600 LABELS lint)
-set_tests_properties(last_lines_tell_each_failure
-  only_a_release_build_is_shared full_run_leaves_no_system_test_out
-  PROPERTIES TIMEOUT 600 LABELS runner)
+coat_test(tidy lint ${root}/tests/tidy --build ${CMAKE_BINARY_DIR})
+coat_test(tidy_finds_each_mistake lint ${root}/tests/tidy_test.py)
+coat_test(lint_finds_each_mistake lint ${root}/tests/lint_test.py)
 
-add_test(NAME container_fallback_decisions
-  COMMAND ${CMAKE_SOURCE_DIR}/tests/fallback_test.py)
-set_tests_properties(container_fallback_decisions
-  PROPERTIES TIMEOUT 600 LABELS runner)
+coat_test(last_lines_tell_each_failure runner ${root}/tests/failed_test.py)
+coat_test(full_run_leaves_no_test_out runner
+  ${root}/tests/system/choice_test.py ${CMAKE_BINARY_DIR})
+coat_test(full_run_can_be_resumed runner ${root}/tests/full/main_test.py)
+coat_test(only_a_release_build_is_shared runner ${root}/tests/parts_test.sh)
+coat_test(container_fallback_decisions runner ${root}/tests/fallback_test.py)
 
 add_subdirectory(system)

@@ -89,8 +89,7 @@ targets_of() { # DIRECTORY
     ctest --test-dir "$1" -N -R "$only" 2>/dev/null |
         sed -nE 's/^ *Test +#[0-9]+: //; T
             s/_corpus$//; s/^tidy$/coatcheckd/
-            s/^sim_planted_bugs$/sim_table/
-            /^sim_table$/!s/^sim_.*/sim_run/; p' |
+            s/^sim_.*/sim_run/; p' |
         grep -Fx -f <(ninja -C "$1" -t targets all | sed -n 's/: phony$//p')
 }
 
@@ -99,7 +98,8 @@ targets_of() { # DIRECTORY
 # alone, and so is an existing folder named build-test.
 share_build() {
     local cache=build/CMakeCache.txt
-    if [[ -z ${COAT_STRICT-} && -O $cache && -e build/build.ninja ]] &&
+    if [[ -O $cache && -e build/build.ninja ]] &&
+        { [ -z "${COAT_STRICT-}" ] || grep -Fxq COAT_WERROR:BOOL=1 $cache; } &&
         grep -Fxq CMAKE_BUILD_TYPE:STRING=Release $cache &&
         grep -Fxq "CMAKE_HOME_DIRECTORY:INTERNAL=$PWD" $cache &&
         ! grep -Eq '^COAT_((SERVER|CLI):BOOL=OFF|PACKAGES:BOOL=ON)' $cache; then
@@ -148,8 +148,7 @@ ctest_part() { # NAME DIRECTORY ARGUMENTS...
     local name=$1 dir=$2 start=$SECONDS out=$scratch/out total bad code
     shift 2
     echo "==== $name"
-    # Run more jobs than there are CPUs, because tests with daemons mostly
-    # wait.
+    # A slot is a third of a processor: see coat_test() in tests/CMakeLists.txt.
     ctest --test-dir "$dir" -j $((3 * jobs)) --output-on-failure \
         --no-tests=ignore ${only:+-R "$only"} "$@" 2>&1 | tee "$out" |
         grep --line-buffered -vE '^(Internal|Test project| +Start )'

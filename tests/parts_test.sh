@@ -28,6 +28,7 @@ expect build Release "$PWD"
 expect '' Debug "$PWD"
 expect '' Release /another/checkout
 expect '' Release "$PWD" COAT_SERVER:BOOL=OFF
+COAT_STRICT=1 expect build Release "$PWD" COAT_WERROR:BOOL=1
 COAT_STRICT=1 expect '' Release "$PWD"
 mkdir build-test
 expect '' Release "$PWD"

@@ -142,9 +142,7 @@ endif()
 if(NOT COAT_SANITIZE)
   # A fixed sample for every run: two seeds of each kind of trial.
   function(sim_sample name)
-    add_test(NAME sim_sample_${name} COMMAND sim_run --seeds 2 ${ARGN})
-    set_tests_properties(sim_sample_${name} PROPERTIES TIMEOUT 600 LABELS sim
-      COST 20)
+    coat_test(sim_sample_${name} sim sim_run --seeds 2 ${ARGN})
   endfunction()
   sim_sample(storms --seed 1)
   sim_sample(moves --seed 3 --moves)
@@ -162,11 +160,9 @@ if(NOT COAT_SANITIZE)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once
 
-  # For tests/run --full, which builds sim_table.
+  # For tests/run --full. tests/full/jobs.py adds the planted bugs.
   include(ProcessorCount)
   ProcessorCount(processors)
-  add_test(NAME sim_planted_bugs COMMAND sim_table
-    ${CMAKE_CURRENT_SOURCE_DIR}/planted.txt --jobs ${processors} --quiet)
   add_test(NAME sim_service COMMAND sim_run --service all --seed 13 --seeds 390
     --jobs ${processors})
   add_test(NAME sim_retention COMMAND sim_run --retain --seed 23 --seeds 100
@@ -181,7 +177,6 @@ if(NOT COAT_SANITIZE)
   # Two runs of one seed must do the same; with --long both compilers, too.
   add_test(NAME sim_hashes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hashes
     $<TARGET_FILE:sim_run>)
-  # No time limit: each trial has its own, and a search may take many trials.
-  set_tests_properties(sim_planted_bugs sim_kept sim_hashes sim_service
-    sim_retention sim_archive sim_standby PROPERTIES TIMEOUT 0 LABELS full)
+  set_tests_properties(sim_kept sim_hashes sim_service sim_retention sim_archive
+    sim_standby PROPERTIES TIMEOUT 3600 LABELS full RUN_SERIAL ON)
 endif()

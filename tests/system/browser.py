@@ -11,6 +11,7 @@ import threading
 
 import cluster
 import login
+import tools
 from http_client import API
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -32,6 +33,7 @@ def console_cluster(secure=False, options=(), **more):
 
 
 def _chromium():
+    tools.check_tier("chromium")
     path = shutil.which(os.environ.get("COAT_CHROMIUM", "chromium"))
     if not path or not os.path.isdir(
             os.path.join(HERE, "clients/node_modules/playwright-core")):

@@ -4,9 +4,10 @@ A test is a function with @test whose name is a sentence and whose docstring
 says what would break. It fails by raising; cluster.Failure is the usual way.
 Several run at a time. Options of @test:
 
-  full=True     runs in tests/run --full, not in the default run
+  ci=True       runs in CI and in tests/run --full, not in the default run
+  full=True     runs only in tests/run --full
   long=True     runs only with --long
-  slow=True     takes minutes: as full, and it is started first
+  slow=True     takes minutes: as full, and started first until it is measured
   alone="why"   no other test may run beside it
   plain="why"   --secure leaves it out although its file is chosen"""
 import collections
@@ -20,6 +21,7 @@ import time
 import traceback
 
 import cluster
+import costs
 import tools
 import workers
 
@@ -27,6 +29,7 @@ tools.watch_commands()
 
 _tests = []
 _shared = []
+_setup = []  # what starting it has cost the test that runs
 
 # Files whose tests also run with TLS and a login. The others look at bytes on
 # the wire, start no cluster or an older release, or choose for themselves.
@@ -46,13 +49,17 @@ class Test:
     """A registered one."""
 
     def __init__(self, function, long, alone, plain, slow, full, ci):
-        self.slow, self.full = slow, full or slow or long or ci
+        self.tier = "full" if full or slow or long else \
+            "ci" if ci else "default"
         self.place = ""  # in the run: "3/120"
         self.function, self.long, self.alone = function, long, alone
         self.module = function.__module__.rpartition(".")[2]
         self.both_ways = not plain and \
             self.module.removeprefix("test_") in BOTH_WAYS
         self.name = function.__name__.replace("_", " ")
+        self.id = f"{self.module}.py/{function.__name__}"
+        self.cost = costs.recorded().get(
+            f"system/{self.id}", costs.Cost(60, 100) if slow else costs.UNKNOWN)
 
     def matches(self, pattern):
         return any(re.search(pattern, text) for text in (
@@ -71,8 +78,11 @@ def shared_cluster():
     """A healthy cluster of three for tests that leave it as it was. Each node
     leads some groups: one that came late would lead none at first."""
     if not _shared:
-        _shared.append(cluster.Cluster(nodes=3, groups=6,
-                                       options=cluster.STABLE_LEADERS))
+        start, computed = time.monotonic(), _processor_time()
+        _shared.append(cluster.Cluster(nodes=3, groups=6))
+        _shared[0].wait_homes()
+        _setup.append(costs.Cost(_processor_time() - computed,
+                                 time.monotonic() - start))
     c = _shared[0]
     if c not in cluster.used:
         cluster.used.append(c)
@@ -117,11 +127,12 @@ def in_a_line(e):
         f"{' > '.join(frames[:2] + frames[2:][-2:])}: {text[:400]}"
 
 
-def load():
-    """Import every test_*.py of the subfolders, in order of file names."""
-    files = pathlib.Path(__file__).resolve().parent.glob("*/test_*.py")
+def load(name="test_*.py"):
+    """Import these files of the subfolders, in order; gives their tests."""
+    files = pathlib.Path(__file__).resolve().parent.glob(f"*/{name}")
     for file in sorted(files, key=lambda f: f.name):
         importlib.import_module(f"{file.parent.name}.{file.stem}")
+    return _tests
 
 
 def keep(wanted):
@@ -130,9 +141,12 @@ def keep(wanted):
 
 
 def _processor_time():
-    """Seconds of this process and of all children that have ended."""
+    """Seconds of this process, of all children that have ended, and of the
+    shared cluster."""
     return sum(sum(resource.getrusage(who)[:2]) for who in
-               (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+               (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)) + sum(
+        node.cpu_seconds() for c in _shared for node in c.nodes.values()
+        if node.running())
 
 
 def _run_one(t):
@@ -140,14 +154,17 @@ def _run_one(t):
     one line, and more if it failed."""
     start, computed = time.monotonic(), _processor_time()
     cluster.used.clear()
+    _setup.clear()
+    tools.tier = t.tier
     cluster.release_ports(keep={
         port for c in _shared for n in c.nodes.values()
         for port in range(n.port, n.sentinel_port + 1)})
 
     def tell(how, more=""):
-        print(f"{how:7} {t.place:>7} {time.monotonic() - start:6.1f} s "
-              f"{_processor_time() - computed:6.1f} cpu  {t.name}{more}",
-              flush=True)
+        elapsed = time.monotonic() - start - sum(s.elapsed for s in _setup)
+        cpu = _processor_time() - computed - sum(s.cpu for s in _setup)
+        print(f"{how:7} {t.place:>7} {elapsed:6.1f} s {cpu:6.1f} cpu  "
+              f"{t.name}{more}", flush=True)
     try:
         t.function()
         said = _shared[0].complaints() if _shared else ""
@@ -184,11 +201,12 @@ def _end():
     return ""
 
 
-def run(only, long, list_only, jobs, meanwhile=()):
-    """Run what matches, up to `jobs` at a time; the exit code."""
+def run(only, long, list_only, jobs, meanwhile=(), if_skipped=0):
+    """Run what matches, up to `jobs` at a time; the exit code, which is
+    `if_skipped` if the only test was skipped."""
     chosen = [t for t in _tests if t.matches(only) and (long or not t.long)]
     # The slow ones first, so that nobody waits for them at the end.
-    chosen.sort(key=lambda t: (bool(t.alone), not t.slow))
+    chosen.sort(key=lambda t: (bool(t.alone), -t.cost.elapsed))
     for number, t in enumerate(chosen, 1):
         t.place = f"{number}/{len(chosen)}"
     if list_only:
@@ -199,6 +217,8 @@ def run(only, long, list_only, jobs, meanwhile=()):
         results = workers.run([t for t in chosen if not t.alone], jobs,
                               _run_one, _end)
     results += workers.run([t for t in chosen if t.alone], 1, _run_one, _end)
+    if if_skipped and results == [None]:
+        return if_skipped
     if not chosen:
         print(f"no test matches '{only}'")
     failed = [why for why in results if why]

@@ -9,10 +9,13 @@ import shutil
 import subprocess
 import sys
 
-from cluster import Skipped
+from cluster import Skipped, expect
 
 PROGRAMS = """curl dpkg git ip make node openssl php promtool redis-benchmark
     redis-cli redis-server ruby strace tclsh""".split()
+# `deploy/setup default-test` does not install these.
+NOT_IN_DEFAULT_RUN = ("chromium", "php", "rclone", "ruby")
+tier = None  # of the test that runs
 
 
 def _python(module):
@@ -49,9 +52,17 @@ def absent(name):
         raise Skipped(f"{name} is not installed")
 
 
+def check_tier(program):
+    """Fails a test of the default run that uses a tool of CI, even on a machine
+    that has the tool."""
+    expect(tier != "default" or program not in NOT_IN_DEFAULT_RUN,
+           f"a test that uses {program} needs @test(ci=True)")
+
+
 def need(program):
     """Skips the test if `program` is missing. Use it for programs that a shell
     or wrapper starts, which the harness cannot see."""
+    check_tier(program)
     if not shutil.which(program):
         absent(program)
 
@@ -66,6 +77,7 @@ def _on_event(event, arguments):
     if event != "subprocess.Popen":
         return
     program, words, _, environment = arguments
+    check_tier(program)
     path = (environment or os.environ).get("PATH")
     if program in PROGRAMS and not shutil.which(program, path=path):
         absent(program)

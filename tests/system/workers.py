@@ -1,5 +1,4 @@
-"""workers.py - runs tests in parallel, since most of their time is spent
-waiting.
+"""workers.py - runs tests in parallel, as far as their costs allow.
 
 Each worker is a process that runs tests one by one, so concurrent tests share
 only the machine. Each worker has its own shared_cluster(). A test's output is
@@ -15,6 +14,7 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from multiprocessing.connection import wait
 
+import costs
 from cluster import die_with_parent
 
 
@@ -76,11 +76,11 @@ class _Worker:
         sys.stdout.flush()
         self.process.start()
         theirs.close()  # so that the worker's exit causes EOF
-        self.name = ""
+        self.test = None  # that it runs
         self.died = False
 
-    def give(self, number, name):
-        self.name = name
+    def give(self, number, test):
+        self.test = test
         self.pipe.send(number)
 
     def take(self):
@@ -89,7 +89,8 @@ class _Worker:
             return self.pipe.recv()
         except EOFError:
             self.died = True
-            why = f"{self.name or 'the end'}: its process died"
+            name = self.test.name if self.test else "the end"
+            why = f"{name}: its process died"
             return f"FAILED  {why}\n", why
 
     def stop(self):
@@ -99,48 +100,48 @@ class _Worker:
         self.process.join()
 
 
-def _run(tests, jobs, busy, how):
-    """Implements run(). `busy` lists the live workers."""
-    todo = iter(enumerate(tests))
+def _run(tests, jobs, live, how):
+    """Implements run(). `live` lists the workers."""
+    todo = list(enumerate(tests))
     results = []
 
-    def next_one(worker):
-        """Sends the worker its next test, or None to make it exit."""
-        number, test = next(todo, (None, None))
-        worker.give(number, test.name if test else "")
-
-    def start():
-        busy.append(_Worker(tests, *how))
-        next_one(busy[-1])
-
-    for _ in range(min(jobs, len(tests))):
-        start()
-    while busy:
-        for pipe in wait([worker.pipe for worker in busy]):
-            worker = next(w for w in busy if w.pipe is pipe)
-            text, why = worker.take()
-            print(text, end="", flush=True)
-            if worker.name or why:
-                results.append(why)
-            if worker.name and not worker.died:
-                next_one(worker)
-                continue
-            busy.remove(worker)
+    def collect(worker):
+        text, why = worker.take()
+        print(text, end="", flush=True)
+        if worker.test or why:
+            results.append(why)
+        if worker.died or not worker.test:
+            live.remove(worker)
             worker.process.join()
-            if worker.name:  # the worker died in a test, so replace it
-                start()
+        worker.test = None
+
+    while (busy := {w.pipe: w for w in live if w.test}) or todo:
+        index = costs.first_that_fits(
+            (test.cost.share for _, test in todo),
+            [w.test.cost.share for w in busy.values()])
+        if index is None or len(busy) >= max(jobs, 1):
+            for pipe in wait(list(busy)):
+                collect(busy[pipe])
+            continue
+        if len(busy) == len(live):
+            live.append(_Worker(tests, *how))
+        next(w for w in live if not w.test).give(*todo.pop(index))
+    while live:
+        live[0].give(None, None)
+        collect(live[0])
     return results
 
 
 def run(tests, jobs, carry_out, end):
-    """Runs `tests` in order, up to `jobs` at a time. carry_out(test) runs one
-    and returns its failure reason. So does end(), which each worker calls
-    last. Returns the result of each test, and of each end() that failed."""
-    busy = []
+    """Runs `tests`, in order where they fit, and at most `jobs` at a time.
+    carry_out(test) runs one and returns its failure reason. So does end(),
+    which each worker calls last. Returns the result of each test, and of each
+    end() that failed."""
+    live = []
     _interruptible()
     try:
-        return _run(tests, jobs, busy, (carry_out, end))
+        return _run(tests, jobs, live, (carry_out, end))
     except KeyboardInterrupt:
-        for worker in busy:
+        for worker in live:
             worker.stop()
         raise SystemExit("interrupted") from None

@@ -55,7 +55,7 @@ def rclone_of(process):
     return int(subprocess.check_output(["pgrep", "-P", str(process.pid)]))
 
 
-@test(full=True)
+@test(ci=True)
 def backups_series_and_increments_work_on_s3():
     """Breaks if an option needs a directory, or if plain text is uploaded
     without a warning."""

@@ -134,7 +134,7 @@ def a_full_disk_refuses_sets_and_heals_by_itself():
             expect(c.get("again") == b"room", "what was set last")
 
 
-@test
+@test(ci=True)
 def a_disk_that_is_suddenly_full_heals_by_itself():
     """Breaks if the store does not get over a flush that found no space: the
     reserve is too small to notice in time, as when somebody else fills the

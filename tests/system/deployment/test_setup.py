@@ -150,8 +150,18 @@ def setup_installs_quietly_on_ubuntu_and_skips_tools_that_it_lacks():
         has(calls, " libraft-dev ", " prometheus ")
         expect(not m.added_sources(), m.added_sources())
         m.env["COAT_STRICT"] = "1"
-        has(m.setup(1, "test"), "cannot install chromium")
+        has(m.setup(3, "test"), "cannot install chromium")
         expect(m.calls() == calls, "apt ran again")
+
+
+@test
+def the_default_run_installs_no_browser_php_or_ruby():
+    """Breaks if the first run downloads the tools that only CI uses."""
+    with with_apt("ubuntu", "noble", {}) as m:
+        m.setup(0, "default-test")
+        has(m.calls(), " redis-tools ")
+        for name in "chromium", "php", "ruby":
+            expect(name not in m.calls(), m.calls())
 
 
 @test

@@ -79,7 +79,7 @@ def follow(page, servers=(), mode="standalone", steps_min=11):
                    f"{command}: {printed!r}, not {shown!r}")
 
 
-@test(full=True, plain=PLAIN)
+@test(ci=True, plain=PLAIN)
 def the_first_tutorial_works_as_written():
     """Breaks if a command or its output changes, and the page does not."""
     follow("tutorial/first-cluster.md", mode="cluster")

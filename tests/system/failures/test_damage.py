@@ -286,7 +286,7 @@ def a_table_in_another_format_is_verified_by_rocksdb_and_sent():
         hammer.verify()
 
 
-@test
+@test(ci=True)
 def a_node_whose_data_was_deleted_never_becomes_an_empty_voter():
     """Breaks if a blank node under a known address counts for a majority: it
     has forgotten what it voted for and what it acknowledged."""

@@ -147,7 +147,7 @@ def crashes_at_failpoints_under_load_lose_nothing():
         hammer.verify()
 
 
-@test
+@test(ci=True)
 def crashes_at_failpoints_of_a_start_lose_nothing():
     """Breaks if a start that is cut short leaves a half-written file, or
     forgets who the node is."""

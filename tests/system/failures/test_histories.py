@@ -36,7 +36,7 @@ def histories_with_paused_leaders_are_linearizable():
         c.wait_healthy()
 
 
-@test
+@test(ci=True)
 def histories_with_all_nodes_killed_at_once_are_linearizable():
     """Breaks if anything that a client was told rests on memory alone."""
     with Cluster(groups=2) as c, Recorder(c) as r:

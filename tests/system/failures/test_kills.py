@@ -9,7 +9,7 @@ STATUS_OK = 0
 MANY = 5_000_000  # more than a test ever writes: it is interrupted
 
 
-@test
+@test(ci=True)
 def every_acknowledged_key_survives_kill_9_of_leaders_in_turn():
     """Breaks if a new leader lacks what the old one acknowledged, or if
     writing stops for good while one node of three is away."""

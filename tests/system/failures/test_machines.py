@@ -72,8 +72,9 @@ def a_failed_write_of_the_log_ends_the_node_and_loses_nothing():
 
 
 def faketime_library():
-    for path in glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1"):
-        return path
+    for folder in "/usr/lib/*/faketime", "/usr/lib*/faketime", "/usr/lib64":
+        for path in glob.glob(f"{folder}/libfaketimeMT.so.1"):
+            return path
     raise Skipped("libfaketime is not installed")
 
 
@@ -99,7 +100,7 @@ def with_own_clocks(c):
             "FAKETIME_DONT_FAKE_MONOTONIC": "1", "DONT_FAKE_MONOTONIC": "1"}
 
 
-@test(plain="certificates are not valid on such days")
+@test(ci=True, plain="certificates are not valid on such days")
 def histories_with_jumping_clocks_are_linearizable():
     """Breaks if anything but expiry looks at the wall clock: elections, read
     rounds, deadlines; or if one node's clock moves the group's."""

@@ -77,7 +77,7 @@ def the_last_of_three_goes_on():
                "reads and writes go on")
 
 
-@test
+@test(ci=True)
 def the_last_of_three_goes_on_a_second_time():
     """Breaks if, in a second recovery without a restart, the survivor mistakes
     its data for an obsolete replica and deletes the last copy."""

@@ -2,13 +2,15 @@
 import contextlib
 import json
 import os
+import pathlib
 import subprocess
 
 from browser import console_cluster, drive
 from cluster import BUSY, Cluster, Failure, expect, program, wait_until
 from harness import test
-from http_client import API
+from http_client import API, Http
 from monitoring.test_alarms import slow_syncs, wait_not_leading
+from paths import ROOT
 from resp import Resp
 from upgrades.test_releases import PASSWORD, USER, Released
 
@@ -51,6 +53,18 @@ def browse(script, c):
 
 
 @test
+def the_daemon_serves_each_file_of_the_console():
+    """Breaks if a file is not embedded, or a stale copy of it is."""
+    folder = pathlib.Path(ROOT, "node/console")
+    with Cluster(1, 1, options=API) as c, Http(c.nodes[1]) as h:
+        for file in folder / "index.html", *folder.rglob("*.js"), \
+                *folder.rglob("*.css"):
+            path = str(file.relative_to(folder)).removesuffix("index.html")
+            got = h.request("GET", f"/console/{path}")
+            expect(got.body == file.read_bytes(), f"{path}: {got}")
+
+
+@test(ci=True)
 def console_shows_each_page():
     """The embedded files load under the CSP and understand the daemon's data,
     before and after the node is part of a cluster."""

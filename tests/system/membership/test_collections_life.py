@@ -80,7 +80,7 @@ class Writer(threading.Thread):
         expect(not self.wrong, self.wrong)
 
 
-@test
+@test(ci=True)
 def collections_move_there_and_back_while_nodes_are_killed():
     """Breaks if an element is lost or doubled when its slot moves, or when it
     returns to a group that stored the collection before."""

@@ -174,7 +174,7 @@ def the_same_node_is_added_by_two_at_once():
         expect(sorted(listed(c)) == [1, 2, 3, 4], "one node has come")
 
 
-@test
+@test(ci=True)
 def a_removed_node_ends_by_itself_and_says_why():
     """Breaks if a removed node keeps running, or a removal leaves too few
     nodes."""

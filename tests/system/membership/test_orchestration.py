@@ -85,7 +85,7 @@ def probes_need_no_login_and_follow_the_majority():
         wait_serving(c, one)
 
 
-@test(plain="it makes its own users")
+@test(ci=True, plain="it makes its own users")
 def the_admin_socket_is_enough_to_drain_and_remove_a_node():
     """Breaks if a stop hook needs a certificate or password, or if a node
     exits before the command has seen its removal."""

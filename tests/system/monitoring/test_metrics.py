@@ -137,7 +137,7 @@ def metrics_tell_what_happened_and_are_those_of_the_manual():
     promtool("check", "metrics", stdin=text)
 
 
-@test
+@test(ci=True)
 def alert_rules_fire_when_they_should():
     """Breaks if Prometheus refuses a file of deploy/monitoring, or if a rule
     stays silent, fires for a healthy node, or has no test."""

@@ -61,7 +61,7 @@ def a_copy_is_complete_and_follows():
     expect(copy == want, f"the copy is {copy}")
 
 
-@test
+@test(ci=True)
 def ten_thousand_watches_are_served_and_too_many_are_told():
     """Breaks if watches hang silently beyond a connection's or a node's
     limit."""

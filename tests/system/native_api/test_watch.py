@@ -162,7 +162,7 @@ def _overwrite(c):
         stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
 
 
-@test
+@test(ci=True)
 def what_was_before_is_told_while_leaders_are_killed():
     """Breaks if a watch that asks is not told what was before, or not at
     another leader, or of a key that was there before it began."""

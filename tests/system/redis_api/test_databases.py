@@ -68,7 +68,7 @@ def all_databases_are_made_once_by_whoever_writes_first():
                "the native door finds them")
 
 
-@test
+@test(ci=True)
 def without_a_majority_no_other_database_is_written():
     """Breaks if a write to a database that cannot be made goes to database 0,
     or waits for ever."""

@@ -517,7 +517,7 @@ def ioredis_works():
     expect(out == "ioredis: ok\n", out)
 
 
-@test(plain="its program is given a port only")
+@test(ci=True, plain="its program is given a port only")
 def node_redis_works():
     """Breaks if this client, in RESP2 and RESP3, alone or as a cluster, does
     not work."""

@@ -127,7 +127,7 @@ def check(c, counting, may_refuse=()):
     return total
 
 
-@test
+@test(ci=True)
 def redis_clients_of_other_nodes_see_no_kill_and_no_pause():
     """Breaks if a write whose leader died or fell silent is answered with an
     unknown outcome, is executed twice, or not in the order of its pipeline."""

@@ -176,7 +176,7 @@ def compare(database, seeds, rounds, package=REDIS_7, patterns=PATTERNS,
             real.close()
 
 
-@test
+@test(ci=True)
 def every_call_is_answered_as_a_real_redis_does():
     """Breaks if a reply, an error's text or what is stored differs, or if a row
     of the table is not compared."""
@@ -190,13 +190,13 @@ def every_call_is_answered_as_a_real_redis_does():
     compare(ONE_GROUP, [3], 200)
 
 
-@test
+@test(ci=True)
 def newer_calls_are_answered_as_valkey_9_does():
     """Breaks if a command or option that Redis 7.0 lacks differs."""
     compare(SPREAD, [4, 5], 150, VALKEY_9, NEWER)
 
 
-@test
+@test(ci=True)
 def blocking_pops_in_scripts_are_answered_as_valkey_9_does():
     """Breaks if a script refuses a blocking pop, or gets a different reply."""
     patterns = [p for p in PATTERNS if p.split()[0] in POPS | {"RPUSH"}]
@@ -230,7 +230,7 @@ def hyperloglogs_are_exchanged_with_a_real_redis():
     ours.close()
 
 
-@test
+@test(ci=True)
 def consumer_groups_are_answered_as_valkey_9_does():
     """Breaks if a delivery, a claim, a group's lag or an error differs."""
     compare(SPREAD, [6, 7], 200, VALKEY_9, CONSUMING)

@@ -126,7 +126,7 @@ def register(name):
                             jobs.wait_more()
     works.__name__ = f"{name}_works"
     survives.__name__ = f"{name}_does_each_job_once_while_leaders_die"
-    test(works, full=name == "symfony")
+    test(works, ci=name != "bullmq", full=name == "symfony")
     test(survives, full=True)
 
 
@@ -134,7 +134,7 @@ for each in QUEUES:
     register(each)
 
 
-@test
+@test(ci=True)
 def redlock_and_rate_limiter_flexible_work():
     """Breaks if two clients hold the same lock, or a rate limit is inexact."""
     with Cluster(3, 3) as c:

@@ -188,7 +188,7 @@ def keeps_order(fault, *options, cluster=Cluster, nodes=3):
         w.run((w.write, w.observe, w.observe_pipelined, w.listen), fault)
 
 
-@test(full=True)
+@test(ci=True)
 def pipelines_keep_their_order_while_leaders_are_transferred():
     """Breaks if a command overtakes an earlier one that is retried."""
     keeps_order(transfers, "--threads=2")

@@ -150,7 +150,7 @@ def read_forward(r, pause=None):
     expect(not back, f"(reply, its number, the next one): {back[:5]}")
 
 
-@test
+@test(ci=True)
 def pipelined_reads_of_one_key_never_go_backwards():
     """Breaks if a read sees an older value than the read before it, also when
     that one is held back because the client takes its replies slowly."""

@@ -184,7 +184,7 @@ def refused(got):
         got[1] == 0x0101 and got[3][12:16] != bytes(4)
 
 
-@test
+@test(ci=True)
 def keys_and_values_at_and_beyond_the_limits():
     """Breaks if a limit is off by one, or is found only after a part was
     done."""

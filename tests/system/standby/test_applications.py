@@ -137,7 +137,7 @@ def haproxy(east, west, offset):
         yield address
 
 
-@test(full=True, plain=PLAIN)
+@test(ci=True, plain=PLAIN)
 def the_library_follows_switches_and_a_promotion():
     """Breaks if a pipelined increment is lost, repeated or reordered, or if a
     read returns a standby's data."""

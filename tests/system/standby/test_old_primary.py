@@ -64,7 +64,7 @@ def quick_switches_leave_every_time_restorable():
                 ask(target, "-k", f"space{turn}", "set", "key", "value")
 
 
-@test(full=True)
+@test(ci=True)
 def an_old_primary_is_deposed_and_salvaged():
     """Breaks if it keeps taking writes, or its last ones are lost."""
     with regions() as (east, west):

@@ -124,7 +124,7 @@ def stalled_switch(east, west, *options):
     west.agent.process.send_signal(signal.SIGCONT)
 
 
-@test(full=True)
+@test(ci=True)
 def an_interrupted_switch_resumes_writes():
     with regions() as (east, west):
         with stalled_switch(east, west, "--max-pause", "1h") as process:

@@ -247,25 +247,25 @@ def copy_is_whole(number, command, name, **how):
             none_is_atomic(c)
 
 
-@test
+@test(ci=True)
 def a_backup_of_release_2_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
     copy_is_whole(2, "restore", "backup", init=("--for-restore",))
 
 
-@test
+@test(ci=True)
 def a_dump_of_release_2_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(2, "load", "dump.jsonl")
 
 
-@test
+@test(ci=True)
 def a_backup_of_release_3_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
     copy_is_whole(3, "restore", "backup", init=("--for-restore",))
 
 
-@test
+@test(ci=True)
 def a_dump_of_release_3_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(3, "load", "dump.jsonl")

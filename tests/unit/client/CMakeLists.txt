@@ -98,7 +98,7 @@ target_link_options(unit_client_engine_link_silence PRIVATE
   -Wl,--wrap=uv_now,--wrap=uv_hrtime,--wrap=conn_delivered)
 
 # What users copy from the manual compiles.
-add_test(NAME unit_client_examples COMMAND
+coat_test(unit_client_examples unit
   ${CMAKE_CURRENT_SOURCE_DIR}/examples.py ${CMAKE_C_COMPILER}
   ${CMAKE_SOURCE_DIR}/client:${CMAKE_BINARY_DIR}
   ${CMAKE_SOURCE_DIR}/client/coatcheck.h
@@ -107,7 +107,6 @@ add_test(NAME unit_client_examples COMMAND
   ${CMAKE_SOURCE_DIR}/client/coatcheck_loop.h
   ${CMAKE_SOURCE_DIR}/client/coatcheck_stream.h
   ${CMAKE_SOURCE_DIR}/docs/tutorial/c-client.md)
-set_tests_properties(unit_client_examples PROPERTIES TIMEOUT 600 LABELS unit)
 target_link_options(unit_client_cli_backup_backup_create PRIVATE
   -Wl,--wrap=backup_request_encode)
 target_link_options(unit_client_cli_backup_restore_run PRIVATE

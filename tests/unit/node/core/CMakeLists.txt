@@ -79,9 +79,6 @@ coat_unit_tests(
   LIBS coat_machine coat_proto)
 coat_unit_tests(watch/stream_reads LIBS coat_sim)
 
-# The longest by far where it is sanitized: first, not last.
-set_tests_properties(unit_node_core_shard_cluster PROPERTIES COST 50)
-
 # For people: ninja planner_bench (see tests/bench/README.md).
 add_executable(planner_bench EXCLUDE_FROM_ALL
   ${CMAKE_SOURCE_DIR}/tests/bench/planner_bench.c)

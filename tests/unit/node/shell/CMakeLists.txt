@@ -63,19 +63,5 @@ if(COAT_SYSTEMD)
 endif()
 target_compile_definitions(unit_node_shell_failpoint PRIVATE COAT_FAILPOINTS)
 
-# These wait for disks and elections: ctest starts the costliest tests first.
-set_tests_properties(
-  unit_node_shell_datadir_damaged_data unit_node_shell_datadir_doubt
-  unit_node_shell_datadir_removed unit_node_shell_datadir_replica_create
-  unit_node_shell_datadir_replicas unit_node_shell_loop unit_node_shell_node
-  unit_node_shell_peer_greet unit_node_shell_peer_heal
-  unit_node_shell_peer_items unit_node_shell_peer_join
-  unit_node_shell_peer_join_probe unit_node_shell_peer_links
-  unit_node_shell_snapshot_checkpoints unit_node_shell_start
-  unit_node_shell_start_init unit_node_shell_stop unit_node_shell_store_backups
-  unit_node_shell_store_expiry_scan unit_node_shell_store_move_reader
-  unit_node_shell_store_read_calls unit_node_shell_store_scans
-  unit_node_shell_store_stores_failing
-  PROPERTIES COST 10)
 target_link_options(unit_node_shell_resources_memory_limit PRIVATE
   -Wl,--wrap=cgroup_memory_limit)

@@ -1,0 +1,182 @@
+"""jobs.py - the jobs of tests/run --full, and their division into shards.
+
+A job keeps its name from commit to commit, because the ledger knows it by
+that."""
+import functools
+import json
+import math
+import pathlib
+import subprocess
+import sys
+import zlib
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple, Union
+
+import costs
+import harness
+from costs import Cost
+
+SHORT = Cost(0.2, 0.2)  # of the CTest tests that costs.txt leaves out
+PLANTED_JOBS = 16
+SEEDS = {  # options of sim_run
+    "two-hours": "--seed 1 --hours 2",
+    "across": "--across --seed 1 --seeds 60",
+    "addresses": "--addresses --seed 1 --seeds 40",
+    "types": "--types --seed 1 --seeds 80",
+    "failing-stores":
+        "--types --reads-stall --writes-fail --seed 81 --seeds 20",
+}
+FRESH = {  # options of tests/fresh, and estimated minutes
+    "commands": ("12 --commands --ci", 25),
+    "commands-13": ("13 --commands", 15),
+    "packages": ("12 --packages", 15),
+    "no-backports": ("12 --no-backports", 8),
+    "fallback": ("12 --fallback", 12),
+}
+# The harness gives a node one event loop, but large machines default to four.
+FOUR_LOOPS = """activity alarms databases functions http_redis metrics scripts
+    redis redis_blocking redis_commands redis_messages redis_scan redis_tracking
+    start users watch""".split()
+
+
+class Job(NamedTuple):
+    name: str
+    part: str  # of tests/run
+    build: str  # what it needs: a function of tests/builds.sh, or ""
+    # A function, if the command is known only after the build.
+    command: Union[Sequence[str], Callable[[], Sequence[str]]]
+    estimate: Cost  # unless costs.txt has the job
+    alone: bool = False
+
+    @property
+    def cost(self) -> Cost:
+        return costs.recorded().get(self.name, self.estimate)
+
+    @property
+    def share(self) -> float:
+        return math.inf if self.alone else self.cost.share
+
+    @property
+    def weight(self) -> float:
+        """The seconds for which it occupies a machine with two cores."""
+        return self.cost.elapsed * min(self.share / 2, 1)
+
+    @property
+    def deadline(self) -> float:
+        return 20 * 60 + 4 * self.cost.elapsed
+
+
+def build_command(call: str) -> list[str]:
+    return ["bash", "-o", "pipefail", "-c", f". tests/builds.sh && {call}"]
+
+
+def _read_ctests(folder: str) -> dict[str, dict]:
+    listed = json.loads(subprocess.check_output(
+        ["ctest", "--test-dir", folder, "--show-only=json-v1"]))
+    return {test["name"]: test | {p["name"]: p["value"]
+                                  for p in test["properties"]}
+            for test in listed["tests"]}
+
+
+_built_ctests = functools.cache(_read_ctests)
+
+
+def _ctest_command(folder: str, name: str) -> list[str]:
+    test = _built_ctests(folder)[name]
+    return ["env", "-C", test["WORKING_DIRECTORY"],
+            *test.get("ENVIRONMENT", []), *test["command"]]
+
+
+def ctest_jobs(folder: str, sanitized: bool) -> Iterator[Job]:
+    """The folder must be configured, but need not be built."""
+    for name, test in _read_ctests(folder).items():
+        command = functools.partial(_ctest_command, folder, name)
+        labels = set(test["LABELS"])
+        if sanitized:
+            if labels & {"unit", "fuzz"}:
+                yield Job(f"asan/{name}", "asan", "build_asan", command, SHORT)
+        elif "full" in labels:
+            yield Job(f"release/{name}", "sim", "build_test", command,
+                      Cost(240, 120), alone=True)
+        else:
+            part = "lint" if "lint" in labels else \
+                "unit-ci" if "ci" in labels else "unit"
+            yield Job(f"release/{name}", part, "build_test", command, SHORT)
+
+
+def system_jobs(secure: bool) -> Iterator[Job]:
+    """With `secure`, a test that can use TLS runs only so."""
+    for test in harness.load():
+        if test.long:
+            continue
+        run = ["tests/system/run", "--test", test.id]
+        part = {"default": "system", "ci": "system-ci",
+                "full": "system-rest"}[test.tier]
+        modes = {"system": (part, run)}
+        if test.both_ways:
+            modes["tls"] = ("system-rest", [*run, "--secure"])
+            if secure:
+                modes = {"tls": (part, [*run, "--secure"])}
+        if test.tier != "full" and \
+                test.module.removeprefix("test_") in FOUR_LOOPS:
+            modes["four-loops"] = ("system-rest",
+                                   ["env", "COATCHECKD_THREADS=4", *run])
+        build = "build_test system_test_programs"
+        if "build_release" in test.function.__code__.co_names:
+            build = "build_releases"
+        for mode, (part, command) in modes.items():
+            yield Job(f"{mode}/{test.id}", part, build, command, test.cost,
+                      bool(test.alone))
+
+
+def planted_jobs() -> Iterator[Job]:
+    """A bug's name decides its job, so that new bugs move no others."""
+    lines = pathlib.Path("tests/sim/planted.txt").read_text().splitlines()
+    rows = [line for line in lines if line and not line.startswith("#")]
+    script = 'exec build-test/tests/sim/sim_table <(printf "%s\\n" "$@")'
+    for number in range(PLANTED_JOBS):
+        own = [row for row in rows if
+               zlib.crc32(row.split()[0].encode()) % PLANTED_JOBS == number]
+        yield Job(f"sim/planted-bugs-{number + 1}", "sim", "build_planted",
+                  ["bash", "-c", script, "bash", *own], Cost(120, 120))
+
+
+def other_jobs() -> Iterator[Job]:
+    for name, options in SEEDS.items():
+        yield Job(f"sim/{name}", "sim", "build_test",
+                  ["build-test/tests/sim/sim_run", *options.split()],
+                  Cost(180, 180))
+    yield Job("sim/libraft-assertions", "sim", "build_asan sim_run_asserted",
+              "build-asan/tests/sim/sim_run_asserted --seed 1 --seeds 12"
+              .split(), Cost(120, 120))
+    yield Job("lint", "lint", "build_lint",
+              ["tests/lint", "--build", "build-dev"], Cost(400, 200), True)
+    yield Job("coverage", "coverage", "", ["tests/coverage"], Cost(240, 120),
+              True)
+    as_root = '[ "$(id -u)" = 0 ] || { echo "it needs root"; exit 77; }'
+    for name, (options, minutes) in FRESH.items():
+        yield Job(f"fresh/{name}", "fresh", "",
+                  ["sh", "-c", f"{as_root}; exec tests/fresh {options}"],
+                  Cost(120 * minutes, 60 * minutes), True)
+
+
+def all_jobs(secure: bool) -> list[Job]:
+    """Jobs that need the same build are adjacent."""
+    done = subprocess.run(build_command("configure_all"), text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    if done.returncode:
+        sys.exit(f"{done.stdout}run: cannot list the tests")
+    jobs = [*ctest_jobs("build-test", False), *system_jobs(secure),
+            *planted_jobs(), *ctest_jobs("build-asan", True), *other_jobs()]
+    builds = list(dict.fromkeys(job.build for job in jobs))
+    return sorted(jobs, key=lambda job: (builds.index(job.build), job.name))
+
+
+def shard(jobs: Sequence[Job], number: int, count: int) -> Iterator[Job]:
+    """Cuts the list into pieces of about equal weight. Adjacent jobs stay
+    together, so that a shard needs few builds."""
+    total, before = sum(job.weight for job in jobs), 0.0
+    for job in jobs:
+        if int((before + job.weight / 2) / total * count) == number - 1:
+            yield job
+        before += job.weight
