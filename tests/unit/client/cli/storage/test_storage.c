@@ -50,7 +50,7 @@ static void must_read(struct storage *s, const char *name, uint64_t offset,
 
     MUST(storage_get_range(s, name, offset, size, &got, &error));
     buf_u8(&got, 0);
-    assert_string_equal(got.data, expected);
+    assert_string_equal((const char *)got.data, expected);
     buf_release(&got);
 }
 
