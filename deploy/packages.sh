@@ -32,7 +32,7 @@ TEST_PACKAGES=(
     procps curl psmisc iproute2 libfaketime openssl
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl haproxy
     python3-django-redis python3-yaml python3-jsonschema
-    prometheus-redis-exporter dpkg-dev zsh fish promtool nginx ccache
+    prometheus-redis-exporter dpkg-dev zsh fish promtool nginx rclone ccache
 )
 # Test tools whose packages start a service of the same name. Tests need none.
 TEST_SERVICES=(haproxy nginx prometheus prometheus-redis-exporter redis-server)
@@ -40,7 +40,7 @@ TEST_SERVICES=(haproxy nginx prometheus prometheus-redis-exporter redis-server)
 FULL_TEST_PACKAGES=(
     clang clang-format clang-tidy libclang-rt-dev shellcheck pyflakes3
     valgrind debootstrap libcyaml-dev
-    chromium fonts-inter rclone python3-celery python3-rq ruby-sidekiq
+    chromium fonts-inter python3-celery python3-rq ruby-sidekiq
     php-cli php-redis php-illuminate-queue php-illuminate-redis
     php-illuminate-events php-symfony-messenger php-symfony-redis-messenger
 )

@@ -14,7 +14,7 @@ from cluster import Skipped, expect
 PROGRAMS = """curl dpkg git ip make node openssl php promtool redis-benchmark
     redis-cli redis-server ruby strace tclsh""".split()
 # `deploy/setup default-test` does not install these.
-NOT_IN_DEFAULT_RUN = ("chromium", "php", "rclone", "ruby")
+NOT_IN_DEFAULT_RUN = ("chromium", "php", "ruby")
 tier = None  # of the test that runs
 
 
