@@ -53,7 +53,8 @@ static void logged(struct cold *c, struct readahead *a, enum op op, unsigned n)
     struct buf entry = {0};
     char name[COLD_KEY_BYTES];
 
-    for (unsigned i = 0; i < n; i++) {
+    /* Not key 0: with RocksDB 9, its block is cached after the flush. */
+    for (unsigned i = 1; i <= n; i++) {
         struct command x = {
             .operation = {.op = op, .key = cold_name(name, i * APART)}};
         assert_true(entry_writer_add(&w, &x));
@@ -82,7 +83,7 @@ static void applying_finds_what_was_read_ahead(void **state)
     logged(c, &a, OP_INCR, READAHEAD_JOB_KEYS + 1);
     assert_int_equal(a.jobs, 2);
     finish(&a);
-    for (unsigned i = 0; i <= READAHEAD_JOB_KEYS; i++)
+    for (unsigned i = 1; i <= READAHEAD_JOB_KEYS + 1; i++)
         assert_int_equal(cold_get(c, i * APART, STORE_CACHE_ONLY), STATUS_OK);
     assert_int_equal(cold_get(c, COLD_KEYS - 1, STORE_CACHE_ONLY),
                      STATUS_INCOMPLETE);
