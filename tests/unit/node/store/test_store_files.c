@@ -333,6 +333,7 @@ static void foreign_files_are_refused(void **state)
     size_t n;
     char path[320];
 
+    fixture_close(f); /* an open store deletes files while they are listed */
     snprintf(path, sizeof path, "%s/none", f->root);
     assert_int_equal(store_file_list(path, &files, &n), STATUS_NOT_FOUND);
     assert_int_equal(store_file_list(f->dir, &files, &n), STATUS_OK);
