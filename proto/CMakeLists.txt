@@ -34,10 +34,10 @@ add_library(coat_proto STATIC
   archive/images.c archive/shipper.c
   standby/follower.c standby/follow/fetcher.c standby/follow/log_run.c
   standby/follow/overview.c standby/follow/page_sender.c
-  standby/follow/transfers.c
+  standby/follow/probes.c standby/follow/transfers.c
   standby/replay.c standby/replay_split.c
   archive/archive_file.c archive/archive_name.c archive/lineage.c
-  base/crc.c base/decimal.c base/glob.c
+  base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
   call/call_level.c call/exec.c call/function.c call/score_text.c
   codec/activity.c codec/top.c
@@ -49,7 +49,8 @@ add_library(coat_proto STATIC
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
   map/map_role.c map/map_zones.c
   standby/diagnosis.c standby/promotion.c standby/step.c standby/switchover.c
-  standby/standby.c standby/standby_refusal.c
+  standby/standby.c standby/standby_refusal.c standby/role_table.c
+  standby/deposed.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c
@@ -60,3 +61,5 @@ add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_proto PUBLIC coat_base PkgConfig::ISAL
   PkgConfig::XXHASH PkgConfig::PROTOBUF_C)
+set_source_files_properties(base/invariant.c PROPERTIES
+  COMPILE_DEFINITIONS COAT_SANITIZED=$<BOOL:${COAT_SANITIZE}>)

@@ -48,6 +48,10 @@ enum {
      * commands use 17 digits (answer_double_text()). */
     LEVEL_OF_SHORT_SCORES = 7,
     LEVEL_OF_SIGHTINGS = 7,
+
+    LEVEL_OF_IDLE_CUTS = 8,
+    /* The requests of standby/standby.h from STANDBY_OBSERVE on. */
+    LEVEL_OF_ROLE_RECOVERY = 8,
 };
 
 #endif

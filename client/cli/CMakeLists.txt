@@ -25,6 +25,7 @@ add_library(coat_cli STATIC
   archive/archive_reader.c archive/moment.c
   archive/delete_burst.c archive/inspect_list.c archive/inspect_verify.c
   archive/inspect_salvage.c archive/agent/marker_watch.c
+  archive/agent/presence.c archive/agent/successor.c
   cluster/cmd_cluster.c cluster/cmd_group.c cluster/cmd_group_change.c
   cluster/cmd_group_list.c cluster/cmd_group_replicas.c cluster/cmd_health.c
   cluster/cmd_map.c cluster/cmd_move.c cluster/cmd_node.c cluster/cmd_node_add.c

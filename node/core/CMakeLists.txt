@@ -10,7 +10,7 @@ add_library(coat_core STATIC
   standby/open_reads.c standby/replay_requests.c standby/fence_keeper.c
   history/footprint.c history/history_vitals.c history/trimmer.c
   history/archive_requests.c history/cut_driver.c history/cut_hold.c
-  history/cut_message.c standby/role_driver.c
+  history/cut_message.c standby/role_driver.c standby/startup_wait.c
   jobs/eviction/eviction_plan.c jobs/eviction/evictor.c
   jobs/backup_marks.c jobs/jobs.c jobs/leader_transfer.c jobs/leaving.c
   jobs/members.c jobs/members_next.c jobs/quota.c jobs/reaper.c jobs/reclaimer.c

@@ -150,6 +150,7 @@ struct shard *shard_new(const struct shard_options *o,
     s->coordinators = coordinators_new();
     s->watches = watches_new();
     s->jobs = jobs_new();
+    s->jobs->startup.applies = map_startup_wait(map);
     s->parked = parked_new();
     s->waiting = wait_slot_new();
     s->blocked = blocked_new();
@@ -498,6 +499,7 @@ static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
     fitness_on_disk(s, e);
     trimmer_on_disk(s, e, fx);
     fence_keeper_check(s, fx);
+    startup_wait_check(s);
     detector_on_disk(s, e->disk.write_age);
     large_write_on_disk(s, e->disk.sync_us);
     leader_transfer_on_disk(s, e->disk.write_age, fx);

@@ -207,7 +207,13 @@ static const char *standby_verb(struct slice value)
         [STANDBY_DEPOSE] = "depose",   [STANDBY_DEMOTE] = "demote",
         [STANDBY_RESUME] = "resume",   [STANDBY_YIELD] = "yield",
         [STANDBY_PROMOTE] = "promote", [STANDBY_FORCE] = "promote_forced",
-        [STANDBY_FORCE_NOW] = "promote_forced"};
+        [STANDBY_FORCE_NOW] = "promote_forced",
+        [STANDBY_PREPARE] = "promote_forced",
+        [STANDBY_RETURN] = "promote_deposed",
+        [STANDBY_CANCEL] = "promote_cancel",
+        [STANDBY_ABANDON] = "abandon_file",
+        [STANDBY_FORCE_TORN] = "promote_torn",
+        [STANDBY_SET_WAIT] = "startup_wait"};
     struct standby_request r;
 
     return standby_request_decode(value, &r) ? NULL : verbs[r.kind];

@@ -104,6 +104,7 @@ struct machine {
     struct cut_log cuts;              /* only in the meta group */
     struct standby_state *standby;    /* likewise, or NULL; see role_log.h */
     struct images images;             /* for the archive */
+    uint64_t imaged_ms;               /* when it last recorded one; local */
     struct event_logs events;         /* of change streams */
     struct leader_ids *leader_ids;    /* history/leader_ids.h */
     uint64_t members_epoch;           /* no leader whose map is older than that

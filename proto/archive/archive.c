@@ -93,30 +93,35 @@ void archive_status_encode(const struct archive_status *s, struct buf *out)
     buf_u32(out, s->blocker_node);
 }
 
+void archive_status_read(struct reader *in, struct archive_status *out)
+{
+    out->interval_ms = reader_u64(in);
+    out->now_ms = reader_u64(in);
+    out->started_ms = reader_u64(in);
+    out->first = reader_u64(in);
+    out->last = reader_u64(in);
+    out->last_ms = reader_u64(in);
+    out->archived = reader_u64(in);
+    out->archived_ms = reader_u64(in);
+    out->agent = reader_u64(in);
+    out->reported_ms = reader_u64(in);
+    out->oldest_ms = reader_u64(in);
+    out->newest_ms = reader_u64(in);
+    out->fence_ms = reader_u64(in);
+    out->valid_cuts = reader_u64(in);
+    out->void_cuts = reader_u64(in);
+    out->hold_ms = reader_u64(in);
+    out->blocker = (enum archive_blocker)reader_u32(in);
+    out->blocker_group = reader_u32(in);
+    out->blocker_node = reader_u32(in);
+}
+
 enum status archive_status_decode(struct slice bytes,
                                   struct archive_status *out)
 {
     struct reader in = reader_of(bytes);
 
-    out->interval_ms = reader_u64(&in);
-    out->now_ms = reader_u64(&in);
-    out->started_ms = reader_u64(&in);
-    out->first = reader_u64(&in);
-    out->last = reader_u64(&in);
-    out->last_ms = reader_u64(&in);
-    out->archived = reader_u64(&in);
-    out->archived_ms = reader_u64(&in);
-    out->agent = reader_u64(&in);
-    out->reported_ms = reader_u64(&in);
-    out->oldest_ms = reader_u64(&in);
-    out->newest_ms = reader_u64(&in);
-    out->fence_ms = reader_u64(&in);
-    out->valid_cuts = reader_u64(&in);
-    out->void_cuts = reader_u64(&in);
-    out->hold_ms = reader_u64(&in);
-    out->blocker = (enum archive_blocker)reader_u32(&in);
-    out->blocker_group = reader_u32(&in);
-    out->blocker_node = reader_u32(&in);
+    archive_status_read(&in, out);
     return in.failed ? STATUS_BAD_MESSAGE : STATUS_OK;
 }
 
@@ -219,6 +224,7 @@ void archive_catalog_encode(const struct cluster_map *map, struct slice access,
     memset(m.groups->slots.bits, UINT8_MAX, SLOT_SET_BYTES);
     m.groups->keys = map->archive_interval_ms;
     m.groups->bytes = map->archive_fence_ms;
+    m.groups->clock = map->startup_wait_ms;
     m.groups->version = map->role.forced;
     buf_append(&m.access, access.data, access.size);
     backup_manifest_encode(&m, out);
@@ -240,5 +246,6 @@ archive_catalog_settings(const struct backup_manifest *catalog)
 {
     return (struct archive_settings){.interval_ms = catalog->groups->keys,
                                      .fence_ms = catalog->groups->bytes,
+                                     .startup_wait_ms = catalog->groups->clock,
                                      .forced = catalog->groups->version};
 }

@@ -65,7 +65,9 @@ enum archive_kind {
     /* To group 0. `at` has the rest of a request of proto/standby/standby.h. */
     ARCHIVE_STANDBY,
     /* To a data group: the archive had no later marker after the group's clock
-     * showed `from`. The reply's argument is its clock now. */
+     * showed `from`. The reply's argument is its clock now. From level 8, a
+     * nonzero `to` closes the group instead: the archive has a later marker
+     * than the primary with the role epoch `to` - 1. */
     ARCHIVE_RENEW,
     ARCHIVE_KIND_LAST = ARCHIVE_RENEW,
 };
@@ -125,6 +127,7 @@ struct archive_status {
     uint32_t blocker_node;          /* that group's leader; 0: unknown */
 };
 void archive_status_encode(const struct archive_status *s, struct buf *out);
+void archive_status_read(struct reader *in, struct archive_status *out);
 /* Ignores bytes after the known fields. Fails with BAD_MESSAGE. */
 MUST_CHECK enum status archive_status_decode(struct slice bytes,
                                              struct archive_status *out);
@@ -133,6 +136,16 @@ void archive_blocker_text(const struct archive_status *s, char *text,
                           size_t size);
 
 /* ---- cuts ---- */
+
+enum { ARCHIVE_IDLE_FACTOR = 4, ARCHIVE_IDLE_MAX_MS = 4000 };
+/* Returns the time between the listed cuts of a cluster without changes. */
+static inline uint64_t archive_idle_interval(uint64_t interval_ms)
+{
+    const uint64_t ms = MIN_OF(ARCHIVE_IDLE_FACTOR * interval_ms,
+                               (uint64_t)ARCHIVE_IDLE_MAX_MS);
+
+    return MAX_OF(interval_ms, ms);
+}
 
 struct archive_cut {
     uint64_t sequence;   /* from 1 */
@@ -182,7 +195,7 @@ MUST_CHECK enum status archive_catalog_decode(struct slice bytes,
 
 /* What a standby inherits from the primary's map. */
 struct archive_settings {
-    uint64_t interval_ms, fence_ms;
+    uint64_t interval_ms, fence_ms, startup_wait_ms;
     uint64_t forced; /* as in struct map_role */
 };
 struct archive_settings

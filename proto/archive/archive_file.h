@@ -2,7 +2,9 @@
  *
  *   archive                            the label: its cluster and retention
  *   .probe                             a standby's agent tests its write access
+ *   .alive-000002                      a stalled primary's heartbeat, a point
  *   primary/000002-CLUSTERID           a marker of a promotion (lineage.h)
+ *   primary/standby-020820-CLUSTERID   a standby existed on this day since 1970
  *   000001-5f3a9c01/                   a timeline: an unbroken series of cuts
  *     timeline                         the cut after which its log starts
  *     head                             a cut up to which its log is complete
@@ -79,13 +81,23 @@ bool archive_parse_folder(const char *entry, uint64_t *sequence);
 bool archive_parse_log(const char *entry, uint64_t *sequence);
 bool archive_parse_part(const char *entry, uint64_t *sequence, uint64_t *part);
 
-/* Only a marker's name counts. Markers are never changed or deleted. */
+/* Only a marker's name decides who owns the archive. Markers are never deleted.
+ * One that a deposed primary has written for its successor contains a file
+ * `timeline` with the parent cut. */
 struct archive_marker {
     uint64_t generation; /* of primaries; timelines count their own */
     uint8_t cluster[ID_BYTES];
 };
 struct archive_name archive_marker_name(const struct archive_marker *m);
 bool archive_parse_marker(const char *entry, struct archive_marker *out);
+
+/* Of the primary with this generation. Only the point's time counts. */
+struct archive_name archive_heartbeat_name(uint64_t generation);
+/* A standby's announcement. Its time is rounded down to a day. */
+struct archive_name archive_announcement_name(const uint8_t cluster[ID_BYTES],
+                                              uint64_t time_ms);
+bool archive_parse_announcement(const char *entry, uint8_t cluster[ID_BYTES],
+                                uint64_t *time_ms);
 
 /* ---- the files `archive`, `timeline` and `head` ---- */
 

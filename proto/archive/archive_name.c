@@ -15,6 +15,7 @@ enum {
     SEQUENCE_DIGITS = 12,
     FOLDER_DIGITS = 9,
     PART_DIGITS = 9,
+    DAY_MS = 86400000,
 };
 
 PRINTF(1, 2) static struct archive_name format(const char *pattern, ...)
@@ -147,13 +148,20 @@ bool archive_parse_part(const char *entry, uint64_t *sequence, uint64_t *part)
            take_digits(&entry, strlen(entry), 10, part);
 }
 
-struct archive_name archive_marker_name(const struct archive_marker *m)
+static struct archive_name format_marker(const char *prefix, uint64_t number,
+                                         const uint8_t *cluster)
 {
     char id[2 * ID_BYTES + 1];
 
     for (size_t i = 0; i < ID_BYTES; i++)
-        snprintf(id + 2 * i, 3, "%02x", m->cluster[i]);
-    return format(ARCHIVE_MARKER_FOLDER "/%06" PRIu64 "-%s", m->generation, id);
+        snprintf(id + 2 * i, 3, "%02x", cluster[i]);
+    return format(ARCHIVE_MARKER_FOLDER "/%s%06" PRIu64 "-%s", prefix, number,
+                  id);
+}
+
+struct archive_name archive_marker_name(const struct archive_marker *m)
+{
+    return format_marker("", m->generation, m->cluster);
 }
 
 bool archive_parse_marker(const char *entry, struct archive_marker *out)
@@ -169,4 +177,27 @@ bool archive_parse_marker(const char *entry, struct archive_marker *out)
         out->cluster[i] = (uint8_t)byte;
     }
     return !*entry;
+}
+
+struct archive_name archive_heartbeat_name(uint64_t generation)
+{
+    return format(".alive-%06" PRIu64, generation);
+}
+
+struct archive_name archive_announcement_name(const uint8_t cluster[ID_BYTES],
+                                              uint64_t time_ms)
+{
+    return format_marker("standby-", time_ms / DAY_MS, cluster);
+}
+
+bool archive_parse_announcement(const char *entry, uint8_t cluster[ID_BYTES],
+                                uint64_t *time_ms)
+{
+    struct archive_marker m;
+
+    if (!take_text(&entry, "standby-") || !archive_parse_marker(entry, &m))
+        return false;
+    memcpy(cluster, m.cluster, ID_BYTES);
+    *time_ms = m.generation * DAY_MS;
+    return true;
 }

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/levels.h"
+
 struct archive_marker archive_marker_of(const struct cluster_map *map)
 {
     struct archive_marker marker = {.generation = map->role.generation};
@@ -110,7 +112,8 @@ uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
         return 0;
     /* A primary that had a gap has an earlier timeline of its own. */
     if (!w->later.parent[0] && file->start.id &&
-        archive_marker_compare(&file->primary, &w->later.primary) < 0)
+        archive_marker_compare(&file->primary, &w->later.primary) < 0 &&
+        memcmp(file->primary.cluster, w->later.primary.cluster, ID_BYTES) != 0)
         return 0;
     w->later = *file;
     return kept;
@@ -123,10 +126,27 @@ bool lineage_deposes(const struct archive_lineage *l,
            memcmp(l->last.cluster, own->cluster, ID_BYTES) != 0;
 }
 
-uint64_t lineage_next_generation(const struct archive_lineage *l,
-                                 uint64_t known)
+struct archive_marker lineage_next_marker(const struct archive_lineage *l,
+                                          const uint8_t cluster[ID_BYTES],
+                                          uint64_t known, uint32_t level)
 {
-    return MAX_OF(l->last.generation, known) + 1;
+    struct archive_marker next = l->last;
+
+    if (memcmp(next.cluster, cluster, ID_BYTES) != 0 ||
+        next.generation <= known)
+        next.generation = MAX_OF(next.generation, known) + 1 +
+                          (level >= LEVEL_OF_ROLE_RECOVERY);
+    memcpy(next.cluster, cluster, ID_BYTES);
+    return next;
+}
+
+struct archive_marker lineage_claim(const struct archive_lineage *l,
+                                    struct archive_marker own)
+{
+    if (archive_marker_compare(&l->last, &own) >= 0)
+        return l->last;
+    own.generation++;
+    return own;
 }
 
 /* Returns the oldest ID of a cut: the start of a child is its parent cut. */

@@ -233,6 +233,8 @@ static void settings_fill(const struct cluster_map *from,
     to->archive_interval = from->archive_interval_ms;
     to->has_archive_interval = to->archive_interval != 0;
     to->has_archive_fence = (to->archive_fence = from->archive_fence_ms) != 0;
+    to->has_startup_wait = (to->startup_wait = from->startup_wait_ms) != 0;
+    to->has_has_standby = to->has_standby = from->has_standby;
     to->has_backup = (to->backup = from->backup) != 0;
     to->has_recovered = (to->recovered = from->recovered) != 0;
     to->has_access_epoch = (to->access_epoch = from->access_epoch) != 0;
@@ -450,6 +452,8 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->last_backup_ms = from->last_backup;
     to->archive_interval_ms = from->archive_interval;
     to->archive_fence_ms = from->archive_fence;
+    to->startup_wait_ms = from->startup_wait;
+    to->has_standby = from->has_standby;
     to->recovered = from->recovered;
     to->access_epoch = from->access_epoch;
     to->replace_after_ms =

@@ -175,6 +175,8 @@ struct cluster_map {
                                started; 0: none. From LEVEL_OF_BACKUP_TIME */
     uint64_t archive_interval_ms; /* between cuts; 0: not archiving. Level 7 */
     uint64_t archive_fence_ms; /* of `archive start --fence`; 0: none */
+    uint64_t startup_wait_ms;  /* see map_startup_wait(). Level 8 */
+    bool has_standby;          /* one has announced itself. Level 8 */
     struct map_role role;
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */

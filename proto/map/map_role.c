@@ -16,6 +16,16 @@ const uint8_t *map_lineage(const struct cluster_map *map)
     return map->role.epoch ? map->role.lineage : map->cluster;
 }
 
+uint64_t map_startup_wait(const struct cluster_map *map)
+{
+    if (!map->archive_interval_ms || map->role.kind == CLUSTER_DEPOSED ||
+        map->startup_wait_ms == STARTUP_WAIT_OFF)
+        return 0;
+    if (map->startup_wait_ms == STARTUP_WAIT_AUTO)
+        return map->has_standby ? STARTUP_WAIT_DEFAULT_MS : 0;
+    return map->startup_wait_ms;
+}
+
 void map_role_encode(const struct map_role *role, struct buf *out)
 {
     buf_u32(out, (uint32_t)role->kind);

@@ -39,6 +39,12 @@ const char *cluster_role_name(enum cluster_role role);
  * standbys share. It is zero in a new standby until its agent has reported. */
 const uint8_t *map_lineage(const struct cluster_map *map);
 
+/* Values of cluster_map.startup_wait_ms, besides a time. */
+enum { STARTUP_WAIT_AUTO, STARTUP_WAIT_OFF, STARTUP_WAIT_DEFAULT_MS = 60000 };
+/* Returns for how long, after a full outage, writes wait until the agent has
+ * looked for a promotion. 0: they do not wait. */
+uint64_t map_startup_wait(const struct cluster_map *map);
+
 void map_role_encode(const struct map_role *role, struct buf *out);
 /* Sets in->failed if the role is malformed. */
 void map_role_read(struct reader *in, struct map_role *out);

@@ -15,6 +15,13 @@ static const char start_agent[] =
     "start `coatcheck archive run LOCATION` for this cluster";
 static const char see_status[] = "if this lasts, see `coatcheck status`";
 
+#define FORCE_TORN \
+    "`coatcheck standby promote --force --without-archive --accept-torn`"
+/* The standby may have the only copy of the data. */
+#define IF_LOST                                                               \
+    "if the primary is lost, run `coatcheck standby promote --force "        \
+    "--without-archive`; only if it works, empty the standby and " RECREATE
+
 static const struct {
     const char *text, *advice;
 } troubles[STANDBY_TROUBLE_LAST + 1] = {
@@ -23,11 +30,9 @@ static const struct {
     [STANDBY_TROUBLE_UNREACHABLE] = {"the archive is unreachable",
                                      "check the agent's log and its storage"},
     [STANDBY_TROUBLE_REFUSED] = {"a group does not accept changes", see_status},
-    [STANDBY_TROUBLE_FORK] = {"the primary's history has forked",
-                              "empty the standby, and " RECREATE},
+    [STANDBY_TROUBLE_FORK] = {"the primary's history has forked", IF_LOST},
     [STANDBY_TROUBLE_GAP] = {"the archive has a gap",
-                             "put the missing files back, or empty the standby "
-                             "and " RECREATE},
+                             "put the missing files back; " IF_LOST},
     [STANDBY_TROUBLE_DAMAGE] = {"the archive is damaged",
                                 "run `coatcheck archive verify`, and replace "
                                 "the damaged files"},
@@ -75,9 +80,10 @@ const char *standby_fence_caveat(const struct standby_status *s)
 {
     const struct archive_status *a = &s->archive;
     const uint64_t shipped_ms = MAX_OF(a->archived_ms, s->state.changed_ms);
+    const uint64_t idle_ms = s->idle ? ARCHIVE_IDLE_MAX_MS : 0;
 
     return standby_takes_writes(s) && a->fence_ms &&
-                   (!a->agent || age_ms(s, shipped_ms) > a->fence_ms)
+                   (!a->agent || age_ms(s, shipped_ms) > a->fence_ms + idle_ms)
                ? ", unless `coatcheck status` shows writes_fenced"
                : "";
 }
@@ -104,7 +110,7 @@ static enum standby_condition condition_of(const struct standby_status *s,
         return STANDBY_HEALTHY;
     if (s->role.kind == CLUSTER_DEPOSED)
         return STANDBY_DEPOSED;
-    if (state->trouble >= STANDBY_TROUBLE_FORK)
+    if (state->trouble >= STANDBY_TROUBLE_FORK || state->abandoned)
         return STANDBY_STOPPED;
     if (s->role.kind != CLUSTER_STANDBY || state->draining ||
         standby_awaits_successor(s))
@@ -128,7 +134,15 @@ static void describe_standby(const struct standby_status *s,
 {
     const struct standby_state *state = &s->state;
 
-    if (seems_locked_out(s) && d->condition != STANDBY_STOPPED)
+    if (state->abandoned)
+        describe(d, "a promotion has abandoned a partly applied log file", "",
+                 "finish it with " FORCE_TORN);
+    else if (state->file.cut.id && (state->trouble == STANDBY_TROUBLE_GAP ||
+                                    state->trouble == STANDBY_TROUBLE_DAMAGE))
+        describe(d, "a partly applied log file cannot be finished", state->text,
+                 "put it back, or run the agent with its earlier $TMPDIR; if "
+                 "both are lost with the primary, run " FORCE_TORN);
+    else if (seems_locked_out(s) && d->condition != STANDBY_STOPPED)
         describe(d, no_agent, "it fell silent when the primary's users "
                  "arrived, so its login was probably rejected",
                  "run `coatcheck archive run LOCATION` on the admin socket, or "
@@ -145,6 +159,14 @@ static void describe_standby(const struct standby_status *s,
     else if (state->draining)
         describe(d, "a forced promotion is applying the rest of the archive",
                  "", "if this lasts, see the agent's log");
+    else if (standby_is_prepared(s))
+        describe(d, "a forced promotion awaits the agent's confirmation", "",
+                 "wait, or run `coatcheck standby promote --cancel`");
+    else if (state->heard_ms > state->advanced_ms &&
+             state->alive_ms > state->position.cut.time_ms &&
+             age_ms(s, state->heard_ms) < ARCHIVE_LEASE_MS)
+        describe(d, "the primary takes writes that it cannot archive", "",
+                 "see `coatcheck status` there, and its agent's log");
     else if (standby_awaits_successor(s))
         describe(d, "this cluster has handed over its role, and its successor "
                  "has archived nothing yet", "",
@@ -181,6 +203,10 @@ static void describe_primary(const struct standby_status *s,
     else if (!s->archive.interval_ms)
         describe(d, "archiving is off", "",
                  "run `coatcheck archive start` before you create a standby");
+    else if (s->unchecked)
+        describe(d, "writes wait until the agent has looked for a promotion",
+                 "", "start the agent; if no standby was promoted, `coatcheck "
+                 "archive start --startup-wait off` also ends the wait");
     else if (!s->archive.agent)
         describe(d, no_agent, "", start_agent);
     else
@@ -219,10 +245,16 @@ struct standby_diagnosis standby_diagnose(const struct standby_status *s)
                      see_status);
         break;
     case CLUSTER_DEPOSED:
-        describe(&d, "another cluster was promoted in place of this one", "",
-                 "send applications to the new primary; see `coatcheck "
-                 "archive salvage` for the deposed cluster's last writes, then "
-                 "empty it and " RECREATE);
+        if (s->state.draining)
+            describe(&d, "a forced promotion is writing its marker", "",
+                     "if this lasts, see the agent's log");
+        else
+            describe(&d, "another cluster was promoted in place of this one",
+                     "", "if the new primary is lost, run `coatcheck standby "
+                     "promote --force` on the deposed cluster; otherwise send "
+                     "applications to the new primary, see `coatcheck archive "
+                     "salvage` for the deposed cluster's last writes, then "
+                     "empty it and " RECREATE);
         break;
     }
     return d;

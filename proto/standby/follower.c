@@ -8,9 +8,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/invariant.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/standby/follow/fetcher.h"
 #include "proto/standby/follow/page_sender.h"
+#include "proto/standby/follow/probes.h"
 
 enum {
     META_TICKET = PAGE_SENDER_TICKETS,
@@ -20,8 +23,6 @@ enum {
     RETRY_MAX_MS = 10000,
     REFUSAL_MS = 3000, /* an election may cause shorter refusals */
     STALL_MS = 10000,
-    PROBE_MS = 600000,
-    PROBE_RETRY_MS = 10000,
 };
 
 struct follower {
@@ -41,9 +42,8 @@ struct follower {
     struct page_sender *sender;
     struct follow_trouble refusal; /* by the meta group */
     struct follow_trouble trouble;
-    struct transfer *probe;
-    instant probe_at;
-    bool can_write;
+    struct probes probes;
+    bool checked; /* the location is the right one */
 };
 
 struct follower *follower_new(const struct cluster_map *map,
@@ -134,28 +134,13 @@ static void update_trouble(struct follower *f)
         f->trouble = *refusal;
 }
 
-/* Following only reads the archive, but the next primary has to write to it.
- * The lineage is empty until the location is known to be the right one. */
-static void probe_write_access(struct follower *f)
-{
-    if (!instant_reached(f->now, f->probe_at) ||
-        f->fetcher.state == FETCHER_OVERVIEW ||
-        !f->fetcher.overview.lineage.count ||
-        !transfers_poll(&f->transfers, &f->probe, FOLLOWER_PROBE,
-                        ARCHIVE_PROBE_NAME))
-        return;
-    f->can_write = f->probe->status == STATUS_OK;
-    f->probe_at =
-        instant_add(f->now, MS(f->can_write ? PROBE_MS : PROBE_RETRY_MS));
-    transfer_drop(&f->probe);
-}
-
 void follower_advance(struct follower *f, instant now)
 {
+    const struct archive_lineage *lineage = &f->fetcher.overview.lineage;
     bool begun = has_begun(f);
 
     f->now = f->transfers.now = now;
-    if (!has_lease(f))
+    if (!has_lease(f) || f->status.state.abandoned)
         return;
     if (!fetcher_is_current(&f->fetcher)) {
         f->ready_at = f->resend_at = f->retry_at = now;
@@ -168,11 +153,35 @@ void follower_advance(struct follower *f, instant now)
     if (begun && f->fetcher.state == FETCHER_READY &&
         instant_reached(now, f->resend_at))
         send_run(f);
-    probe_write_access(f);
+    f->checked = lineage->count &&
+                 (f->checked || f->fetcher.state != FETCHER_OVERVIEW);
+    if (f->checked)
+        probes_advance(&f->probes, &f->transfers, &f->status,
+                       lineage->last.generation);
     update_trouble(f);
+    INVARIANT(!f->fetcher.marker_file || f->status.state.draining);
+    INVARIANT(!f->applied || f->fetcher.state == FETCHER_READY);
 }
 
 /* ---- requests ---- */
+
+static bool has_observation(const struct follower *f)
+{
+    const struct standby_state *s = &f->status.state;
+
+    return f->status.level >= LEVEL_OF_ROLE_RECOVERY &&
+           (s->observer != f->options.agent ||
+            (f->probes.alive_ms && f->probes.alive_ms != s->alive_ms));
+}
+
+/* Nothing may delay the marker, because the promotion cannot be cancelled from
+ * then on. */
+static bool may_confirm(const struct follower *f)
+{
+    return probes_confirm(&f->probes, &f->status, f->now) &&
+           !f->status.state.file.cut.id &&
+           f->trouble.kind <= STANDBY_TROUBLE_WAITING;
+}
 
 /* Sets the kind and its fields if the cluster can take a step. */
 static void choose_step(const struct follower *f, struct standby_request *r)
@@ -181,7 +190,11 @@ static void choose_step(const struct follower *f, struct standby_request *r)
 
     r->previous = x->run.from.cut;
     r->position = x->run.to;
-    if (x->state == FETCHER_READY && !has_begun(f)) {
+    if (has_observation(f)) {
+        r->kind = STANDBY_OBSERVE;
+    } else if (may_confirm(f)) {
+        r->kind = STANDBY_CONFIRM;
+    } else if (x->state == FETCHER_READY && !has_begun(f)) {
         r->kind = STANDBY_BEGIN;
         r->catalog = buf_slice(&x->run.catalog);
     } else if (f->applied) {
@@ -202,21 +215,24 @@ static void choose_change(const struct follower *f, struct standby_request *r)
     bool may_retry = instant_reached(f->now, f->retry_at);
     bool has_news = !has_lease(f) ||
                     f->trouble.kind != f->status.state.trouble ||
-                    f->can_write != f->status.state.can_write ||
+                    f->probes.can_write != f->status.state.can_write ||
                     (f->status.role.catching_up && has_caught_up(f));
 
     r->epoch = f->status.role.epoch;
     r->agent = f->options.agent;
     r->generation = f->fetcher.generation;
     r->behind = !has_caught_up(f);
-    r->can_write = f->can_write;
+    r->can_write = f->probes.can_write;
+    r->alive_ms = f->probes.alive_ms;
+    r->cancels = f->status.state.cancels;
     r->trouble = f->trouble.kind;
     if (r->trouble)
         snprintf(r->text, sizeof r->text, "%s", f->trouble.text);
     if (instant_reached(f->now, f->renew_at) || (has_news && may_retry))
         r->kind = STANDBY_REPORT;
     /* Steps renew the lease too, unless they are refused. */
-    if (may_retry && has_lease(f) && fetcher_is_current(&f->fetcher))
+    if (may_retry && has_lease(f) && fetcher_is_current(&f->fetcher) &&
+        !f->status.state.abandoned)
         choose_step(f, r);
 }
 
@@ -274,6 +290,11 @@ static void on_change(struct follower *f, enum status status, struct slice text)
 
     f->is_fresh = false;
     f->status_at = f->now;
+    if (f->asked >= STANDBY_OBSERVE) { /* these do not renew the lease */
+        if (status != STATUS_OK)
+            f->retry_at = instant_add(f->now, MS(RETRY_MS));
+        return;
+    }
     if (status == STATUS_OK) {
         f->renew_at = instant_add(f->now, MS(RENEW_MS));
         if (f->asked != STANDBY_REPORT)

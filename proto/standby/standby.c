@@ -1,6 +1,10 @@
 /* standby.c - the encodings of standby.h. */
 #include "proto/standby/standby.h"
 
+#include "proto/levels.h"
+
+enum { STATE_FORMAT = 1, STATE_FORMAT_EXTENDED = 2 };
+
 static void read_array(struct reader *in, void *out, size_t size)
 {
     struct slice bytes = reader_bytes(in, size);
@@ -82,6 +86,13 @@ void standby_request_encode(const struct standby_request *r, struct buf *out)
     put_text(out, r->text, sizeof r->text);
     buf_u8(out, r->behind);
     buf_u8(out, r->can_write);
+    if (r->kind >= STANDBY_OBSERVE) {
+        buf_u64(out, r->alive_ms);
+        buf_u64(out, r->interval_ms);
+        buf_u64(out, r->fence_ms);
+        buf_u64(out, r->cancels);
+        buf_u8(out, r->has_standby);
+    }
     buf_append(out, r->catalog.data, r->catalog.size);
 }
 
@@ -102,6 +113,12 @@ static bool is_valid(const struct standby_request *r)
         return has_position && p->cut.sequence == r->previous.sequence;
     case STANDBY_YIELD:
         return has_position;
+    case STANDBY_OBSERVE:
+        return r->interval_ms <= ARCHIVE_INTERVAL_MAX_MS &&
+               r->fence_ms <= ARCHIVE_FENCE_MAX_MS && p->version <= INT64_MAX;
+    case STANDBY_SET_WAIT:
+        return r->timeout_ms <= STANDBY_TIMEOUT_MAX_MS;
+    case STANDBY_PREPARE:
     case STANDBY_DEMOTE:
         return r->timeout_ms && r->timeout_ms <= STANDBY_TIMEOUT_MAX_MS;
     default:
@@ -132,6 +149,13 @@ enum status standby_request_decode(struct slice value,
     read_text(&in, out->text, sizeof out->text);
     out->behind = reader_u8(&in);
     out->can_write = reader_u8(&in);
+    if (out->kind >= STANDBY_OBSERVE && out->kind <= STANDBY_KIND_LAST) {
+        out->alive_ms = reader_u64(&in);
+        out->interval_ms = reader_u64(&in);
+        out->fence_ms = reader_u64(&in);
+        out->cancels = reader_u64(&in);
+        out->has_standby = reader_u8(&in);
+    }
     out->catalog = reader_bytes(&in, reader_left(&in));
     if (in.failed)
         return STATUS_BAD_MESSAGE;
@@ -140,7 +164,7 @@ enum status standby_request_decode(struct slice value,
 
 /* ---- status ---- */
 
-void standby_state_encode(const struct standby_state *s, struct buf *out)
+static void put_state(const struct standby_state *s, struct buf *out)
 {
     buf_u64(out, s->changed_ms);
     buf_u64(out, s->known_generation);
@@ -163,7 +187,7 @@ void standby_state_encode(const struct standby_state *s, struct buf *out)
     put_point(out, s->first_cut);
 }
 
-void standby_state_read(struct reader *in, struct standby_state *out)
+static void read_state(struct reader *in, struct standby_state *out)
 {
     *out = (struct standby_state){0};
     out->changed_ms = reader_u64(in);
@@ -187,16 +211,82 @@ void standby_state_read(struct reader *in, struct standby_state *out)
     read_point(in, &out->first_cut);
 }
 
+static void put_extension(const struct standby_state *s, struct buf *out)
+{
+    buf_u64(out, s->observer);
+    buf_u64(out, s->observed_ms);
+    buf_u64(out, s->alive_ms);
+    buf_u64(out, s->heard_ms);
+    buf_u64(out, s->rival_version);
+    buf_u64(out, s->prepared_until_ms);
+    buf_u64(out, s->cancels);
+    buf_u8(out, s->unmarked);
+    buf_u8(out, s->abandoned);
+    put_position(out, &s->fork);
+}
+
+static void read_extension(struct reader *in, struct standby_state *out)
+{
+    out->observer = reader_u64(in);
+    out->observed_ms = reader_u64(in);
+    out->alive_ms = reader_u64(in);
+    out->heard_ms = reader_u64(in);
+    out->rival_version = reader_u64(in);
+    out->prepared_until_ms = reader_u64(in);
+    out->cancels = reader_u64(in);
+    out->unmarked = reader_u8(in);
+    out->abandoned = reader_u8(in);
+    read_position(in, &out->fork);
+}
+
+void standby_state_encode(const struct standby_state *s, uint32_t level,
+                          struct buf *out)
+{
+    const bool extended = level >= LEVEL_OF_ROLE_RECOVERY;
+
+    buf_u8(out, extended ? STATE_FORMAT_EXTENDED : STATE_FORMAT);
+    put_state(s, out);
+    if (extended)
+        put_extension(s, out);
+}
+
+enum status standby_state_decode(struct slice bytes, struct standby_state *out)
+{
+    struct reader in = reader_of(bytes);
+    const uint8_t format = reader_u8(&in);
+
+    if (format != STATE_FORMAT && format != STATE_FORMAT_EXTENDED && !in.failed)
+        return STATUS_WRONG_VERSION;
+    read_state(&in, out);
+    if (format == STATE_FORMAT_EXTENDED)
+        read_extension(&in, out);
+    return in.failed || reader_left(&in) ? STATUS_CORRUPT : STATUS_OK;
+}
+
 void standby_status_encode(const struct standby_status *s, struct buf *out)
 {
+    const bool extended = s->level >= LEVEL_OF_ROLE_RECOVERY;
+    struct standby_state state = s->state;
+
+    /* Otherwise the commands of 0.2.0 would take an idle primary for dead. */
+    if (extended)
+        state.interval_ms = archive_idle_interval(state.interval_ms);
     buf_append(out, s->cluster, ID_BYTES);
     map_role_encode(&s->role, out);
     buf_u32(out, s->level);
     buf_u8(out, s->loading);
     buf_u8(out, s->moving);
     buf_u8(out, s->settled);
-    standby_state_encode(&s->state, out);
+    put_state(&state, out);
     archive_status_encode(&s->archive, out);
+    if (!extended)
+        return;
+    put_extension(&state, out);
+    buf_u64(out, s->state.interval_ms);
+    buf_u64(out, s->startup_wait_ms);
+    buf_u8(out, s->has_standby);
+    buf_u8(out, s->unchecked);
+    buf_u8(out, s->idle);
 }
 
 enum status standby_status_decode(struct slice bytes,
@@ -204,15 +294,22 @@ enum status standby_status_decode(struct slice bytes,
 {
     struct reader in = reader_of(bytes);
 
+    *out = (struct standby_status){0};
     read_array(&in, out->cluster, ID_BYTES);
     map_role_read(&in, &out->role);
     out->level = reader_u32(&in);
     out->loading = reader_u8(&in);
     out->moving = reader_u8(&in);
     out->settled = reader_u8(&in);
-    standby_state_read(&in, &out->state);
-    if (in.failed)
-        return STATUS_BAD_MESSAGE;
-    return archive_status_decode(reader_bytes(&in, reader_left(&in)),
-                                 &out->archive);
+    read_state(&in, &out->state);
+    archive_status_read(&in, &out->archive);
+    if (out->level >= LEVEL_OF_ROLE_RECOVERY) {
+        read_extension(&in, &out->state);
+        out->state.interval_ms = reader_u64(&in);
+        out->startup_wait_ms = reader_u64(&in);
+        out->has_standby = reader_u8(&in);
+        out->unchecked = reader_u8(&in);
+        out->idle = reader_u8(&in);
+    }
+    return in.failed ? STATUS_BAD_MESSAGE : STATUS_OK;
 }

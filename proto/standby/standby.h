@@ -1,16 +1,8 @@
 /* standby.h - the requests that change a cluster's role and a standby's
  * position, and the status that describes both.
  *
- *              DEMOTE               YIELD
- *   PRIMARY -----------> DEMOTING --------> STANDBY
- *    ^   ^                   |                 | PROMOTE, or
- *    |   +-------------------+                 | FORCE and DRAINED, or
- *    |    RESUME, or the deadline              v FORCE_NOW
- *    +------------------------------------ PROMOTING
- *                  the first cut
- *
- * DEPOSE leads from any role but STANDBY to DEPOSED, for good. The map has the
- * role (struct map_role). See docs/internals/standby.md.
+ * role_table.h lists the states and their transitions. The map has the role
+ * (struct map_role). See docs/internals/standby.md.
  *
  * A request is the value of an OP_ARCHIVE to group 0 (archive.h). It fails with
  * NOT_MET if it does not fit the cluster's state. So may the retry of one that
@@ -28,6 +20,11 @@ enum {
     STANDBY_TEXT_BYTES = 256,
     STANDBY_TIMEOUT_MAX_MS = 3600000,
 };
+
+static inline bool standby_id_is_known(const uint8_t id[ID_BYTES])
+{
+    return memcmp(id, (const uint8_t[ID_BYTES]){0}, ID_BYTES) != 0;
+}
 
 /* A cut in the archive. Zeroed means none. */
 struct standby_position {
@@ -99,7 +96,8 @@ enum standby_kind {
 
     /* ---- from a primary's agent ---- */
 
-    /* The archive has the later marker of `generation` and `cluster`. */
+    /* `cluster`, which may be unknown, was promoted later with `generation`. An
+     * operator who sees that cluster adds its parent cut as `position`. */
     STANDBY_DEPOSE,
 
     /* ---- from the operator ---- */
@@ -107,7 +105,7 @@ enum standby_kind {
     /* Stops writes for at most `timeout_ms`, to hand over to `cluster`. While
      * demoting for the same successor, sets a new deadline. */
     STANDBY_DEMOTE,
-    STANDBY_RESUME, /* cancels a DEMOTE, or a standby's FORCE */
+    STANDBY_RESUME, /* cancels a DEMOTE, or a drain that a rival has won */
     /* Commits the switch to `cluster`, which will have `generation`. `position`
      * is the successor's, and must be the final cut. */
     STANDBY_YIELD,
@@ -119,7 +117,32 @@ enum standby_kind {
     /* Promotes without the agent, also while draining, unless a file is in
      * progress. Takes the generation after known_generation. */
     STANDBY_FORCE_NOW,
-    STANDBY_KIND_LAST = STANDBY_FORCE_NOW,
+
+    /* ---- from LEVEL_OF_ROLE_RECOVERY on ---- */
+
+    /* `agent`, which can CONFIRM, has seen that the primary was alive at
+     * `alive_ms`. A deposed cluster's also reports that primary's marker,
+     * settings and position.version, and `trouble`, `text` and `can_write`. */
+    STANDBY_OBSERVE,
+    /* Asks the agent to CONFIRM a forced promotion within `timeout_ms`.
+     * `cancels` must be the state's, so that no retry undoes a CANCEL. */
+    STANDBY_PREPARE,
+    /* The agent has just written to the archive. Acts like FORCE. */
+    STANDBY_CONFIRM,
+    STANDBY_CANCEL, /* withdraws a PREPARE */
+    /* Promotes a deposed cluster. After CONFIRM, the agent gives the marker's
+     * `generation`, and as `position` the final cut if that is archived.
+     * Without a generation, it acts like FORCE_NOW. */
+    STANDBY_RETURN,
+    /* An `unmarked` primary has written the marker of `generation`. */
+    STANDBY_CLAIM,
+    /* Gives up the file in progress. The standby then follows no more. */
+    STANDBY_ABANDON,
+    /* Like FORCE_NOW, after ABANDON, once all groups have ended that file. */
+    STANDBY_FORCE_TORN,
+    STANDBY_SET_PRESENCE, /* stores `has_standby` in a primary's map */
+    STANDBY_SET_WAIT,     /* stores `timeout_ms` as its startup wait */
+    STANDBY_KIND_LAST = STANDBY_SET_WAIT,
 };
 
 static inline bool standby_kind_takes_lease(enum standby_kind kind)
@@ -140,6 +163,9 @@ struct standby_request {
     char text[STANDBY_TEXT_BYTES];
     bool behind;          /* the archive may have more than was applied */
     bool can_write;       /* the agent's last probe of the archive succeeded */
+    /* These are encoded only from STANDBY_OBSERVE on. */
+    uint64_t alive_ms, interval_ms, fence_ms, cancels;
+    bool has_standby;
     struct slice catalog; /* borrowed */
 };
 /* Appends the whole value of the OP_ARCHIVE. */
@@ -171,6 +197,7 @@ struct standby_state {
     uint64_t advanced_ms;             /* when the position last changed */
     uint64_t users_ms;                /* when a catalog last changed users */
     bool catalog_pending;             /* `file` needs another BEGIN */
+    /* A deposed cluster has these too. */
     bool draining, can_write;
     enum standby_trouble trouble;
     char text[STANDBY_TEXT_BYTES];
@@ -179,10 +206,22 @@ struct standby_state {
      * parent's data and sequence number. The next cut has a catalog. */
     struct standby_position parent;
     struct archive_point first_cut; /* zeroed until it is taken */
+
+    /* The rest is zero below LEVEL_OF_ROLE_RECOVERY. */
+    uint64_t observer, observed_ms; /* the last OBSERVE's agent and time */
+    uint64_t alive_ms, heard_ms;    /* as observed, and when that changed */
+    uint64_t rival_version;         /* the highest observed */
+    uint64_t prepared_until_ms, cancels;
+    bool unmarked;  /* promoted without the archive, and no CLAIM since */
+    bool abandoned; /* after ABANDON */
+    struct standby_position fork; /* the successor's parent cut, if given */
 };
-void standby_state_encode(const struct standby_state *s, struct buf *out);
-/* Sets in->failed if the state is malformed. */
-void standby_state_read(struct reader *in, struct standby_state *out);
+/* The stored form, for a cluster with this feature level. */
+void standby_state_encode(const struct standby_state *s, uint32_t level,
+                          struct buf *out);
+/* Fails with CORRUPT or WRONG_VERSION. */
+MUST_CHECK enum status standby_state_decode(struct slice bytes,
+                                            struct standby_state *out);
 
 struct standby_status {
     uint8_t cluster[ID_BYTES];
@@ -196,7 +235,19 @@ struct standby_status {
     struct standby_state state;
     /* The clock, the agent's lease and the blocker are valid in every role. */
     struct archive_status archive;
+
+    /* From LEVEL_OF_ROLE_RECOVERY on. */
+    uint64_t startup_wait_ms; /* map_startup_wait() */
+    bool has_standby;
+    bool unchecked; /* writes wait for the agent to look at the archive */
+    bool idle;      /* nothing changes, so fewer cuts are listed */
 };
+
+static inline bool standby_is_prepared(const struct standby_status *s)
+{
+    return s->archive.now_ms < s->state.prepared_until_ms;
+}
+
 void standby_status_encode(const struct standby_status *s, struct buf *out);
 /* Ignores bytes after the known fields. Fails with BAD_MESSAGE. */
 MUST_CHECK enum status standby_status_decode(struct slice bytes,

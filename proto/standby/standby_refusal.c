@@ -4,6 +4,7 @@
  * feature level. */
 #include "proto/archive/lineage.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/standby/standby.h"
 
 static const uint8_t no_id[ID_BYTES];
@@ -75,6 +76,8 @@ static const char *check_standby(const struct standby_status *s,
         return "the cluster is not a standby";
     if (why || r->kind == STANDBY_REPORT)
         return why;
+    if (s->state.abandoned)
+        return "a log file was abandoned";
     if (s->loading != (r->kind == STANDBY_OPEN))
         return s->loading ? "the standby is still loading"
                           : "the standby is already loaded";
@@ -139,6 +142,66 @@ static const char *check_demoting(const struct standby_status *s,
                : "the successor's generation is too low";
 }
 
+static const char *check_return(const struct standby_status *s,
+                                const struct standby_request *r)
+{
+    if (s->role.kind != CLUSTER_DEPOSED)
+        return "the cluster is not deposed";
+    if (!r->generation)
+        return NULL;
+    if (!s->state.draining)
+        return "no promotion was requested";
+    return r->generation > s->state.known_generation
+               ? NULL
+               : "another cluster was promoted in the meantime";
+}
+
+/* For the steps towards a forced promotion. */
+static const char *check_candidate(const struct standby_status *s,
+                                   const struct standby_request *r)
+{
+    const struct standby_state *state = &s->state;
+
+    if (s->role.kind != CLUSTER_STANDBY && s->role.kind != CLUSTER_DEPOSED)
+        return "the cluster is neither a standby nor deposed";
+    if (s->loading)
+        return "the standby is still loading";
+    if (r->kind == STANDBY_OBSERVE)
+        return NULL;
+    if (r->kind == STANDBY_ABANDON)
+        return state->file.cut.id ? NULL : "no log file is in progress";
+    if (r->kind == STANDBY_FORCE_TORN)
+        return state->abandoned ? NULL : "no log file was abandoned";
+    if (state->draining || state->abandoned)
+        return "a forced promotion is under way";
+    if (r->cancels != state->cancels)
+        return "the promotion was cancelled";
+    return r->kind != STANDBY_CONFIRM || standby_is_prepared(s)
+               ? NULL
+               : "no promotion was requested";
+}
+
+static const char *check_recovery(const struct standby_status *s,
+                                  const struct standby_request *r)
+{
+    if (s->level < LEVEL_OF_ROLE_RECOVERY)
+        return "this needs feature level 8: run `coatcheck upgrade`";
+    switch (r->kind) {
+    case STANDBY_RETURN:
+        return check_return(s, r);
+    case STANDBY_CLAIM:
+        return s->state.unmarked && r->generation >= s->role.generation
+                   ? NULL
+                   : "the cluster has no claim to make";
+    case STANDBY_SET_PRESENCE:
+    case STANDBY_SET_WAIT:
+        return s->role.kind == CLUSTER_PRIMARY ? NULL
+                                               : "the cluster is not a primary";
+    default:
+        return check_candidate(s, r);
+    }
+}
+
 const char *standby_refusal(const struct standby_status *s,
                             const struct standby_request *r)
 {
@@ -156,6 +219,7 @@ const char *standby_refusal(const struct standby_status *s,
     case STANDBY_YIELD:
         return check_demoting(s, r);
     default:
-        return check_standby(s, r);
+        return r->kind >= STANDBY_OBSERVE ? check_recovery(s, r)
+                                          : check_standby(s, r);
     }
 }

@@ -8,9 +8,10 @@ enum role_action {
     ROLE_WAIT,
     ROLE_SEND_FROM, /* send `request` to the old primary */
     ROLE_SEND_TO,   /* send it to the cluster that is to become the primary */
+    ROLE_REPAIR,    /* end an abandoned file in all its groups, then likewise */
     /* The rest end the command. */
     ROLE_DONE,
-    ROLE_CANCELLED,   /* the old primary takes writes */
+    ROLE_CANCELLED,   /* the roles are as they were */
     ROLE_REFUSED,
     ROLE_UNREACHABLE, /* a cluster that is needed has never answered */
 };
@@ -18,6 +19,7 @@ enum role_action {
 enum role_phase {
     ROLE_CHECKING,  /* nothing has changed */
     ROLE_PAUSED,    /* the old primary refuses writes, but can resume */
+    ROLE_PREPARED,  /* a promotion awaits the agent, and can be cancelled */
     ROLE_COMMITTED, /* the change cannot be cancelled */
 };
 

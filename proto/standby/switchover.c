@@ -11,6 +11,7 @@
 enum {
     LAG_MAX_MS = 5000,            /* for stopping writes */
     PROBE_INTERVAL_MAX_MS = 5000, /* longer ones are not waited for */
+    AHEAD_MAX_MS = 5000,          /* of the standby's clock */
 };
 
 static const char rerun[] = "run this command again";
@@ -105,6 +106,26 @@ static bool check_successor(const struct view *v)
                          "%s is switching to another standby", v->from_name);
 }
 
+/* Their agents may never meet in one archive. */
+static bool depose_replaced(const struct view *v)
+{
+    const bool to_wins = standby_outranks(v->to, v->from);
+    const struct standby_status *winner = to_wins ? v->to : v->from;
+    const struct standby_status *loser = to_wins ? v->from : v->to;
+    struct standby_request r = {.kind = STANDBY_DEPOSE,
+                                .epoch = loser->role.epoch,
+                                .generation = winner->role.generation,
+                                .position = winner->state.parent};
+
+    memcpy(r.cluster, winner->cluster, ID_BYTES);
+    if (v->run->dry_run || v->run->cancel || standby_refusal(loser, &r))
+        return false;
+    v->step->request = r;
+    return role_step_set(v->step, to_wins ? ROLE_SEND_FROM : ROLE_SEND_TO,
+                         rerun, "deposing %s, which a forced promotion has "
+                         "replaced", to_wins ? v->from_name : v->to_name);
+}
+
 /* `from` considers itself the primary. */
 static bool check_rival(const struct view *v)
 {
@@ -114,7 +135,7 @@ static bool check_rival(const struct view *v)
         to->state.known_generation <= v->from->role.generation &&
         (has_role(to, CLUSTER_STANDBY) || has_role(to, CLUSTER_DEPOSED)))
         return false;
-    return role_step_set(
+    return depose_replaced(v) || role_step_set(
         v->step, ROLE_REFUSED,
         "keep applications away from it, and let `coatcheck archive run` reach "
         "the archive in each cluster, which stops the replaced one",
@@ -158,6 +179,24 @@ static bool check_lag(const struct view *v)
                          "%s has yet to catch up", v->to_name);
 }
 
+/* `to` was read first, so a delay only makes it seem less ahead. */
+static bool check_clocks(const struct view *v)
+{
+    const uint64_t from_ms = v->from->archive.now_ms;
+    const uint64_t to_ms = v->to->archive.now_ms;
+
+    return to_ms > from_ms + AHEAD_MAX_MS && !v->run->ignore_clocks &&
+           role_step_set(v->step, ROLE_REFUSED,
+                         "correct the machines' clocks, or add "
+                         "--ignore-clocks; a cluster's clock never goes back, "
+                         "but runs at half speed until it is right, so it may "
+                         "be quicker to create the standby again",
+                         "the clock of %s is %" PRIu64 " s ahead of that of "
+                         "%s, so sessions and locks would expire that much too "
+                         "early", v->to_name, (to_ms - from_ms + 500) / 1000,
+                         v->from_name);
+}
+
 static bool check_readiness(const struct view *v)
 {
     const struct standby_diagnosis d = standby_diagnose(v->to);
@@ -182,7 +221,7 @@ static bool check_readiness(const struct view *v)
                              "again when the moves have ended",
                              "slots are moving in %s", v->from_name);
     }
-    if (check_agents(v) || check_lag(v))
+    if (check_clocks(v) || check_agents(v) || check_lag(v))
         return true;
     return !v->to->state.can_write &&
            role_step_set(v->step, ROLE_WAIT, "give it write access",

@@ -14,6 +14,8 @@ struct switchover {
     const char *from_name, *to_name; /* for messages */
     uint64_t pause_ms; /* the primary resumes by itself after this time */
     bool cancel;       /* may change between steps */
+    bool dry_run;      /* do not depose a primary that was replaced */
+    bool ignore_clocks;
 
     /* Private, and zero at first. */
     enum role_phase phase;

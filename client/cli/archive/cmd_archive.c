@@ -15,6 +15,7 @@ enum {
     KEY_SPAN,
     KEY_TIMELINE,
     KEY_FENCE,
+    KEY_STARTUP_WAIT,
 };
 enum { SPAN_MS = 60000, SPAN_MAX_MS = 12 * 3600000 };
 enum { PERIOD_MIN_MS = 1000 };
@@ -27,6 +28,7 @@ struct archive_args {
     const char *location, *timeline;
     unsigned given; /* OPTION_BIT() of each option */
     uint64_t every_ms, keep_ms, base_every_ms, rate, span_ms, fence_ms;
+    uint64_t startup_wait_ms;
     struct moment around;
 };
 
@@ -37,66 +39,92 @@ struct verb {
     unsigned options;
 };
 
-static void print_setting(struct cli *cli, uint64_t interval_ms,
-                          uint64_t fence_ms)
+static void print_setting(struct cli *cli, const struct standby_status *s)
 {
-    char every[32], fence[32];
+    const uint64_t interval_ms = s->archive.interval_ms;
+    const uint64_t fence_ms = s->archive.fence_ms;
+    char text[32];
 
-    duration_format(interval_ms, every);
-    duration_format(fence_ms, fence);
-    if (cli->output == OUTPUT_JSON)
-        json_print(json_pack("{s:b, s:I, s:I}", "archiving", interval_ms != 0,
-                             "interval_ms", (json_int_t)interval_ms,
-                             "fence_ms", (json_int_t)fence_ms),
+    if (cli->output == OUTPUT_JSON) {
+        json_print(json_pack("{s:b, s:I, s:I, s:I}", "archiving",
+                             interval_ms != 0, "interval_ms",
+                             (json_int_t)interval_ms, "fence_ms",
+                             (json_int_t)fence_ms, "startup_wait_ms",
+                             (json_int_t)s->startup_wait_ms),
                    cli->out);
-    else if (interval_ms)
+        return;
+    }
+    duration_format(interval_ms, text);
+    if (interval_ms)
         fprintf(cli->out, "archiving is on, with a restore point every %s\n"
                 "the changes are saved while `coatcheck archive run LOCATION` "
-                "runs\n", every);
+                "runs\n", text);
     else
         fputs("archiving is off; the archive can still be restored\n",
               cli->out);
-    if (cli->output != OUTPUT_JSON && fence_ms)
+    duration_format(fence_ms, text);
+    if (fence_ms)
         fprintf(cli->out, "writes stop if no agent reaches the archive for "
-                "%s\n", fence);
+                "%s\n", text);
+    duration_format(s->startup_wait_ms, text);
+    if (s->startup_wait_ms)
+        fprintf(cli->out, "after a full outage, writes wait up to %s for an "
+                "agent to reach the archive\n", text);
 }
 
-static int change_setting(struct cli *cli, const char *what,
-                          struct archive_request request)
+static enum status set_startup_wait(struct agent_calls *calls, uint64_t ms)
 {
+    struct standby_request r = {.kind = STANDBY_SET_WAIT, .timeout_ms = ms};
+    struct standby_status status;
+    const enum status rv = agent_call_role(calls, &status);
+
+    if (rv != STATUS_OK)
+        return rv;
+    r.epoch = status.role.epoch;
+    if (!standby_refusal(&status, &r))
+        return agent_call_standby(calls, &r);
+    snprintf(calls->why, sizeof calls->why, "--startup-wait: %s",
+             standby_refusal(&status, &r));
+    return STATUS_DENIED;
+}
+
+static int change_setting(struct cli *cli, const struct archive_args *a,
+                          enum archive_kind kind)
+{
+    const struct archive_request request = {
+        .kind = kind, .interval_ms = a->every_ms, .fence_ms = a->fence_ms};
     struct agent_calls calls;
-    struct archive_status status = {0};
+    struct standby_status status = {0};
     int code = agent_calls_open(&calls, cli, cli->timeout);
-    enum status rv;
+    enum status rv = STATUS_OK;
 
     if (code)
         return code;
-    rv = agent_call(&calls, &request);
-    if (rv == STATUS_OK && request.kind == ARCHIVE_START &&
-        agent_call_status(&calls, &status) != STATUS_OK)
-        code = cli_error(cli, EXIT_UNKNOWN, "%s: done, but the settings cannot "
-                         "be read: %s", what, calls.why);
+    if (a->given & OPTION_BIT(KEY_STARTUP_WAIT))
+        rv = set_startup_wait(&calls, a->startup_wait_ms);
+    if (rv == STATUS_OK)
+        rv = agent_call(&calls, &request);
+    if (rv == STATUS_OK && kind == ARCHIVE_START &&
+        agent_call_role(&calls, &status) != STATUS_OK)
+        code = cli_error(cli, EXIT_UNKNOWN, "archive start: done, but the "
+                         "settings cannot be read: %s", calls.why);
     else if (rv == STATUS_OK)
-        print_setting(cli, status.interval_ms, status.fence_ms);
+        print_setting(cli, &status);
     else
-        code = cli_error(cli, exit_code_of((enum coat_status)rv), "%s: %s",
-                         what, calls.why);
+        code = cli_error(cli, exit_code_of((enum coat_status)rv),
+                         "archive %s: %s", a->verb->name, calls.why);
     agent_calls_close(&calls);
     return code;
 }
 
 static int start(struct cli *cli, const struct archive_args *a)
 {
-    return change_setting(cli, "archive start",
-                          (struct archive_request){.kind = ARCHIVE_START,
-                                                   .interval_ms = a->every_ms,
-                                                   .fence_ms = a->fence_ms});
+    return change_setting(cli, a, ARCHIVE_START);
 }
 
-static int stop(struct cli *cli, const struct archive_args *a UNUSED)
+static int stop(struct cli *cli, const struct archive_args *a)
 {
-    return change_setting(cli, "archive stop",
-                          (struct archive_request){.kind = ARCHIVE_STOP});
+    return change_setting(cli, a, ARCHIVE_STOP);
 }
 
 static int run(struct cli *cli, const struct archive_args *a)
@@ -135,7 +163,9 @@ static int inspect(struct cli *cli, const struct archive_args *a)
 }
 
 static const struct verb verbs[] = {
-    {"start", start, false, OPTION_BIT(KEY_EVERY) | OPTION_BIT(KEY_FENCE)},
+    {"start", start, false,
+     OPTION_BIT(KEY_EVERY) | OPTION_BIT(KEY_FENCE) |
+         OPTION_BIT(KEY_STARTUP_WAIT)},
     {"stop", stop, false, 0},
     {"run", run, true,
      OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE)},
@@ -153,6 +183,10 @@ static const struct argp_option options[] = {
      "start: Refuse writes if no agent has reached the archive for this long, "
      "so that a promoted standby is the only writer; 5s to 1h, or off "
      "(default: as before, or off)", 0},
+    {"startup-wait", KEY_STARTUP_WAIT, "TIME", 0,
+     "start: After a full outage, delay writes until an agent has looked for a "
+     "promotion, at most this long; 1s to 1h, on (1m), off, or auto for on "
+     "while there is a standby (default: as before, or auto)", 0},
     {"keep", KEY_KEEP, "TIME", 0,
      "run: Keep every restore point for at least this long (default: as "
      "before, or 14d for a new archive)", 0},
@@ -214,6 +248,22 @@ static void take_period(const char *option, const char *arg, uint64_t *ms,
                           "14d, not '%.50s'", option, arg);
 }
 
+static uint64_t take_startup_wait(const char *arg, struct argp_state *state)
+{
+    uint64_t ms = STARTUP_WAIT_DEFAULT_MS;
+
+    if (!strcmp(arg, "auto"))
+        return STARTUP_WAIT_AUTO;
+    if (!strcmp(arg, "off"))
+        return STARTUP_WAIT_OFF;
+    if (strcmp(arg, "on") != 0 &&
+        (parse_u64(arg, &ms) || !parse_duration(arg, &ms) ||
+         ms < PERIOD_MIN_MS || ms > STANDBY_TIMEOUT_MAX_MS))
+        argp_error(state, "--startup-wait must be a time from 1s to 1h, on, "
+                          "off or auto, not '%.50s'", arg);
+    return ms;
+}
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct archive_args *a = state->input;
@@ -234,6 +284,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
                  a->fence_ms > ARCHIVE_FENCE_MAX_MS)
             argp_error(state, "--fence must be a time from 5s to 1h, or off, "
                               "not '%.50s'", arg);
+        break;
+    case KEY_STARTUP_WAIT:
+        a->startup_wait_ms = take_startup_wait(arg, state);
         break;
     case KEY_KEEP:
         take_period("--keep", arg, &a->keep_ms, state);

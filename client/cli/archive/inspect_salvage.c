@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "client/cli/archive/agent/presence.h"
 #include "client/cli/archive/archive_reader.h"
 #include "client/cli/archive/inspect.h"
 #include "client/cli/progress.h"
@@ -246,18 +247,86 @@ static int salvage_timeline(struct cli *cli, struct archive_index *x,
     return s.code;
 }
 
+/* A successor that has another archive leaves only its marker in this one. */
+static int find_absent_successor(struct cli *cli, struct archive_index *x,
+                                 const struct archive_marker *last)
+{
+    struct lineage_walk walk = {0};
+    struct buf file = {0};
+    bool found = false;
+
+    if (!last->generation)
+        return 0;
+    for (unsigned i = 0; i < x->n_timelines; i++)
+        if (archive_marker_compare(&x->timelines[i].file.primary, last) >= 0)
+            return 0;
+    if (!storage_get_range(x->storage, archive_marker_name(last).text, 0,
+                           ARCHIVE_HEADER_BYTES, &file, &x->error) &&
+        !archive_timeline_decode(buf_slice(&file), &walk.later))
+        for (unsigned i = 0; i < x->n_timelines; i++)
+            found |= !strcmp(x->timelines[i].name.text, walk.later.parent);
+    buf_release(&file);
+    if (!found)
+        return cli_error(cli, EXIT_REFUSED, "archive salvage: the list is "
+                         "incomplete: the last promoted cluster has no "
+                         "timeline here; if it uses another archive, compare a "
+                         "`coatcheck dump` of both clusters");
+    for (unsigned i = x->n_timelines; i--;) {
+        struct indexed_timeline *t = &x->timelines[i];
+        const uint64_t kept = lineage_walk_back(&walk, t->name.text, &t->file);
+
+        t->kept = MAX_OF(kept, t->file.start.sequence);
+    }
+    fputs("the new primary has no timeline in this archive, so conflicts are "
+          "not marked\n", cli->err);
+    return 0;
+}
+
+/* Fails if a replaced primary's heartbeat is later than its last timeline. */
+static int check_heartbeat(struct cli *cli, const struct archive_index *x,
+                           const struct indexed_timeline *t)
+{
+    struct location l = {.storage = x->storage};
+    uint64_t alive_ms;
+
+    for (const struct indexed_timeline *later = t + 1;
+         later < x->timelines + x->n_timelines; later++)
+        if (!archive_marker_compare(&later->file.primary, &t->file.primary))
+            return 0;
+    if (presence_read_heartbeat(&l, t->file.primary.generation, &alive_ms) ==
+        STORAGE_FAILED)
+        return cli_error(cli, EXIT_REFUSED, "archive salvage: %s",
+                         l.error.text);
+    if (alive_ms <= t->newest_ms)
+        return 0;
+    return cli_error(cli, EXIT_REFUSED, "archive salvage: the list is "
+                     "incomplete: timeline %s ends at %s, but its primary "
+                     "could take writes until %s; bring its nodes back or run "
+                     "`coatcheck recover` there, and see its agent's log",
+                     t->name.text, moment_format(t->newest_ms).text,
+                     moment_format(alive_ms).text);
+}
+
 int inspect_salvage(struct cli *cli, struct archive_index *x,
                     const char *timeline)
 {
     bool exists = !timeline, found = false;
-    int code = 0;
+    struct location l = {.storage = x->storage};
+    struct archive_lineage markers = {0};
+    int code;
 
+    if (location_read_markers(&l, &markers))
+        return cli_error(cli, EXIT_REFUSED, "archive salvage: %s",
+                         l.error.text);
+    code = find_absent_successor(cli, x, &markers.last);
     for (unsigned i = 0; i < x->n_timelines; i++) {
         const struct indexed_timeline *t = &x->timelines[i];
 
         if (timeline && !archive_timeline_matches(t, timeline))
             continue;
         exists = true;
+        if (t->n_bases && t->kept != UINT64_MAX && check_heartbeat(cli, x, t))
+            code = EXIT_REFUSED;
         if (t->last <= t->kept)
             continue;
         found = true;
@@ -267,7 +336,7 @@ int inspect_salvage(struct cli *cli, struct archive_index *x,
     if (!exists)
         return cli_error(cli, EXIT_REFUSED, "archive salvage: the archive has "
                          "no timeline '%s'", timeline);
-    if (!found)
+    if (!found && !code)
         return cli_error(cli, EXIT_NOT_FOUND, "archive salvage: no changes "
                          "were left behind, or the old primary's agent has not "
                          "archived them yet");

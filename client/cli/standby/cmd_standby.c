@@ -15,6 +15,7 @@ enum {
     KEY_FROM_USER,
     KEY_FROM_PASSWORD_FILE,
     KEY_MAX_PAUSE,
+    KEY_IGNORE_CLOCKS,
     KEY_CANCEL,
     KEY_WAIT,
     KEY_DRY_RUN,
@@ -22,6 +23,7 @@ enum {
     KEY_YES,
     KEY_EVEN_IF_ALIVE,
     KEY_WITHOUT_ARCHIVE,
+    KEY_ACCEPT_TORN,
     KEY_FROM_PASSWORD,
 };
 enum { PAUSE_MS = 30000, WAIT_MS = 30000, TIME_MIN_MS = 1000 };
@@ -113,7 +115,7 @@ static int run_promote(struct cli *cli, const struct standby_args *a,
 static const struct verb verbs[] = {
     {"status", show_status, 0, 0},
     {"switch", run_switch, KEY_FROM, KEY_DRY_RUN},
-    {"promote", run_promote, KEY_WAIT, KEY_WITHOUT_ARCHIVE},
+    {"promote", run_promote, KEY_CANCEL, KEY_ACCEPT_TORN},
 };
 #define VERB_NAMES "status, switch or promote"
 
@@ -122,8 +124,9 @@ static const struct argp_option options[] = {
     {"max-pause", KEY_MAX_PAUSE, "TIME", 0,
      "switch: The primary resumes writes if it has not handed over by then "
      "(default: 30s)", 1},
-    {"cancel", KEY_CANCEL, NULL, 0,
-     "switch: Resume writes in the old primary, given as --from or -e", 1},
+    {"ignore-clocks", KEY_IGNORE_CLOCKS, NULL, 0,
+     "switch: Accept a standby whose clock is ahead, where keys expire that "
+     "much earlier", 1},
     {"from-ca", KEY_FROM_CA, "FILE", 0, "switch: Another --ca for --from", 2},
     {"from-cert", KEY_FROM_CERT, "FILE", 0, "switch: Another --cert", 2},
     {"from-key", KEY_FROM_KEY, "FILE", 0, "switch: Its private key", 2},
@@ -141,6 +144,12 @@ static const struct argp_option options[] = {
     {"without-archive", KEY_WITHOUT_ARCHIVE, NULL, 0,
      "promote: Use only what the standby has applied, because the archive or "
      "the agent is lost too", 3},
+    {"accept-torn", KEY_ACCEPT_TORN, NULL, 0,
+     "promote: As a last resort, give up a partly applied log file too, and "
+     "report what may be torn", 3},
+    {"cancel", KEY_CANCEL, NULL, 0,
+     "Resume writes in the old primary of a switch, given as --from or -e; or "
+     "withdraw a promotion that has not begun to mark the archive", 4},
     {"wait", KEY_WAIT, "TIME", 0,
      "Wait this long for the checks to pass, and for a promotion to make "
      "progress (default: 30s)", 4},
@@ -195,10 +204,12 @@ static void check(const struct standby_args *a, struct argp_state *state)
         !value(a, KEY_CANCEL))
         argp_error(state, "give the standby as -e and the primary as --from");
     if (a->verb->run == run_promote && !value(a, KEY_FORCE) &&
-        !value(a, KEY_DRY_RUN))
+        !value(a, KEY_DRY_RUN) && !value(a, KEY_CANCEL))
         argp_error(state, "promote requires --force, because it loses the "
                           "writes that were not archived; if the primary is "
                           "reachable, use `standby switch`");
+    if (value(a, KEY_ACCEPT_TORN) && !value(a, KEY_WITHOUT_ARCHIVE))
+        argp_error(state, "--accept-torn requires --without-archive");
     if (!value(a, KEY_FROM_CERT) != !value(a, KEY_FROM_KEY))
         argp_error(state, "--from-cert and --from-key require each other");
     if (value(a, KEY_FROM_PLAIN) &&
@@ -222,6 +233,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
                                 PAUSE_MS, state),
             .dry_run = value(a, KEY_DRY_RUN),
             .cancel = value(a, KEY_CANCEL),
+            .ignore_clocks = value(a, KEY_IGNORE_CLOCKS),
+            .accept_torn = value(a, KEY_ACCEPT_TORN),
             .yes = value(a, KEY_YES),
             .even_if_alive = value(a, KEY_EVEN_IF_ALIVE),
             .without_archive = value(a, KEY_WITHOUT_ARCHIVE)};
@@ -232,12 +245,13 @@ static error_t take(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp argp = {
-    options, take, "status\nswitch --from PRIMARY [--cancel]\npromote --force",
+    options, take,
+    "status\nswitch --from PRIMARY [--cancel]\npromote --force|--cancel",
     "Show a cluster's role, or make the standby given as -e the primary. "
     "switch pauses writes, waits until the standby has all of them, and "
     "exchanges the roles; it loses nothing. promote is for a lost primary: it "
     "says up to which moment the standby has the data, and gives up the writes "
-    "that were not archived.\v"
+    "that were not archived. It also brings back a deposed primary.\v"
     "Both can be run again after an interruption. Ctrl-C cancels a switch if "
     "that is still possible, and otherwise lets it finish. To create a "
     "standby, see `coatcheck cluster init --help`.",

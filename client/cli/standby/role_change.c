@@ -269,7 +269,7 @@ static bool confirm(const struct change *c)
 {
     char line[16];
 
-    if (c->options->yes || !c->cli->in_is_terminal)
+    if (c->options->yes || c->options->cancel || !c->cli->in_is_terminal)
         return true;
     fprintf(c->cli->err, "Promote %s? This cannot be undone. Type yes: ",
             c->to->name);
@@ -277,45 +277,84 @@ static bool confirm(const struct change *c)
     return fgets(line, sizeof line, stdin) && !strcasecmp(line, "yes\n");
 }
 
-static int conclude_promotion(struct change *c)
+static int conclude_promotion(struct change *c, bool was_deposed)
 {
-    if (c->step.action == ROLE_DONE)
+    const uint64_t kept_ms = c->to->status.state.parent.cut.time_ms;
+
+    if (c->step.action == ROLE_DONE && kept_ms && !was_deposed)
         say(c, "kept the old primary's writes up to ",
-            moment_format(c->to->status.state.parent.cut.time_ms).text);
-    return conclude(c, "promoted");
+            moment_format(kept_ms).text);
+    return conclude(c, c->options->cancel ? "cancelled" : "promoted");
+}
+
+/* A promotion that the command gives up must not happen later. Returns false if
+ * it still can. */
+static bool withdraw(struct change *c, struct promotion *p)
+{
+    p->cancel = true;
+    for (c->phase_ms = meta_request_now();
+         !has_waited(c, CANCEL_WAIT_MS) && interrupts < 2;
+         meta_request_pause(POLL_MS)) {
+        const struct role_step step = promotion_next(p, role_link_read(c->to));
+
+        if (role_step_is_last(&step))
+            return step.phase != ROLE_COMMITTED;
+        if (step.action == ROLE_SEND_TO)
+            role_link_send(c->to, &step.request);
+    }
+    return false;
+}
+
+/* After a refusal, a timeout or a signal. */
+static int stop_promotion(struct change *c, struct promotion *p, bool sent)
+{
+    const bool refused = c->step.action == ROLE_REFUSED;
+    bool may_finish = !refused && (sent || c->step.phase == ROLE_COMMITTED);
+
+    if (sent && c->step.phase == ROLE_PREPARED && !p->without_archive)
+        may_finish = !withdraw(c, p);
+    if (may_finish)
+        return fail(c, EXIT_UNKNOWN, "stopped waiting, but the promotion may "
+                                     "still finish: ");
+    c->step.phase = ROLE_CHECKING;
+    return refused ? fail(c, EXIT_REFUSED, "refused: ") : give_up(c);
 }
 
 static int run_promotion(struct change *c)
 {
     const struct role_options *o = c->options;
-    const struct standby_state *state = &c->to->status.state;
+    const struct standby_status *status = &c->to->status;
+    const struct standby_state *state = &status->state;
     struct promotion p = {.name = c->to->name,
                           .even_if_alive = o->even_if_alive,
-                          .without_archive = o->without_archive};
-    bool told = c->cli->output == OUTPUT_JSON && !c->cli->in_is_terminal;
-    bool confirmed = false, sent = false;
+                          .without_archive = o->without_archive,
+                          .accept_torn = o->accept_torn,
+                          .prepare_ms = o->wait_ms, .cancel = o->cancel};
+    bool told = o->cancel ||
+                (c->cli->output == OUTPUT_JSON && !c->cli->in_is_terminal);
+    bool confirmed = false, sent = false, was_deposed = false;
 
     for (;;) {
         const uint64_t sequence = state->position.cut.sequence;
 
         c->to_status = role_link_read(c->to);
         take_step(c, promotion_next(&p, c->to_status));
-        if (!told && state->position.cut.id) {
-            role_report_loss(&c->to->status, c->to->name, o->without_archive,
+        was_deposed |= status->role.kind == CLUSTER_DEPOSED;
+        if (!told && (state->position.cut.id || was_deposed)) {
+            role_report_loss(status, c->to->name, o->without_archive,
                              c->cli->output == OUTPUT_JSON ? c->cli->err
                                                            : c->cli->out);
             told = true;
         }
+        if (c->step.action == ROLE_REFUSED)
+            return stop_promotion(c, &p, sent);
         if (role_step_is_last(&c->step))
-            return conclude_promotion(c);
-        if (state->draining && state->position.cut.sequence != sequence)
+            return conclude_promotion(c, was_deposed);
+        if ((state->draining && state->position.cut.sequence != sequence) ||
+            (c->to_status && status->archive.now_ms < state->deadline_ms))
             c->phase_ms = meta_request_now();
-        if (interrupts ||
-            has_waited(c, o->wait_ms + 2 * c->to->status.archive.fence_ms))
-            return sent || c->step.phase == ROLE_COMMITTED
-                       ? fail(c, EXIT_UNKNOWN, "stopped waiting, but the "
-                                               "promotion may still finish: ")
-                       : give_up(c);
+        if (interrupts || has_waited(c, o->wait_ms))
+            return stop_promotion(c, &p, sent);
         if (c->step.action == ROLE_WAIT || confirmed) {
             sent |= c->step.action != ROLE_WAIT;
             perform(c);
@@ -339,7 +378,10 @@ static int run(struct change *c, int (*steps)(struct change *c))
 
     c->switchover = (struct switchover){.from_name = c->from->name,
                                         .to_name = c->to->name,
-                                        .pause_ms = c->options->pause_ms};
+                                        .pause_ms = c->options->pause_ms,
+                                        .dry_run = c->options->dry_run,
+                                        .ignore_clocks =
+                                            c->options->ignore_clocks};
     catch_signals(before);
     code = steps(c);
     restore_signals(before);

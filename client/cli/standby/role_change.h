@@ -11,8 +11,8 @@ enum { ROLE_CANCEL_READ_MS = 1000 };
 struct role_options {
     uint64_t wait_ms; /* for the checks, and for the end of a promotion */
     uint64_t pause_ms;
-    bool dry_run, cancel;
-    bool yes, even_if_alive, without_archive;
+    bool dry_run, cancel, ignore_clocks;
+    bool yes, even_if_alive, without_archive, accept_torn;
 };
 
 int role_change_switch(struct cli *cli, const struct role_options *options,

@@ -9,10 +9,12 @@
 #include "client/view/survey.h"
 #include "proto/standby/diagnosis.h"
 
+enum { SKEW_WARNING_MS = 60000 };
+
 static bool has_successor(const struct standby_status *s)
 {
-    return s->role.kind == CLUSTER_DEMOTING ||
-           s->role.kind == CLUSTER_DEPOSED || standby_awaits_successor(s);
+    return standby_id_is_known(s->state.successor.cluster) &&
+           (s->role.kind != CLUSTER_STANDBY || standby_awaits_successor(s));
 }
 
 static void print_row(const char *label, const char *text, FILE *out)
@@ -55,6 +57,8 @@ void role_report_print(const struct standby_status *s, FILE *out)
     if (s->state.parent.cut.id)
         print_row("took over", moment_format(s->state.parent.cut.time_ms).text,
                   out);
+    if (s->role.kind == CLUSTER_PRIMARY && s->has_standby)
+        print_row("standby", "announced in the archive", out);
     print_row("state", d.text, out);
     if (d.advice)
         print_row("next", d.advice, out);
@@ -99,14 +103,16 @@ json_t *role_report_json(const struct standby_status *s)
         "position", position_json(&s->state.position), "lag_ms",
         d.time_ms ? json_u64(d.lag_ms) : json_null(), "took_over",
         position_json(&s->state.parent));
+    json_object_set_new(j, "has_standby", json_boolean(s->has_standby));
+    json_object_set_new(j, "startup_wait_ms", json_u64(s->startup_wait_ms));
     json_set_bytes(j, "state", slice_str(d.text));
     json_object_set_new(j, "advice",
                         d.advice ? json_string(d.advice) : json_null());
     return j;
 }
 
-void role_report_loss(const struct standby_status *s, const char *name,
-                      bool without_archive, FILE *out)
+static void print_loss(const struct standby_status *s, const char *name,
+                       bool without_archive, FILE *out)
 {
     const struct standby_diagnosis d = standby_diagnose(s);
     char text[33];
@@ -121,7 +127,24 @@ void role_report_loss(const struct standby_status *s, const char *name,
         fprintf(out, "warning: it handed its role to cluster %s, which may be "
                      "taking writes\n", text);
     }
-    if (without_archive && s->state.fence_ms)
+    if (s->state.advanced_ms > d.time_ms + SKEW_WARNING_MS) {
+        time_format(s->state.advanced_ms - d.time_ms, text);
+        fprintf(out, "warning: its last cut arrived %s late; if its clock is "
+                     "that far ahead, keys will expire too early\n", text);
+    }
+}
+
+void role_report_loss(const struct standby_status *s, const char *name,
+                      bool without_archive, FILE *out)
+{
+    const bool deposed = s->role.kind == CLUSTER_DEPOSED;
+
+    if (deposed)
+        fprintf(out, "%s was deposed, and has all its own writes\na promotion "
+                "loses those of the cluster that replaced it\n", name);
+    else
+        print_loss(s, name, without_archive, out);
+    if (without_archive && (deposed ? s->archive.fence_ms : s->state.fence_ms))
         fputs("warning: without the archive, --fence does not ensure that the "
               "old primary has stopped; this cluster inherits the fence, so "
               "run `coatcheck archive start --fence off` afterwards\n", out);

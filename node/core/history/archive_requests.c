@@ -9,6 +9,7 @@
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/fence_keeper.h"
+#include "proto/levels.h"
 
 enum { REPLY_BYTES_MAX = 4 * ARCHIVE_PAGE_BYTES }; /* per loop iteration */
 
@@ -46,6 +47,16 @@ static bool is_write(struct slice value)
            request.kind != ARCHIVE_STANDBY;
 }
 
+/* Replicas of an earlier release would stop at such a request. */
+static bool is_too_new(const struct replica *r, struct slice value)
+{
+    struct standby_request standby;
+
+    return standby_request_decode(value, &standby) == STATUS_OK &&
+           standby.kind >= STANDBY_OBSERVE &&
+           (!r->machine.map || r->machine.map->level < LEVEL_OF_ROLE_RECOVERY);
+}
+
 bool archive_requests_write(struct shard *s, struct replica *r,
                             const struct routed *q, struct effects *fx)
 {
@@ -63,6 +74,8 @@ bool archive_requests_write(struct shard *s, struct replica *r,
     write.asked = OP_ARCHIVE;
     if (s->stopping)
         replies_refuse(s, q->from, OP_ARCHIVE, 0, STATUS_NOT_LEADER, fx);
+    else if (is_too_new(r, o.value))
+        replies_refuse(s, q->from, OP_ARCHIVE, 0, STATUS_WRONG_VERSION, fx);
     else
         propose_write(s, r, &write, fx);
     return true;

@@ -8,6 +8,8 @@
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "node/machine/standby/role_log.h"
+#include "proto/base/invariant.h"
+#include "proto/levels.h"
 
 enum {
     POLL_MS = 100,
@@ -95,6 +97,7 @@ static void broadcast(struct shard *s, struct cut_message m)
 static void set_blocker(struct cut_driver *d, enum archive_blocker blocker,
                         struct cut_member member)
 {
+    d->idle &= blocker == BLOCKER_NONE;
     d->blocker = blocker;
     d->blocking = member;
 }
@@ -131,6 +134,7 @@ void cut_driver_on_commit(struct shard *s, uint64_t id, enum status status)
     d->phase = CUT_IDLE;
     d->next = s->now;
     d->valid_cuts++;
+    d->listed_at = d->began;
     d->failures = 0;
     set_blocker(d, BLOCKER_NONE, (struct cut_member){0});
 }
@@ -209,6 +213,8 @@ static void start(struct shard *s, struct replica *r)
         return; /* the old primary's write fence may still be open */
     d->phase = CUT_HOLDING;
     d->began = s->now;
+    d->changed = d->term != r->term || d->failures;
+    d->closed_epoch = 0;
     d->term = r->term;
     d->role_epoch = r->machine.map->role.epoch;
     d->sequence = log->state.last + 1;
@@ -269,12 +275,38 @@ static bool propose(struct shard *s, struct replica *r,
     return proposed;
 }
 
+/* Returns true if the confirmed cut need not be listed. */
+static bool skips_commit(struct cut_driver *d, const struct cluster_map *map)
+{
+    const uint64_t interval_ms = map->archive_interval_ms;
+    const uint64_t idle_ms = archive_idle_interval(interval_ms);
+
+    d->idle = !d->changed && d->map_epoch == map->epoch &&
+              map->level >= LEVEL_OF_IDLE_CUTS &&
+              map->role.kind == CLUSTER_PRIMARY && idle_ms >= 2 * interval_ms;
+    /* Attempts start a little late, hence the allowance. */
+    return d->idle && instant_since(d->began, d->listed_at).ms + interval_ms <=
+                          idle_ms + interval_ms / 8;
+}
+
 /* Enters the next phase, after all members have answered. */
 static void advance(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct cut_driver *d = &s->jobs->cuts;
     bool holding = d->phase == CUT_HOLDING;
 
+    if (holding) {
+        d->changed |= d->map_epoch != r->machine.map->epoch;
+        d->map_epoch = r->machine.map->epoch;
+    } else {
+        role_driver_on_closed_group(s, r, d->closed_epoch, fx);
+        if (skips_commit(d, r->machine.map)) {
+            d->phase = CUT_IDLE;
+            d->next = s->now;
+            set_blocker(d, BLOCKER_NONE, (struct cut_member){0});
+            return;
+        }
+    }
     if (!propose(s, r, holding ? CUT_LOG_BEGIN : CUT_LOG_COMMIT, fx)) {
         fail(s, BLOCKER_REFUSED, meta_member(s));
         return;
@@ -322,6 +354,7 @@ static void step(struct shard *s, struct effects *fx)
         fail(s, BLOCKER_NO_LEADER, meta_member(s));
     if (!drives) {
         d->failures = 0;
+        d->idle = false;
         set_blocker(d, BLOCKER_NONE, (struct cut_member){0});
     } else if (d->phase == CUT_IDLE) {
         start_if_due(s, r);
@@ -364,6 +397,8 @@ static void on_answer(struct shard *s, const struct cut_message *m)
         member->answered = true;
         if (holding)
             d->slowest = *member;
+        d->changed |= !m->idle;
+        d->closed_epoch = MAX_OF(d->closed_epoch, m->closed_epoch);
         if (!--d->n_waiting)
             d->next = s->now;
     }
@@ -402,6 +437,8 @@ void cut_driver_turn(struct shard *s, struct effects *fx)
         }
         buf_clear(&d->loopback);
         step(s, fx);
+        INVARIANT(d->phase == CUT_IDLE || d->n_waiting <= d->n_members);
+        INVARIANT(d->phase != CUT_COMMITTING || !d->n_waiting);
     }
 }
 

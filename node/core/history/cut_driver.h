@@ -12,6 +12,8 @@
  * - If they are repeatedly slow, cuts are spaced so that holds take at most a
  *   tenth of the time.
  * - The interval doubles for each eighth of the cut log that is in use.
+ * - While nothing changes, most cuts are not committed, which saves their log
+ *   files (archive_idle_interval()). The first change ends that at once.
  *
  * The cut that a role change awaits (role_driver.h) is not delayed. */
 #ifndef NODE_CORE_HISTORY_CUT_DRIVER_H
@@ -45,6 +47,12 @@ struct cut_driver {
     struct cut_member *members; /* sorted by group */
     unsigned n_members, n_waiting;
     struct cut_member slowest;  /* the last to answer HOLD */
+    bool changed;               /* a member was not idle */
+
+    bool idle;           /* so were all in the last attempt, and the map */
+    instant listed_at;   /* when the last committed attempt began */
+    uint64_t map_epoch;  /* as of the last BEGIN */
+    uint64_t closed_epoch; /* the highest that a member has reported */
 
     uint64_t hold_ms;
     uint64_t answer_ms[2]; /* duration of the last two HOLDING phases */

@@ -7,7 +7,7 @@
 #include "node/core/request/readpath.h"
 #include "node/core/shard_state.h"
 
-enum { CONFIRM_MS = 10000 };
+enum { CONFIRM_MS = 10000, IDLE_MS = 10000 };
 
 /* Identifies the group and the cut in a reply to this shard. */
 static uint64_t request_id(uint32_t group, uint64_t cut_id)
@@ -35,7 +35,13 @@ static void send_success(struct shard *s, const struct replica *r,
                          enum cut_message_type type)
 {
     const struct cut_hold *h = &r->jobs->cut;
-    const struct cut_message m = {.type = type, .group = r->group, .id = h->id};
+    const struct gate *g = &r->machine.gate;
+    const uint64_t active_ms = r->machine.imaged_ms + IDLE_MS;
+    const struct cut_message m = {
+        .type = type, .group = r->group, .id = h->id,
+        .closed_epoch = g->mode == GATE_CLOSED ? g->epoch : 0,
+        .idle = r->applied_clock_ms > active_ms &&
+                instant_since(s->now, r->led_since).ms > IDLE_MS};
 
     cut_message_send(s, h->driver, &m);
 }

@@ -14,6 +14,8 @@ void cut_message_encode(const struct cut_message *m,
     put_u64(out + 8, m->id);
     put_u64(out + 16, m->number);
     put_u64(out + 24, m->archived);
+    put_u64(out + 32, m->closed_epoch);
+    out[40] = m->idle;
 }
 
 bool cut_message_decode(struct slice bytes, struct cut_message *out)
@@ -27,6 +29,8 @@ bool cut_message_decode(struct slice bytes, struct cut_message *out)
     out->id = reader_u64(&in);
     out->number = reader_u64(&in);
     out->archived = reader_u64(&in);
+    out->closed_epoch = reader_left(&in) ? reader_u64(&in) : 0;
+    out->idle = reader_left(&in) && reader_u8(&in);
     return !in.failed && out->type >= CUT_HOLD && out->type <= CUT_FAILED &&
            (out->type == CUT_FAILED) == (out->blocker != BLOCKER_NONE) &&
            (out->type != CUT_HOLD || out->number > out->archived) &&

@@ -122,6 +122,8 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
     if (s->map->role.kind != CLUSTER_PRIMARY) /* no cuts are due */
         sum->archive.blocker[0] = 0;
     add_standby(s, &sum->standby);
+    sum->has_fence = s->map->archive_fence_ms;
+    sum->startup_wait |= startup_wait_blocks(s);
     for (unsigned i = 0; i < s->n_replicas; i++) {
         const struct replica *r = s->replicas[i];
 
@@ -136,8 +138,25 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
             continue;
         if (has_gap(s, r) && !sum->gaps++)
             sum->gap_group = r->group;
-        if (fence_keeper_refuses(s, r) && !sum->fenced++)
+        if ((fence_keeper_refuses(s, r) || (r->group && sum->startup_wait)) &&
+            !sum->fenced++)
             sum->fenced_group = r->group;
         add_streams(s, r, &sum->shortened);
     }
+}
+
+const char *history_vitals_doubt(const struct history_vitals *v)
+{
+    if (v->startup_wait)
+        return "the agent has yet to look for a promotion in the archive";
+    /* A single group may only have missed a renewal during an election. */
+    if (v->has_fence && v->fenced_replicas &&
+        v->fenced_replicas == v->data_replicas)
+        return "the write fence has expired";
+    if (!v->has_fence && v->fenced_replicas)
+        return "another cluster was promoted";
+    if (v->has_fence && !v->data_replicas)
+        return "it holds no data, and so cannot tell whether the write fence "
+               "has expired";
+    return NULL;
 }

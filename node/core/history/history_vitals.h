@@ -39,6 +39,7 @@ struct history_vitals {
     struct archive_vitals archive;
     struct standby_vitals standby;
     unsigned data_replicas, fenced_replicas; /* of groups that have slots */
+    bool has_fence, startup_wait;
 
     /* The rest covers the groups that are led here. */
     unsigned gaps;      /* groups that lack unarchived images */
@@ -54,6 +55,10 @@ struct history_vitals {
 };
 
 void history_vitals_add(const struct shard *s, struct history_vitals *sum);
+
+/* Returns why clients should not take this node for a primary's, although that
+ * may be the role in its map, or NULL. */
+const char *history_vitals_doubt(const struct history_vitals *v);
 
 struct archive_vitals archive_vitals_of(const struct archive_status *status);
 struct standby_vitals standby_vitals_of(const struct standby_status *status);

@@ -25,6 +25,7 @@
 #include "node/core/jobs/verify.h"
 #include "node/core/move/mover.h"
 #include "node/core/standby/role_driver.h"
+#include "node/core/standby/startup_wait.h"
 #include "node/machine/state/keyspaces.h"
 
 struct jobs {
@@ -42,6 +43,7 @@ struct jobs {
     struct users_job users;
     struct cut_driver cuts;
     struct role_driver role;
+    struct startup_wait startup;
     uint64_t meta_epoch; /* of the meta leader's map, when last seen */
     struct archive_replies archive_replies;
     struct slowdown slowdown;
@@ -66,6 +68,7 @@ struct group_jobs {
     struct group_mover mover;
     struct cut_hold cut;
     struct group_role_job role;
+    uint64_t first_renewal_ms; /* the group clock; see startup_wait.c */
     struct {
         uint64_t term, after, last;
     } keyless; /* the latest run of entries from propose_own_now() */

@@ -17,6 +17,7 @@
 #include "node/core/request/readpath.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/startup_wait.h"
 #include "node/core/txn/progress.h"
 #include "proto/base/log.h"
 
@@ -44,6 +45,8 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
             group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
         if (group == GOSSIP_HISTORY)
             p->history_limit = term;
+        if (group == GOSSIP_STARTED)
+            startup_wait_end(s, "peer");
         p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
         quiesce_on_leads(s, p, group);

@@ -103,12 +103,14 @@ bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
  * which earlier releases pass over, says that it refuses sets for want of
  * space; one with GOSSIP_DISK_SHORT that it has too little for background
  * copies; one with GOSSIP_PULSES that it understands ITEM_PULSE. One with
- * GOSSIP_HISTORY has its limit (history/trimmer.h) in place of the term. */
+ * GOSSIP_HISTORY has its limit (history/trimmer.h) in place of the term. One
+ * with GOSSIP_STARTED says that its wait is over (standby/startup_wait.h). */
 enum {
     GOSSIP_DISK_FULL = 0x7fffffff,
     GOSSIP_PULSES = 0x7ffffffe,
     GOSSIP_DISK_SHORT = 0x7ffffffd,
     GOSSIP_HISTORY = 0x7ffffffc,
+    GOSSIP_STARTED = 0x7ffffffb,
 };
 
 /* SNAPSHOT_ASK: the receiver of a snapshot asks for one piece of it (event.h).

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/jobs/jobs.h"
 #include "proto/base/log.h"
 
 enum {
@@ -239,6 +240,11 @@ void peers_gossip(struct shard *s)
     if (s->history_limit) {
         buf_u32(&body, GOSSIP_HISTORY);
         buf_u64(&body, s->history_limit);
+        n++;
+    }
+    if (s->jobs->startup.over && map_startup_wait(s->map)) {
+        buf_u32(&body, GOSSIP_STARTED);
+        buf_u64(&body, 0);
         n++;
     }
     buf_u32(&body, GOSSIP_PULSES);

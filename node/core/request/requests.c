@@ -25,6 +25,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/startup_wait.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/participant.h"
 #include "node/core/watch/watches.h"
@@ -210,6 +211,10 @@ static enum status check(struct shard *s, struct replica *r,
 {
     if (!is_stale_read(q) && r &&
         (r->sealed || (leads(r) && recover_waits(s, r))))
+        return STATUS_UNAVAILABLE;
+    if (startup_wait_blocks(s) && q->group && leads(r) &&
+        operation_is_write(routed_op(q)) &&
+        !operation_is(routed_op(q), KIND_UNORDERED))
         return STATUS_UNAVAILABLE;
     return would_overtake(s, r, q) ? STATUS_NOT_LEADER : STATUS_OK;
 }

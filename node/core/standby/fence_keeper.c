@@ -9,6 +9,7 @@
 #include "node/core/shard_state.h"
 #include "node/machine/standby/write_fence.h"
 #include "proto/archive/archive.h"
+#include "proto/levels.h"
 
 bool fence_keeper_has_slots(const struct replica *r)
 {
@@ -64,7 +65,9 @@ bool fence_keeper_renew(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx)
 {
     static const struct session none;
-    uint8_t value[WRITE_FENCE_BYTES];
+    const struct gate_command close = {
+        .mode = GATE_CLOSED, .epoch = role_driver_closing_epoch(s->map)};
+    uint8_t value[GATE_COMMAND_BYTES];
     struct archive_request request;
     struct routed write = *q;
     struct operation o;
@@ -75,6 +78,11 @@ bool fence_keeper_renew(struct shard *s, struct replica *r,
     o = write_fence_operation(
         value, WRITE_FENCE_EXTEND,
         request.from ? request.from + s->map->archive_fence_ms : 0);
+    if (request.to == s->map->role.epoch + 1 &&
+        s->map->role.kind == CLUSTER_PRIMARY &&
+        s->map->level >= LEVEL_OF_ROLE_RECOVERY)
+        o = gate_operation(value, close);
+    startup_wait_on_renewal(s, r, request.from);
     write.operation = &o;
     write.session = &none;
     write.asked = OP_ARCHIVE;
@@ -95,6 +103,12 @@ bool fence_keeper_awaits_agent(const struct shard *s, const struct replica *r)
 
 bool fence_keeper_refuses(const struct shard *s, const struct replica *r)
 {
-    return r->machine.gate.writable_until_ms &&
-           fence_keeper_awaits_agent(s, r) && fence_keeper_has_slots(r);
+    const struct gate *g = &r->machine.gate;
+    const bool closed = g->mode == GATE_CLOSED &&
+                        s->map->role.kind == CLUSTER_PRIMARY &&
+                        g->epoch == role_driver_closing_epoch(s->map);
+
+    return (closed ||
+            (g->writable_until_ms && fence_keeper_awaits_agent(s, r))) &&
+           fence_keeper_has_slots(r);
 }

@@ -31,7 +31,8 @@ bool fence_keeper_has_slots(const struct replica *r);
 /* Returns true if the group should have a deadline in the future, but has not.
  * No slots may begin to move to it then. */
 bool fence_keeper_awaits_agent(const struct shard *s, const struct replica *r);
-/* Returns true if the fence is refusing clients' writes. */
+/* Returns true if the fence is refusing clients' writes, or the agent has
+ * closed the group. */
 bool fence_keeper_refuses(const struct shard *s, const struct replica *r);
 
 #endif

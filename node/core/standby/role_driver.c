@@ -11,6 +11,7 @@
 #include "node/machine/standby/role_log.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 
 enum { POLL_MS = 100, RETRY_MS = 500 };
 
@@ -82,7 +83,38 @@ bool role_driver_status(const struct shard *s, struct standby_status *out)
     }
     out->settled = !group;
     out->archive = archive;
+    out->unchecked = out->startup_wait_ms && !s->jobs->startup.over;
+    out->idle = s->jobs->cuts.idle;
     return true;
+}
+
+static bool propose_request(struct shard *s, struct replica *r,
+                            const struct standby_request *request,
+                            struct effects *fx)
+{
+    struct operation o = {.op = OP_CUT_LOG, .argument = CUT_LOG_REQUEST};
+    struct buf value = {0};
+    bool proposed;
+
+    standby_request_encode(request, &value);
+    o.value = buf_slice(&value);
+    proposed = propose_own_now(s, r, &o, RECEIVER_NONE, 0, fx);
+    buf_release(&value);
+    return proposed;
+}
+
+void role_driver_on_closed_group(struct shard *s, struct replica *r,
+                                 uint64_t epoch, struct effects *fx)
+{
+    const struct cluster_map *map = r->machine.map;
+    const struct standby_request depose = {
+        .kind = STANDBY_DEPOSE, .epoch = map->role.epoch,
+        .generation = map->role.generation + 1};
+
+    if (map->role.kind == CLUSTER_PRIMARY &&
+        map->level >= LEVEL_OF_ROLE_RECOVERY &&
+        epoch >= role_driver_closing_epoch(map))
+        propose_request(s, r, &depose, fx);
 }
 
 static void resume_if_due(struct shard *s, const struct standby_status *status,
@@ -90,24 +122,19 @@ static void resume_if_due(struct shard *s, const struct standby_status *status,
 {
     const struct standby_request resume = {.kind = STANDBY_RESUME,
                                            .epoch = status->role.epoch};
-    struct operation o = {.op = OP_CUT_LOG, .argument = CUT_LOG_REQUEST};
     struct role_driver *d = &s->jobs->role;
     struct replica *r = shard_find(s, 0);
     bool recovered = role_log_is_recovered(&r->machine);
-    struct buf value = {0};
 
     if ((status->archive.now_ms < status->state.deadline_ms && !recovered) ||
         !instant_reached(s->now, d->resume_again) || r->sealed ||
         recover_waits(s, r) || PLANTED(DEMOTION_NEVER_ENDS))
         return;
-    standby_request_encode(&resume, &value);
-    o.value = buf_slice(&value);
-    if (propose_own_now(s, r, &o, RECEIVER_NONE, 0, fx)) {
+    if (propose_request(s, r, &resume, fx)) {
         d->resume_again = instant_add(s->now, MS(RETRY_MS));
         log_warn("switch_canceled", "reason=%s",
                  recovered ? "recover" : "timeout");
     }
-    buf_release(&value);
 }
 
 void role_driver_wake(struct shard *s)

@@ -41,6 +41,17 @@ bool role_driver_update_group(struct shard *s, struct replica *r,
 void role_driver_wake(struct shard *s);
 void role_driver_turn(struct shard *s, struct effects *fx);
 
+/* An agent that cannot reach the meta group closes a superseded primary's data
+ * groups itself, with this epoch. The next role closes them in any case. */
+static inline uint64_t role_driver_closing_epoch(const struct cluster_map *map)
+{
+    return MAX_OF(map->role.epoch, map->recovered) + 1;
+}
+/* Deposes the cluster if a group with this epoch was closed in that way. `r`
+ * leads the meta group. */
+void role_driver_on_closed_group(struct shard *s, struct replica *r,
+                                 uint64_t epoch, struct effects *fx);
+
 /* Returns a data group that may lack the role in `map`, or 0. */
 uint32_t role_driver_lagging_group(const struct shard *s,
                                    const struct cluster_map *map);

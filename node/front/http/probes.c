@@ -38,31 +38,23 @@ struct gathered {
     struct buf texts[2]; /* the metrics, without and with groups */
 };
 
-/* Answers /primaryz with 503 and returns true, unless this is the primary. A
- * single fenced group may only have missed a renewal during an election. */
+/* Answers /primaryz with 503 and returns true, unless this is the primary. */
 static bool respond_not_primary(struct exchange *x,
                                 const struct history_vitals *v)
 {
     const struct shard *shard = x->server->l->shard;
     const struct cluster_map *map = shard ? shard_map(shard) : NULL;
+    const char *why = history_vitals_doubt(v);
     char text[80];
 
-    if (v->fenced_replicas && v->fenced_replicas == v->data_replicas) {
-        exchange_line(x, 503, "the write fence has expired");
-        return true;
-    }
     if (map && map->role.kind != CLUSTER_PRIMARY) {
         snprintf(text, sizeof text, "the cluster's role is %s",
                  cluster_role_name(map->role.kind));
-        exchange_line(x, 503, text);
-        return true;
+        why = text;
     }
-    if (map && map->archive_fence_ms && !v->data_replicas) {
-        exchange_line(x, 503, "it holds no data, and so cannot tell whether "
-                              "the write fence has expired");
-        return true;
-    }
-    return false;
+    if (why)
+        exchange_line(x, 503, why);
+    return why;
 }
 
 static void respond_gathered(struct exchange *x, void *arg)

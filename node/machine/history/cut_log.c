@@ -8,7 +8,10 @@
 #include "node/machine/standby/role_log.h"
 #include "proto/archive/archive.h"
 #include "proto/auth/access.h"
+#include "proto/base/invariant.h"
+#include "proto/base/log.h"
 #include "proto/map/map_group.h"
+#include "proto/standby/role_table.h"
 
 enum {
     STATE_FORMAT = 1,
@@ -459,12 +462,38 @@ enum status cut_log_known(const struct machine *m, const struct operation *o)
     return known ? STATUS_OK : STATUS_WRONG_VERSION;
 }
 
+static void check_invariants(const struct doing *d,
+                             const struct standby_status *before)
+{
+    const struct cut_log_state *state = &d->m->cuts.state;
+    struct standby_status after;
+    const char *broken;
+
+    role_log_status(d->m, d->s->clock_ms, &after);
+    broken = role_table_check(before, &after);
+    if (broken)
+        log_warn("invariant_broken", "from=%s to=%s rule=\"%s\"",
+                 role_table[role_state_of(before)].name,
+                 role_table[role_state_of(&after)].name, broken);
+    INVARIANT(!broken);
+    INVARIANT(state->dropped <= state->last);
+    INVARIANT(!state->archived || cut_log_find(&d->m->cuts, state->archived));
+    INVARIANT(!state->archived || state->archived >= before->archive.archived);
+}
+
 void cut_log_apply(struct doing *d, const struct operation *o, struct result *r)
 {
+    const bool checks = invariants_enabled;
+    struct standby_status before;
+
+    if (checks)
+        role_log_status(d->m, d->s->clock_ms, &before);
     r->status = o->argument == CUT_LOG_REQUEST ? apply_request(d, o->value)
                                                : apply_cut(d, o);
     r->argument = d->m->map->archive_interval_ms;
     r->version = d->m->map->epoch;
     if (r->status == STATUS_OK)
         put_state(d);
+    if (checks)
+        check_invariants(d, &before);
 }

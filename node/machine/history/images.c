@@ -1,9 +1,12 @@
 /* images.c - see images.h. images_record.c writes the images. */
 #include "node/machine/history/image_row.h"
 #include "node/machine/machine_state.h"
+#include "proto/base/invariant.h"
 
 static void put_state(const struct machine *m, struct machine_step *s)
 {
+    INVARIANT(m->images.sealed <= m->images.cut);
+    INVARIANT(m->images.trimmed <= m->images.cut + 1);
     buf_clear(&s->key);
     image_state_encode(&m->images, &s->key);
     write_set_put(&s->set, image_state_key(), buf_slice(&s->key));
@@ -42,6 +45,7 @@ static void advance(struct doing *d, uint64_t cut, uint64_t complete)
             images->trimmed = complete;
         images->on = true;
     }
+    INVARIANT(cut > images->cut);
     images->cut = cut;
 }
 

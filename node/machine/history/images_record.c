@@ -178,6 +178,8 @@ void images_record(struct machine *m, struct machine_step *s, uint64_t cut)
         record_writes(&(struct recording){
             .m = m, .s = s, .rows = &s->images,
             .at = {.cut = cut, .since = m->images.since}});
+        if (s->images.records.size)
+            m->imaged_ms = s->clock_ms;
         s->uncounted += write_set_bytes(&s->images);
         write_set_append(&s->set, &s->images);
         write_set_clear(&s->images);

@@ -3,6 +3,7 @@
 
 #include "node/machine/machine_state.h"
 #include "proto/auth/access.h"
+#include "proto/levels.h"
 #include "proto/map/map_recover.h"
 #include "proto/op/keyspace.h"
 
@@ -52,8 +53,15 @@ static enum status put_keyspace(struct cluster_map *map, struct map_keyspace k)
 }
 
 static void put_settings(struct cluster_map *map,
-                         const struct backup_manifest *catalog, uint64_t forced)
+                         const struct backup_manifest *catalog)
 {
+    const struct archive_settings settings = archive_catalog_settings(catalog);
+    const uint64_t forced = settings.forced;
+
+    if (map->level >= LEVEL_OF_ROLE_RECOVERY) {
+        map->epoch += map->startup_wait_ms != settings.startup_wait_ms;
+        map->startup_wait_ms = settings.startup_wait_ms;
+    }
     map->epoch += map->notify != catalog->notify ||
                   map->next_keyspace < catalog->next_keyspace ||
                   map->next_together < catalog->next_together ||
@@ -120,7 +128,7 @@ static enum status change_map(struct cluster_map *map, struct slice own_users,
     for (unsigned i = 0; i < catalog->n_keyspaces && st == STATUS_OK; i++)
         st = put_keyspace(map, catalog->keyspaces[i]);
     if (st == STATUS_OK) {
-        put_settings(map, catalog, archive_catalog_settings(catalog).forced);
+        put_settings(map, catalog);
         put_users(map, own_users, &primary, users);
         st = map_check(map, NULL);
     }

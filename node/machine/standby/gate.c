@@ -4,6 +4,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/standby/write_fence.h"
 #include "node/machine/standby/replay_page.h"
+#include "proto/base/invariant.h"
 
 enum { RECORD_FORMAT = 1, RECORD_BYTES = 18 };
 
@@ -76,6 +77,7 @@ static void change_mode(struct doing *d, enum gate_mode mode)
 {
     struct machine *m = d->m;
 
+    INVARIANT(!m->open_slot.now); /* its trees would stay torn */
     if (mode == GATE_STANDBY) {
         images_stop(d);
         replay_page_restart(d);

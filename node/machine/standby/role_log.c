@@ -4,8 +4,10 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/standby/catalog.h"
 #include "proto/backup/restore.h"
+#include "proto/levels.h"
 
-enum { ROW_FORMAT = 1 };
+/* How far the archive may have lagged behind a rival's versions. */
+enum { UNOBSERVED_MS = 60000 };
 
 /* ---- the row ---- */
 
@@ -27,8 +29,7 @@ static void store(struct doing *d, const struct standby_state *state)
     static const uint8_t key[] = {LAYOUT_HISTORY, HISTORY_KEPT, HISTORY_ROLE};
     struct buf row = {0};
 
-    buf_u8(&row, ROW_FORMAT);
-    standby_state_encode(state, &row);
+    standby_state_encode(state, d->m->map->level, &row);
     write_set_put(&d->s->set, slice_of(key, sizeof key), buf_slice(&row));
     buf_release(&row);
     keep(d->m, state);
@@ -36,16 +37,12 @@ static void store(struct doing *d, const struct standby_state *state)
 
 enum status role_log_load(struct machine *m, struct slice value)
 {
-    struct reader in = reader_of(value);
     struct standby_state state;
+    const enum status st = standby_state_decode(value, &state);
 
-    if (reader_u8(&in) != ROW_FORMAT && !in.failed)
-        return STATUS_WRONG_VERSION;
-    standby_state_read(&in, &state);
-    if (in.failed || reader_left(&in))
-        return STATUS_CORRUPT;
-    keep(m, &state);
-    return STATUS_OK;
+    if (st == STATUS_OK)
+        keep(m, &state);
+    return st;
 }
 
 /* ---- queries ---- */
@@ -65,7 +62,9 @@ void role_log_status(const struct machine *m, uint64_t now_ms,
                                    .level = m->map->level,
                                    .loading = m->map->restoring,
                                    .moving = slots_are_moving(m->map),
-                                   .state = *role_log_state(m)};
+                                   .state = *role_log_state(m),
+                                   .startup_wait_ms = map_startup_wait(m->map),
+                                   .has_standby = m->map->has_standby};
     memcpy(out->cluster, m->map->cluster, ID_BYTES);
     memcpy(out->role.lineage, map_lineage(m->map), ID_BYTES);
     cut_log_status(m, now_ms, &out->archive);
@@ -86,6 +85,12 @@ bool role_log_is_recovered(const struct machine *m)
 }
 
 /* ---- role changes ---- */
+
+static void store_map(struct doing *d)
+{
+    d->m->map->epoch++;
+    machine_map_changed(d->m, d->s);
+}
 
 /* Call this last: it stores the map. */
 static void set_role(struct doing *d, struct standby_state *state,
@@ -135,6 +140,9 @@ static void depose(struct doing *d, struct standby_state *state,
 {
     set_successor(state, r->generation, r->cluster);
     state->final_cut = (struct archive_point){0};
+    state->unmarked = false;
+    if (d->m->map->level >= LEVEL_OF_ROLE_RECOVERY)
+        state->fork = r->position;
     set_role(d, state, CLUSTER_DEPOSED);
 }
 
@@ -152,35 +160,71 @@ static void yield(struct doing *d, struct standby_state *state,
     set_successor(state, r->generation, r->cluster);
     cut_log_restart(d, r->position.cut.sequence);
     map->archive_interval_ms = map->archive_fence_ms = 0;
+    map->has_standby = false;
     set_role(d, state, CLUSTER_STANDBY);
 }
 
+/* `from` has the floors of versions and clocks, and numbers the first cut. It
+ * is the parent if it names a timeline. Generation 0: without the archive. */
 static void promote(struct doing *d, struct standby_state *state,
-                    uint64_t generation, bool forced)
+                    struct standby_position from, uint64_t generation,
+                    bool forced)
 {
     struct cluster_map *map = d->m->map;
-    const struct standby_position parent = state->position;
+    const uint64_t fence_ms = MAX_OF(map->archive_fence_ms, state->fence_ms);
 
-    map->archive_interval_ms =
-        state->interval_ms ? state->interval_ms : cut_log_default_interval(map);
-    map->archive_fence_ms = state->fence_ms;
-    map->role.generation = generation;
-    map->role.clock_ms = parent.clock;
-    map->role.version = parent.version;
-    if (forced) { /* the old primary may have issued more versions */
-        map->role.forced = generation;
-        map->role.version =
-            restore_version(parent.version, parent.clock, d->s->clock_ms);
+    if (map->role.kind == CLUSTER_STANDBY) {
+        map->archive_interval_ms = state->interval_ms;
+        map->archive_fence_ms = state->fence_ms;
     }
-    *state = (struct standby_state){.known_generation = generation,
-                                    .parent = parent};
+    map->archive_interval_ms = cut_log_default_interval(map);
+    map->role.generation =
+        generation ? generation : state->known_generation + 1;
+    map->role.clock_ms = from.clock;
+    map->role.version = from.version;
+    if (forced) { /* the old primary may have issued more versions */
+        map->role.forced = map->role.generation;
+        map->role.version =
+            restore_version(from.version, from.clock, d->s->clock_ms);
+    }
+    *state = (struct standby_state){
+        .known_generation = map->role.generation,
+        .unmarked = !generation && map->level >= LEVEL_OF_ROLE_RECOVERY};
+    if (from.timeline[0])
+        state->parent = from;
     /* The first cut repeats the parent's number, and is not dated earlier. */
-    cut_log_restart(d, parent.cut.sequence - 1);
-    d->s->next_clock_ms = MAX_OF(d->s->next_clock_ms, parent.cut.time_ms);
-    if (forced && map->archive_fence_ms)
-        state->deadline_ms = MAX_OF(d->s->clock_ms, d->s->next_clock_ms) +
-                             2 * map->archive_fence_ms;
+    cut_log_restart(d, from.cut.sequence - 1);
+    d->s->next_clock_ms = MAX_OF(d->s->next_clock_ms, from.cut.time_ms);
+    if (forced && fence_ms)
+        state->deadline_ms =
+            MAX_OF(d->s->clock_ms, d->s->next_clock_ms) + 2 * fence_ms;
     set_role(d, state, CLUSTER_PROMOTING);
+}
+
+/* The data is that of no cut, so there is no parent. */
+static void promote_torn(struct doing *d, struct standby_state *state)
+{
+    const struct standby_position from = {
+        .cut = state->file.cut,
+        .version = MAX_OF(state->file.version, state->position.version),
+        .clock = MAX_OF(state->file.clock, state->position.clock)};
+
+    promote(d, state, from, 0, true);
+}
+
+/* The rival's clock is no floor: if it is ahead, keys would expire early. */
+static void promote_deposed(struct doing *d, struct standby_state *state,
+                            const struct standby_request *r)
+{
+    struct standby_position from = {.cut.sequence = d->m->cuts.state.last + 1};
+
+    if (state->final_cut.id && !role_log_is_recovered(d->m) &&
+        standby_same_cut(r->position.cut, state->final_cut))
+        from = r->position;
+    from.version = MAX_OF(state->rival_version, d->m->map->role.version);
+    from.clock = state->heard_ms ? state->heard_ms : state->changed_ms;
+    from.clock -= MIN_OF(from.clock, (uint64_t)UNOBSERVED_MS);
+    promote(d, state, from, r->generation, true);
 }
 
 void role_log_on_cut(struct doing *d, const struct archive_cut *cut)
@@ -231,8 +275,7 @@ static void note_report(struct doing *d, struct standby_state *state,
         !memcmp(r->cluster, map->role.lineage, ID_BYTES))
         return;
     memcpy(map->role.lineage, r->cluster, ID_BYTES);
-    map->epoch++;
-    machine_map_changed(d->m, d->s);
+    store_map(d);
 }
 
 static enum status take_catalog(struct doing *d, struct standby_state *state,
@@ -254,11 +297,78 @@ static void set_loaded(struct doing *d, bool catching_up)
 {
     d->m->map->restoring = false;
     d->m->map->role.catching_up = catching_up;
-    d->m->map->epoch++;
-    machine_map_changed(d->m, d->s);
+    store_map(d);
 }
 
 /* ---- requests ---- */
+
+static void observe(struct doing *d, struct standby_state *state,
+                    const struct standby_request *r)
+{
+    state->observer = r->agent;
+    state->observed_ms = d->s->clock_ms;
+    if (r->alive_ms && r->alive_ms != state->alive_ms) {
+        state->alive_ms = r->alive_ms;
+        state->heard_ms = d->s->clock_ms;
+    }
+    if (d->m->map->role.kind != CLUSTER_DEPOSED)
+        return;
+    if (r->generation >= state->successor.generation)
+        set_successor(state, r->generation, r->cluster);
+    if (r->interval_ms) {
+        state->interval_ms = r->interval_ms;
+        state->fence_ms = r->fence_ms;
+    }
+    state->rival_version = MAX_OF(state->rival_version, r->position.version);
+    state->can_write = r->can_write;
+    state->trouble = r->trouble;
+    memcpy(state->text, r->text, sizeof state->text);
+}
+
+/* The requests from STANDBY_OBSERVE on. */
+static void carry_out_recovery(struct doing *d, struct standby_state *state,
+                               const struct standby_request *r)
+{
+    struct cluster_map *map = d->m->map;
+
+    switch (r->kind) {
+    case STANDBY_OBSERVE:
+        observe(d, state, r);
+        break;
+    case STANDBY_PREPARE:
+        state->prepared_until_ms = d->s->clock_ms + r->timeout_ms;
+        break;
+    case STANDBY_CANCEL:
+        state->prepared_until_ms = 0;
+        state->cancels++;
+        break;
+    case STANDBY_RETURN:
+        promote_deposed(d, state, r);
+        break;
+    case STANDBY_CLAIM:
+        state->unmarked = false;
+        state->known_generation = map->role.generation = r->generation;
+        store_map(d);
+        break;
+    case STANDBY_ABANDON:
+        state->prepared_until_ms = 0;
+        state->abandoned = true;
+        break;
+    case STANDBY_FORCE_TORN:
+        promote_torn(d, state);
+        break;
+    case STANDBY_SET_PRESENCE:
+        map->has_standby = r->has_standby;
+        store_map(d);
+        break;
+    case STANDBY_SET_WAIT:
+        map->startup_wait_ms = r->timeout_ms;
+        store_map(d);
+        break;
+    default:
+        break;
+    }
+}
 
 static void carry_out(struct doing *d, struct standby_state *state,
                       const struct standby_request *r)
@@ -297,18 +407,23 @@ static void carry_out(struct doing *d, struct standby_state *state,
     case STANDBY_YIELD:
         yield(d, state, r);
         break;
+    case STANDBY_CONFIRM:
     case STANDBY_FORCE:
+        state->prepared_until_ms = 0;
         if (!state->draining)
             state->changed_ms = d->s->clock_ms;
         state->draining = true;
         break;
     case STANDBY_PROMOTE:
     case STANDBY_DRAINED:
-        promote(d, state, r->generation, r->kind == STANDBY_DRAINED);
+        promote(d, state, state->position, r->generation,
+                r->kind == STANDBY_DRAINED);
         break;
     case STANDBY_FORCE_NOW:
-        promote(d, state, state->known_generation + 1, true);
+        promote(d, state, state->position, 0, true);
         break;
+    default:
+        carry_out_recovery(d, state, r);
     }
 }
 

@@ -3,7 +3,7 @@
  * They are logged as OP_CUT_LOG, because a role change also starts or ends the
  * list of cuts. The role is in the map, and the rest in one row:
  *
- *   '~Kr'  u8 format | struct standby_state
+ *   '~Kr'  see standby_state_encode()
  *
  * All functions take the meta group's machine. Pure and deterministic. */
 #ifndef NODE_MACHINE_STANDBY_ROLE_LOG_H

@@ -181,16 +181,12 @@ static bool read_overview(struct fetcher *f, instant now)
     return enter(f, FETCHER_CHOOSE);
 }
 
-/* Reuses the marker of an agent that was interrupted. */
 static bool choose_marker(struct fetcher *f)
 {
-    const struct archive_lineage *l = &f->overview.lineage;
-    uint64_t known = f->status->state.known_generation;
+    const struct standby_status *s = f->status;
 
-    f->marker.generation = last_marker_is_ours(f) && l->last.generation > known
-                               ? l->last.generation
-                               : lineage_next_generation(l, known);
-    memcpy(f->marker.cluster, f->status->cluster, ID_BYTES);
+    f->marker = lineage_next_marker(&f->overview.lineage, s->cluster,
+                                    s->state.known_generation, s->level);
     return enter(f, FETCHER_MARK);
 }
 
@@ -210,8 +206,8 @@ static bool stop(struct fetcher *f, struct lineage_step step, instant now)
         f->trouble = f->overview.damage;
     else if (step.action == LINEAGE_FORK)
         follow_fail(&f->trouble, STANDBY_TROUBLE_FORK, "the primary's timeline "
-                    "%s does not continue from cut %" PRIu64 " of timeline %s: "
-                    "recreate the standby", step.timeline->name.text,
+                    "%s does not continue from cut %" PRIu64 " of timeline %s",
+                    step.timeline->name.text,
                     f->run.from.cut.sequence, f->run.from.timeline);
     else
         follow_fail(&f->trouble, STANDBY_TROUBLE_WAITING, "another cluster was "
@@ -321,8 +317,10 @@ static bool gather(struct fetcher *f, instant now)
 static bool confirm(struct fetcher *f, instant now)
 {
     const struct archive_marker before = f->overview.lineage.last;
-    uint64_t overdue_ms =
-        2 * f->status->state.interval_ms + OVERVIEW_MIN_POLLS * f->poll.ms;
+    const uint64_t interval_ms = f->status->state.interval_ms;
+    const uint64_t overdue_ms =
+        (f->run.bytes ? interval_ms : archive_idle_interval(interval_ms)) +
+        interval_ms + OVERVIEW_MIN_POLLS * f->poll.ms;
     enum overview_result rv =
         overview_read_markers(&f->overview, f->run.transfers, &f->trouble);
 

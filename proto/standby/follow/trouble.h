@@ -34,7 +34,7 @@ static inline bool follow_bad_file(struct follow_trouble *t, const char *name,
         return follow_fail(t, STANDBY_TROUBLE_LEVEL, "%s is from a newer "
                            "release: upgrade the standby and its agent", name);
     return follow_fail(t, STANDBY_TROUBLE_DAMAGE, "%s %s: put an intact copy "
-                       "back, or recreate the standby", name,
+                       "back", name,
                        status == STATUS_NOT_MET
                            ? "does not continue the file before it"
                            : "is damaged");
@@ -44,7 +44,7 @@ static inline bool follow_missing_file(struct follow_trouble *t,
                                        const char *name)
 {
     return follow_fail(t, STANDBY_TROUBLE_GAP, "%s was lost or pruned: put it "
-                       "back, or recreate the standby", name);
+                       "back", name);
 }
 
 static inline bool follow_foreign_archive(struct follow_trouble *t)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/invariant.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/fail.h"
 #include "tests/sim/net/addresses.h"
@@ -354,6 +355,7 @@ void cluster_init(struct cluster *c, const struct cluster_options *o,
                   const struct cluster_judge *judge)
 {
     *c = (struct cluster){.o = *o, .peer = c};
+    invariants_enabled = true;
     if (judge)
         c->judge = *judge;
     for (unsigned i = 0; i < STREAMS; i++)

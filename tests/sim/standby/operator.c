@@ -46,7 +46,8 @@ static void start_switch(struct role_command *k, struct region *from,
     end(k);
     k->from = from;
     k->to = to;
-    k->switchover = (struct switchover){"--from", "-e", PAUSE_MS};
+    k->switchover = (struct switchover){"--from", "-e", PAUSE_MS,
+                                        .ignore_clocks = true};
 }
 
 void operators_switch(struct region *from, struct region *to)
@@ -61,7 +62,8 @@ void operators_force(struct region *g, unsigned number, bool drain)
     end(k);
     k->to = g;
     k->promotion = (struct promotion){.name = "-e", .even_if_alive = true,
-                                      .without_archive = !drain};
+                                      .without_archive = !drain,
+                                      .prepare_ms = TROUBLE_MS};
 }
 
 static void start_any(struct world *w, struct role_command *k)
@@ -79,6 +81,14 @@ static void start_any(struct world *w, struct role_command *k)
         k->switchover.pause_ms = 100 + world_below(w, 1000);
 }
 
+static void force_again(struct role_command *k)
+{
+    struct world *w = k->to->w;
+
+    operators_force(k->to, (unsigned)(k - w->operators->v),
+                    !k->promotion.without_archive);
+}
+
 static void decide(struct role_command *k)
 {
     const struct standby_status *s[SEND];
@@ -91,9 +101,17 @@ static void decide(struct role_command *k)
     if (strcmp(step.text, k->step.text))
         cluster_say(k->to->c, "command: %s", step.text);
     k->step = step;
+    /* A cancellation races with the agent, and with copies of the PREPARE. */
+    if (step.request.kind == STANDBY_PREPARE && k->to->w->storm)
+        k->promotion.cancel = !world_below(k->to->w, 3);
+    if (step.action == ROLE_CANCELLED && !k->from && k->to->w->drained &&
+        (k->to->state.draining || k->to->state.prepared_until_ms))
+        cluster_fail(k->to->c, "a cancelled promotion goes on");
     k->phase = step.action == ROLE_WAIT ? READ_TO : SEND;
     if (step.action == ROLE_WAIT)
         k->wake_at = k->to->c->now + POLL_MS;
+    else if (role_step_is_last(&step) && k->promotion.cancel)
+        force_again(k);
     else if (role_step_is_last(&step))
         end(k);
     else if (k->to->w->storm && !world_below(k->to->w, 5))
@@ -144,8 +162,7 @@ static void disturb(struct world *w, struct role_command *k)
     if (how == 0)
         k->wake_at = k->to->c->now + world_below(w, TROUBLE_MS);
     else if (!k->from)
-        operators_force(k->to, (unsigned)(k - w->operators->v),
-                        !k->promotion.without_archive);
+        force_again(k);
     else if (how == 1)
         k->switchover.cancel = true;
     else if (how == 2)

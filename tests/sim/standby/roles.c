@@ -83,7 +83,8 @@ static void on_role(struct region *g, enum cluster_role was)
     if (!world_below(w, 3))
         cluster_later(g->c, NULL, world_below(w, 1 + world_below(w, CRASH_MS)),
                       restart_leader, g);
-    if (was == CLUSTER_STANDBY)
+    w->counts[COUNT_RETURNED] += was == CLUSTER_DEPOSED;
+    if (was == CLUSTER_STANDBY || was == CLUSTER_DEPOSED)
         on_promotion(g);
     if (g == w->serving && role == CLUSTER_STANDBY && !w->forced)
         roles_redirect(w, world_find(w, g->state.successor.cluster));
@@ -92,11 +93,11 @@ static void on_role(struct region *g, enum cluster_role was)
 static void on_meta(struct region *g, const struct mem_table *t)
 {
     const struct mem_row *map = mem_table_get(t, layout_single_key(LAYOUT_MAP));
-    struct reader in = reader_of(kept_row(t, HISTORY_ROLE));
+    const struct slice row = kept_row(t, HISTORY_ROLE);
     const struct map_role was = g->map->role;
 
-    if (reader_u8(&in)) /* the format */
-        standby_state_read(&in, &g->state);
+    if (row.size)
+        region_must(g, standby_state_decode(row, &g->state));
     if (map->hash == g->map_hash)
         return;
     g->map_hash = map->hash;

@@ -17,8 +17,8 @@ enum {
 };
 
 const char *const standby_count_names[STANDBY_COUNTS] = {
-    "switches", "cancelled", "forced",       "deposed",
-    "cuts",     "compared",  "standby reads"};
+    "switches", "cancelled", "forced",   "deposed",
+    "returned", "cuts",      "compared", "standby reads"};
 
 /* ---- what a seed means ---- */
 
@@ -292,6 +292,15 @@ static struct region *any_standby(struct world *w)
     return NULL;
 }
 
+static void finish_force(struct world *w, uint64_t storm_ms)
+{
+    trial_run(w->regions[0].t, storm_ms + 2 * w->fence_ms);
+    calm(w);
+    w->forced = false;
+    w->drained = NULL;
+    w->probe_version = w->promoted->probe.version;
+}
+
 /* An orderly promotion drains the archive. Others may overlap with a switch or
  * a rival promotion, and skip the archive unless a fence depends on it. */
 static void force(struct world *w, const struct course *x)
@@ -312,11 +321,27 @@ static void force(struct world *w, const struct course *x)
     operators_force(any_standby(w), 0, drain || !world_below(w, 3));
     if (!orderly && w->n > 2)
         operators_force(any_standby(w), 1, drain || world_below(w, 2));
-    trial_run(w->regions[0].t, x->storm_ms - before_ms + 2 * w->fence_ms);
-    calm(w);
-    w->forced = false;
-    w->drained = NULL;
-    w->probe_version = w->promoted->probe.version;
+    finish_force(w, x->storm_ms - before_ms);
+}
+
+/* It must keep all its data, and outrank a rival that may still be writing. */
+static void bring_back(struct world *w, const struct course *x)
+{
+    struct region *g = w->regions;
+
+    while (g->map->role.kind != CLUSTER_DEPOSED)
+        if (++g == w->regions + w->n)
+            return;
+    w->forced = w->may_fork = true;
+    w->drained = cuts_find(g, g->state.final_cut.id);
+    begin_storm(w, x);
+    rows_stop(w->rows);
+    if (world_below(w, 2))
+        w->promoted->offline_until = UINT64_MAX;
+    operators_force(g, 0, true);
+    finish_force(w, x->storm_ms);
+    if (w->promoted != g)
+        cluster_fail(g->c, "the deposed cluster has not returned");
 }
 
 static void calm_switch(struct world *w)
@@ -370,6 +395,8 @@ void standby_run(struct trial *first, const struct course *x,
         storm(w, x);
     if (x->o.seed % 2) {
         force(w, x);
+        if (x->o.seed % 4 == 1)
+            bring_back(w, x);
         add_region(w, x, NULL);
         add_workload(w, x);
         storm(w, x);

@@ -2,12 +2,14 @@
  *
  *   1. Storms in all regions. The standbys load a base, and two operators
  *      start, interrupt, repeat and cancel switches.
- *   2. In half of the trials, a storm with a forced promotion. A new standby
- *      then replaces the old primary, and another storm follows.
+ *   2. In half of the trials, a storm with a forced promotion, and in half of
+ *      those another that brings the deposed cluster back. A new standby is
+ *      then added, and another storm follows.
  *   3. A switch without faults, which must succeed.
  *
  * After each storm there must be one primary, and its standbys must catch
- * up. */
+ * up. After each entry, a meta group checks its state and way out against
+ * proto/standby/role_table.h. */
 #ifndef TESTS_SIM_STANDBY_SCENARIO_H
 #define TESTS_SIM_STANDBY_SCENARIO_H
 
@@ -18,6 +20,7 @@ enum standby_count {
     COUNT_RESUMED,
     COUNT_FORCED,
     COUNT_DEPOSED,
+    COUNT_RETURNED,
     COUNT_CUTS,
     COUNT_COMPARED,
     COUNT_READS,

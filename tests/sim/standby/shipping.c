@@ -6,6 +6,7 @@
 #include "proto/archive/base_plan.h"
 #include "proto/archive/shipper.h"
 #include "proto/backup/backup.h"
+#include "proto/standby/deposed.h"
 #include "tests/sim/standby/world.h"
 
 enum { BASE_MS = 6000, RETRY_MS = 100, RENEW_MS = 500 };
@@ -207,7 +208,52 @@ static void depose(struct shipping *s)
                                 .generation = last->generation};
 
     memcpy(q.cluster, last->cluster, ID_BYTES);
+    /* Closing one group suffices, in case the meta group is not reached. */
+    if (world_below(s->g->w, 4) == 0)
+        exchange_standby(&s->control, s->g, &q);
+    else
+        exchange_archive(&s->control, s->g,
+                         (struct archive_request){.kind = ARCHIVE_RENEW,
+                                                  .group = s->g->map->owner[0],
+                                                  .to = q.epoch + 1});
+}
+
+static void send_request(struct shipping *s, struct standby_request q)
+{
+    q.epoch = s->status.role.epoch;
     exchange_standby(&s->control, s->g, &q);
+}
+
+static void claim(struct shipping *s)
+{
+    const struct archive_marker m =
+        lineage_claim(&s->g->w->lineage, own_marker(s));
+
+    bucket_put_marker(s->g->w, archive_marker_name(&m));
+    send_request(s, (struct standby_request){.kind = STANDBY_CLAIM,
+                                             .generation = m.generation});
+}
+
+/* Follows client/cli/archive/agent/successor.c. */
+static void watch_successor(struct shipping *s)
+{
+    struct world *w = s->g->w;
+    const struct archive_marker own = own_marker(s);
+    struct deposed_step step = deposed_next(&s->status, &w->lineage, false);
+    struct standby_request seen = {.kind = STANDBY_OBSERVE, .can_write = true};
+
+    if (lineage_deposes(&w->lineage, &own)) {
+        seen.generation = w->lineage.last.generation;
+        memcpy(seen.cluster, w->lineage.last.cluster, ID_BYTES);
+        seen.alive_ms = cuts_head(w)->state.log.time_ms;
+        seen.position.version = cuts_head(w)->state.log.version;
+    }
+    if (step.marker.generation)
+        bucket_put_marker(w, archive_marker_name(&step.marker));
+    if (step.request.position.cut.id)
+        memcpy(step.request.position.timeline, own_timeline(s)->name.text,
+               STANDBY_TIMELINE_BYTES);
+    send_request(s, step.request.kind ? step.request : seen);
 }
 
 static void report(struct shipping *s)
@@ -226,7 +272,8 @@ static void renew_fence(struct shipping *s)
 {
     const struct group_ids groups = homes_groups(&s->g->t->homes);
 
-    if (!s->status.archive.fence_ms || s->g->c->now < s->renew_at)
+    if (!(s->status.archive.fence_ms || s->status.unchecked) ||
+        s->g->c->now < s->renew_at)
         return;
     s->renew_at = s->g->c->now + RENEW_MS;
     for (unsigned i = 0; i < groups.n; i++) {
@@ -249,15 +296,24 @@ void shipping_control(struct shipping *s, const struct standby_status *status)
     own = own_marker(s);
     if (s->g->c->now < s->g->offline_until)
         return;
-    if (own.generation)
-        bucket_put_marker(w, archive_marker_name(&own));
     if (lineage_deposes(&w->lineage, &own) &&
         status->role.kind != CLUSTER_DEPOSED) {
         depose(s);
         return;
     }
-    if (status->role.kind != CLUSTER_DEPOSED)
+    if (status->state.unmarked) {
+        claim(s);
+        return;
+    }
+    if (own.generation)
+        bucket_put_marker(w, archive_marker_name(&own));
+    if (status->role.kind == CLUSTER_DEPOSED)
+        watch_successor(s);
+    else
         renew_fence(s);
+    if (status->role.kind == CLUSTER_PRIMARY && !status->has_standby)
+        send_request(s, (struct standby_request){.kind = STANDBY_SET_PRESENCE,
+                                                 .has_standby = true});
     /* A promoted cluster must inherit the fence. */
     if (status->role.kind == CLUSTER_PRIMARY &&
         status->archive.interval_ms != w->interval_ms)

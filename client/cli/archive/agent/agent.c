@@ -224,6 +224,15 @@ static int serve_standby(struct agent *a, const struct standby_status *s)
     return 0;
 }
 
+/* Without its meta group, a primary still takes writes. */
+static void watch_anyway(struct agent *a)
+{
+    const struct cluster_map *map = agent_calls_map(&a->calls);
+
+    if (!a->watch && map && map->role.kind != CLUSTER_STANDBY)
+        a->watch = marker_watch_new(a->cli, a->options.location);
+}
+
 /* Updates `status`, and does what its role needs for as long as possible.
  * Returns an exit code, or 0 to be called again. */
 static int attempt(struct agent *a, struct standby_status *status,
@@ -235,6 +244,7 @@ static int attempt(struct agent *a, struct standby_status *status,
         return on_rejected(a, status);
     if (rv != STATUS_OK) {
         trouble_report(&a->trouble, "cluster_failed", a->calls.why);
+        watch_anyway(a);
         return 0;
     }
     if (!a->id)

@@ -1,7 +1,9 @@
 /* marker_watch.h - polls the archive's markers for a primary.
  *
  * If another cluster was promoted, it deposes this one. Otherwise it renews the
- * write fence of each group (node/machine/standby/write_fence.h).
+ * write fence of each group (node/machine/standby/write_fence.h), which
+ * also ends the startup wait. It exchanges signs of life with standbys
+ * (presence.h), and watches a deposed cluster's successor (successor.h).
  *
  * It has its own thread and session, and needs only the map. So neither slow
  * uploads nor a group without a leader delay the other groups' renewals. */

@@ -184,9 +184,22 @@ static bool may_claim(struct agent *a, const struct location_tail *tail)
                  "archive start --fence off`");
 }
 
+/* The caller starts over, with the new generation. */
+static bool claim_archive(struct agent *a, uint64_t epoch,
+                          struct archive_marker marker)
+{
+    const struct standby_request request = {
+        .kind = STANDBY_CLAIM, .epoch = epoch, .generation = marker.generation};
+
+    if (location_put_marker(&a->location, &marker))
+        return storage_failed(a);
+    return agent_call_standby(&a->calls, &request) != STATUS_OK &&
+           cluster_failed(a);
+}
+
 /* Must follow the listing of timelines. An old primary that has not seen the
  * marker then cannot number a timeline above its successor's. */
-static bool check_markers(struct agent *a)
+static bool check_markers(struct agent *a, const struct standby_status *s)
 {
     struct archive_marker *own = &a->origin.primary;
     struct archive_lineage markers = {0};
@@ -196,6 +209,8 @@ static bool check_markers(struct agent *a)
     a->deposed |= lineage_deposes(&markers, own);
     if (a->deposed)
         return true;
+    if (s->state.unmarked)
+        return claim_archive(a, s->role.epoch, lineage_claim(&markers, *own));
     if (archive_marker_compare(own, &markers.last) > 0)
         return !location_put_marker(&a->location, own) || storage_failed(a);
     own->generation = markers.last.generation; /* higher after a rollback */
@@ -250,7 +265,7 @@ int agent_primary_attempt(struct agent *a, bool *checked)
                          a->location.error.text);
     if (claimed == LOCATION_FAILED)
         storage_failed(a);
-    if (claimed == LOCATION_FAILED || !check_markers(a))
+    if (claimed == LOCATION_FAILED || !check_markers(a, &status))
         return 0;
     *checked = true;
     marker_watch_allow_renewals(a->watch, leased);

@@ -242,6 +242,7 @@ static enum status refresh_status(struct shipping *s)
     if (rv != STATUS_OK)
         return rv;
     a->status = status.archive;
+    s->over |= status.role.generation > a->origin.primary.generation;
     if (status.role.kind != CLUSTER_DEPOSED)
         return rv;
     s->over |= !a->deposed; /* ends a base in progress */

@@ -145,6 +145,19 @@ static bool open_standby(struct loading *l)
                        l->agent->calls.why);
 }
 
+/* The follower repeats this, and reports a failure. By starting now, the
+ * primary knows of the standby before that can be promoted. */
+static void announce(const struct loading *l)
+{
+    const struct standby_status *s = l->status;
+    struct storage_transfer put;
+
+    storage_start_probe(
+        &put, l->agent->location.storage,
+        archive_announcement_name(s->cluster, s->archive.now_ms).text);
+    storage_wait(&put);
+}
+
 static bool load(struct loading *l)
 {
     struct archive_plan *p = &l->plan;
@@ -152,6 +165,7 @@ static bool load(struct loading *l)
 
     if (!read_label(l))
         return false;
+    announce(l);
     if (!archive_index_load(&l->index, l->agent->location.storage))
         return storage_failed(l, &l->index.error);
     if (restore_read_ticket(p->cli, &ticket))

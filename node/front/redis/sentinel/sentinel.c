@@ -160,6 +160,9 @@ static void step(struct sentinel *s)
     if (s->watcher.state != before)
         log_state(s->watcher.state);
     sentinel_lock(s);
+    /* The clients of a fenced cluster may find a master in another one. */
+    evict |= s->doubted && sentinel_view_has_master(&s->shared->view) &&
+             !sentinel_view_has_master(&s->watcher.view);
     sentinel_view_copy(&s->shared->view, &s->watcher.view);
     s->shared->updated = in.now;
     /* Make all event loops disconnect their clients, but only if Sentinel
@@ -177,7 +180,8 @@ static void on_vitals(struct loop *main, const struct vitals *v)
     struct health health;
 
     health_evaluate(v, &health);
-    s->serving = !health.not_serving[0];
+    s->doubted = history_vitals_doubt(&v->shards.history);
+    s->serving = !health.not_serving[0] && !s->doubted;
     s->gathered = node_now();
     s->gathering = false;
     step(s);

@@ -33,6 +33,7 @@ struct sentinel {
     struct sentinel_watcher watcher;
     /* Whether a health check is running, and whether the last one passed. */
     bool gathering, serving;
+    bool doubted; /* see history_vitals_doubt() */
     instant gathered;
     struct buf report;             /* the last report sent */
     instant reported;

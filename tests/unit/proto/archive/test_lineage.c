@@ -69,6 +69,13 @@ static void must_jump(unsigned from, uint64_t sequence, unsigned to)
         archive_timeline_name(to, 0).text);
 }
 
+static uint64_t next_generation(uint8_t id, uint64_t known, uint32_t level)
+{
+    const uint8_t cluster[ID_BYTES] = {id};
+
+    return lineage_next_marker(&lineage, cluster, known, level).generation;
+}
+
 static void rival_promotions_leave_one_primary(void **state UNUSED)
 {
     lineage_add_marker(&lineage, "000009-notes");
@@ -80,8 +87,21 @@ static void rival_promotions_leave_one_primary(void **state UNUSED)
     assert_false(is_deposed(1, NORTH));
     assert_false(is_deposed(0, NORTH)); /* it was rolled back */
     assert_false(is_deposed(2, WEST));  /* its marker is not written yet */
-    assert_int_equal(lineage_next_generation(&lineage, 0), 2);
-    assert_int_equal(lineage_next_generation(&lineage, 5), 6);
+    assert_int_equal(next_generation(WEST, 0, 7), 2);
+    assert_int_equal(next_generation(WEST, 5, 7), 6);
+    assert_int_equal(next_generation(NORTH, 0, 7), 1); /* it was interrupted */
+}
+
+/* North was promoted without the archive, and its ID would win a tie. */
+static void the_first_to_reach_the_archive_wins(void **state UNUSED)
+{
+    const struct archive_marker west = {1, {WEST}};
+
+    assert_int_equal(next_generation(WEST, 0, 8), 2);
+    assert_int_equal(lineage_claim(&lineage, west).generation, 2);
+    mark(2, WEST);
+    assert_int_equal(lineage_claim(&lineage, west).generation, 2);
+    assert_true(is_deposed(1, NORTH));
 }
 
 static void a_standby_never_passes_a_parent_cut(void **state UNUSED)
@@ -146,6 +166,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(rival_promotions_leave_one_primary),
+        TEST(the_first_to_reach_the_archive_wins),
         TEST(a_standby_never_passes_a_parent_cut),
         TEST(a_standby_leaves_a_child_without_changes),
         TEST(an_old_primarys_timeline_is_ignored),

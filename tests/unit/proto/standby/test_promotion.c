@@ -24,7 +24,7 @@ static void next(enum role_action action, const char *text)
 
 static void sends(enum standby_kind kind)
 {
-    next(ROLE_SEND_TO, "promoting");
+    next(kind == STANDBY_FORCE_TORN ? ROLE_REPAIR : ROLE_SEND_TO, "promot");
     assert_int_equal(step.request.kind, kind);
     assert_null(standby_refusal(&west, &step.request));
 }
@@ -42,7 +42,9 @@ static void a_backlog_is_not_a_sign_of_life(void **state UNUSED)
     next(ROLE_WAIT, "may still be archiving");
     receive(100);
     next(ROLE_WAIT, "may still be archiving");
-    west.archive.now_ms += 3000;
+    west.archive.now_ms += 4000; /* as between an idle primary's cuts */
+    next(ROLE_WAIT, "may still be archiving");
+    west.archive.now_ms += 4000;
     sends(STANDBY_FORCE);
     west.state.draining = true;
     next(ROLE_WAIT, "rest of the archive");
@@ -86,7 +88,7 @@ static void silence_between_rare_cuts_does_not_count(void **state UNUSED)
     west.archive.now_ms += 59000;
     next(ROLE_WAIT, "60 s apart");
     west.state.advanced_ms = west.archive.now_ms; /* it was applied late */
-    west.archive.now_ms += 13000;
+    west.archive.now_ms += 15000;
     sends(STANDBY_FORCE);
 }
 
@@ -134,6 +136,89 @@ static void other_roles_are_refused(void **state UNUSED)
     next(ROLE_REFUSED, "another cluster");
 }
 
+static void upgrade(void)
+{
+    west.level = 8;
+    west.state.observer = west.archive.agent;
+    west.archive.now_ms += 60000;
+    west.state.observed_ms = west.archive.now_ms;
+}
+
+static void hear(void)
+{
+    west.archive.now_ms += 1000;
+    west.state.alive_ms = west.state.heard_ms = west.archive.now_ms;
+    west.state.observed_ms = west.archive.now_ms;
+}
+
+static void a_heartbeat_is_a_sign_of_life(void **state UNUSED)
+{
+    upgrade();
+    hear();
+    next(ROLE_WAIT, "may still be archiving");
+    hear();
+    next(ROLE_REFUSED, "cannot archive");
+}
+
+static void write_access_is_checked_first(void **state UNUSED)
+{
+    upgrade();
+    west.state.can_write = false;
+    next(ROLE_WAIT, "cannot write");
+    assert_int_equal(step.phase, ROLE_CHECKING);
+    run.without_archive = true;
+    sends(STANDBY_FORCE_NOW);
+}
+
+static void cancelling_ends_when_a_marker_can_arrive(void **state UNUSED)
+{
+    upgrade();
+    sends(STANDBY_PREPARE);
+    run.cancel = true;
+    sends(STANDBY_CANCEL);
+    west.state.cancels++;
+    next(ROLE_CANCELLED, "is cancelled");
+    west.state.draining = true;
+    next(ROLE_REFUSED, "can still arrive");
+}
+
+static void an_agent_of_the_last_release_still_promotes(void **state UNUSED)
+{
+    upgrade();
+    west.archive.agent++;
+    sends(STANDBY_FORCE);
+}
+
+static void a_file_is_abandoned_only_as_a_last_resort(void **state UNUSED)
+{
+    upgrade();
+    run.without_archive = true;
+    west.state.file.cut = cut(101);
+    next(ROLE_WAIT, "half a transaction");
+    must_contain(step.advice, "--accept-torn");
+    run.accept_torn = true;
+    next(ROLE_WAIT, "may still finish");
+    west.state.trouble = STANDBY_TROUBLE_GAP;
+    sends(STANDBY_ABANDON);
+    west.state.abandoned = true;
+    sends(STANDBY_FORCE_TORN);
+}
+
+static void a_deposed_cluster_checks_for_its_rival(void **state UNUSED)
+{
+    set_role(&west, CLUSTER_DEPOSED);
+    next(ROLE_REFUSED, "level 8");
+    upgrade();
+    sends(STANDBY_PREPARE);
+    hear();
+    next(ROLE_REFUSED, "alive");
+    run.without_archive = true;
+    west.archive.now_ms += 60000;
+    next(ROLE_WAIT, "yet to read the archive");
+    run.even_if_alive = true;
+    sends(STANDBY_RETURN);
+}
+
 #define TEST(f) cmocka_unit_test_setup(f, setup)
 
 int main(void)
@@ -147,6 +232,12 @@ int main(void)
         TEST(skipping_the_archive_needs_a_whole_file),
         TEST(a_lost_race_is_not_repeated),
         TEST(other_roles_are_refused),
+        TEST(a_heartbeat_is_a_sign_of_life),
+        TEST(write_access_is_checked_first),
+        TEST(cancelling_ends_when_a_marker_can_arrive),
+        TEST(an_agent_of_the_last_release_still_promotes),
+        TEST(a_file_is_abandoned_only_as_a_last_resort),
+        TEST(a_deposed_cluster_checks_for_its_rival),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -140,6 +140,15 @@ static void a_long_interval_is_not_waited_for(void **state UNUSED)
     sends(STANDBY_DEMOTE);
 }
 
+static void a_clock_that_is_ahead_needs_an_option(void **state UNUSED)
+{
+    west.state.position.cut = cut(101);
+    west.archive.now_ms += 7200000;
+    next(ROLE_REFUSED, "7200 s ahead");
+    run.ignore_clocks = true;
+    sends(STANDBY_DEMOTE);
+}
+
 static void wrong_addresses_are_refused(void **state UNUSED)
 {
     restart(&west, &east);
@@ -181,13 +190,18 @@ static void a_forced_promotion_ends_a_switch(void **state UNUSED)
     next(ROLE_REFUSED, "by force");
     setup(NULL);
     promote_west();
+    west.state.parent.cut = cut(90);
+    sends(STANDBY_DEPOSE);
+    assert_int_equal(step.request.position.cut.sequence, 90);
+    run.dry_run = true;
     next(ROLE_REFUSED, "replaced FROM");
+    run.dry_run = false;
     writer_is("both");
     demote_east();
     run.cancel = true;
     next(ROLE_REFUSED, "replaced FROM");
     restart(&west, &east);
-    next(ROLE_REFUSED, "replaced TO");
+    next(ROLE_SEND_TO, "deposing TO");
     set_role(&east, CLUSTER_DEPOSED);
     next(ROLE_REFUSED, "TO was deposed");
 }
@@ -222,6 +236,7 @@ int main(void)
         TEST(a_new_run_continues_at_any_step),
         TEST(writes_go_on_unless_the_standby_is_ready),
         TEST(a_long_interval_is_not_waited_for),
+        TEST(a_clock_that_is_ahead_needs_an_option),
         TEST(wrong_addresses_are_refused),
         TEST(a_rival_switch_is_left_alone),
         TEST(an_old_yield_promotes_nothing),

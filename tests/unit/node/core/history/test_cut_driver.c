@@ -132,6 +132,22 @@ static void all_groups_take_a_cut_per_interval(void **state UNUSED)
     assert_int_equal(cuts_within(3000), 0);
 }
 
+static void an_idle_cluster_lists_every_fourth_cut(void **state UNUSED)
+{
+    const struct operation set = {.op = OP_SET, .key = slice_str("k")};
+    uint64_t last;
+
+    start(3, 3);
+    trial_run(&t, 15000);
+    last = status().last;
+    trial_run(&t, 20000);
+    assert_in_range(status().last - last, 5, 6);
+    assert_int_equal(ask_op(t.c.nodes, "", set, NULL)->status, STATUS_OK);
+    last = status().last;
+    trial_run(&t, 3100);
+    assert_in_range(status().last - last, 3, 4);
+}
+
 /* Would break: replicas of an earlier release meet a command they lack. */
 static void archiving_needs_level_7(void **state UNUSED)
 {
@@ -262,6 +278,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(all_groups_take_a_cut_per_interval),
+        TEST(an_idle_cluster_lists_every_fourth_cut),
         TEST(archiving_needs_level_7),
         TEST(the_status_names_the_blocking_group),
         TEST(the_bound_follows_the_round_trip),

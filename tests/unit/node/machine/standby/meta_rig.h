@@ -6,6 +6,7 @@
 
 #include "node/machine/standby/role_log.h"
 #include "proto/auth/access_change.h"
+#include "proto/base/invariant.h"
 #include "proto/op/keyspace.h"
 #include "tests/unit/proto/map_sample.h"
 
@@ -119,6 +120,7 @@ static inline void meta_init(struct rig *r, uint8_t id)
 
 static inline int meta_setup(void **state UNUSED)
 {
+    invariants_enabled = true;
     meta_init(&east, 'e');
     meta_init(&west, 'w');
     west.m.map->restoring = true;

@@ -1,7 +1,9 @@
 /* test_role_log.c - role changes and a standby's position in the meta group. */
 #include "tests/unit/node/machine/standby/meta_rig.h"
 
+#include "proto/base/rng.h"
 #include "proto/map/map_change.h"
+#include "proto/standby/role_table.h"
 
 static enum status cut_step(struct rig *r, enum cut_log_command command,
                             uint64_t epoch)
@@ -219,6 +221,115 @@ static void the_first_cut_is_not_older_than_its_parent(void **state UNUSED)
     assert_true(state_of(&west)->first_cut.time_ms >= p.cut.time_ms);
 }
 
+static void set_level(uint32_t level)
+{
+    east.m.map->level = west.m.map->level = level;
+}
+
+/* Would break: a promotion that was given up deposes the primary later. */
+static void a_prepared_promotion_lapses_or_is_cancelled(void **state UNUSED)
+{
+    set_level(8);
+    open_west();
+    OK(ASK(&west, PREPARE));
+    now += 1000;
+    REFUSED(ASK(&west, CONFIRM));
+    OK(ASK(&west, PREPARE));
+    OK(ASK(&west, CANCEL));
+    REFUSED(ASK(&west, PREPARE)); /* a delayed copy */
+    REFUSED(ASK(&west, CONFIRM, .cancels = 1));
+    OK(ASK(&west, PREPARE, .cancels = 1));
+    OK(ASK(&west, CONFIRM, .cancels = 1));
+    REFUSED(ASK(&west, CANCEL, .cancels = 1));
+}
+
+static void a_returning_cluster_outranks_its_rival(void **state UNUSED)
+{
+    const uint64_t version = UINT64_C(1) << 61;
+
+    set_level(8);
+    OK(ASK(&east, DEPOSE, .generation = 2));
+    OK(take_cut(&east));
+    OK(ASK(&east, OBSERVE, .generation = 3, .position.version = version,
+           .interval_ms = 1000, .fence_ms = 7000));
+    REFUSED(ASK(&east, RETURN, .generation = 5));
+    OK(ASK(&east, PREPARE));
+    OK(ASK(&east, CONFIRM));
+    REFUSED(ASK(&east, RETURN, .generation = 3));
+    OK(ASK(&east, RETURN, .generation = 5, .position = at(1)));
+    assert_int_equal(east.m.map->role.forced, 5);
+    assert_true(east.m.map->role.version > version);
+    assert_int_equal(state_of(&east)->deadline_ms, now + 14000);
+    assert_int_equal(state_of(&east)->parent.cut.id, 1);
+    assert_int_equal(east.m.map->archive_interval_ms, INTERVAL_MS);
+}
+
+/* Would break: replicas of 0.2.0 diverge, or cannot open their store. */
+static void level_7_has_no_new_states(void **state UNUSED)
+{
+    set_level(7);
+    open_west();
+    REFUSED(ASK(&west, PREPARE));
+    OK(ASK(&west, FORCE_NOW));
+    assert_false(state_of(&west)->unmarked);
+    REFUSED(ASK(&east, SET_PRESENCE, .has_standby = true));
+    OK(ASK(&east, DEPOSE, .generation = 1, .position = at(1)));
+    assert_int_equal(state_of(&east)->fork.cut.id, 0);
+    REFUSED(ASK(&east, RETURN));
+}
+
+static enum role_state west_state(void)
+{
+    struct standby_status s;
+
+    role_log_status(&west.m, now, &s);
+    return role_state_of(&s);
+}
+
+static void any_request(struct rng *rng)
+{
+    const struct standby_state *s = state_of(&west);
+    struct standby_request q = {
+        .kind = STANDBY_REPORT + rng_below(rng, STANDBY_KIND_LAST - 1),
+        .generation = s->known_generation + 1, .cancels = s->cancels,
+        .previous = s->position.cut, .position = at(1)};
+
+    if (q.kind == STANDBY_BEGIN || q.kind == STANDBY_END)
+        q.position = at(s->position.cut.sequence + 1);
+    else if (s->position.cut.id || s->final_cut.id)
+        q.position.cut = s->position.cut.id ? s->position.cut : s->final_cut;
+    if (q.kind == STANDBY_OPEN || q.kind == STANDBY_JUMP)
+        take_cut(&west);
+    else
+        meta_ask(&west, q);
+}
+
+/* After random requests, the table's ways out must lead to a primary. */
+static void every_state_has_a_way_out(void **state UNUSED)
+{
+    unsigned reached = 1U << ROLE_STATE_LOADING;
+    struct rng rng;
+
+    rng_init(&rng, 1);
+    for (unsigned trial = 0; trial < 300; trial++) {
+        meta_teardown(NULL);
+        meta_setup(NULL);
+        set_level(8);
+        open_west();
+        for (unsigned i = 0; i < trial % 100; i++)
+            any_request(&rng);
+        for (unsigned steps = 0; west_state() != ROLE_STATE_PRIMARY; steps++) {
+            const struct standby_request q = {role_table[west_state()].way_out};
+
+            reached |= 1U << west_state();
+            assert_true(steps < 3);
+            OK(q.kind ? meta_ask(&west, q) : take_cut(&west));
+        }
+    }
+    assert_int_equal(reached | 1U << ROLE_STATE_PRIMARY,
+                     (1U << ROLE_STATES) - 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +344,10 @@ int main(void)
         TEST(a_recovery_voids_the_handover),
         TEST(only_a_primary_changes_the_catalog),
         TEST(the_first_cut_is_not_older_than_its_parent),
+        TEST(a_prepared_promotion_lapses_or_is_cancelled),
+        TEST(a_returning_cluster_outranks_its_rival),
+        TEST(level_7_has_no_new_states),
+        TEST(every_state_has_a_way_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,4 @@
+/* invariant.c - see invariant.h. */
+#include "proto/base/invariant.h"
+
+bool invariants_enabled = COAT_SANITIZED;
