@@ -26,11 +26,11 @@ class Agent:
     that stores its files in `path`."""
 
     def __init__(self, c, *options, path=None, location=None, endpoint=None,
-                 name="agent", environment=None):
+                 name="agent", environment=None, cli=None):
         self.c = c
         self.path = path or os.path.join(c.folder, "archive")
         self.log = os.path.join(c.folder, name + ".log")
-        self.command = [*c.prefix, program("coatcheck"),
+        self.command = [*c.prefix, cli or program("coatcheck"),
                         "-e", endpoint or c.endpoints,
                         "archive", "run", location or self.path, *options]
         self.environment = os.environ | (environment or {})

@@ -41,7 +41,7 @@ EVICTING = [
 
 
 def release_path(number, part):
-    """Builds the release's "daemon" or "library" if necessary."""
+    """Builds the release's "daemon", "cli" or "library" if necessary."""
     done = subprocess.run([BUILD, str(number), part], stdin=subprocess.DEVNULL,
                           text=True, capture_output=True, timeout=1200)
     if done.returncode == NO_HISTORY:

@@ -71,6 +71,7 @@ static void an_unfinished_change_is_an_alarm(void **state UNUSED)
     west.state.deadline_ms = west.archive.now_ms + 60000;
     after(59000, STANDBY_HEALTHY, "fence");
     after(32000, STANDBY_NO_PRIMARY, "preparing");
+    west.state.draining = false;
     set_role(&west, CLUSTER_DEPOSED);
     after(0, STANDBY_DEPOSED, "another cluster");
 }

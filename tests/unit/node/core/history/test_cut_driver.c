@@ -132,9 +132,15 @@ static void all_groups_take_a_cut_per_interval(void **state UNUSED)
     assert_int_equal(cuts_within(3000), 0);
 }
 
-static void an_idle_cluster_lists_every_fourth_cut(void **state UNUSED)
+static void write_key(void)
 {
     const struct operation set = {.op = OP_SET, .key = slice_str("k")};
+
+    assert_int_equal(ask_op(t.c.nodes, "", set, NULL)->status, STATUS_OK);
+}
+
+static void an_idle_cluster_lists_every_fourth_cut(void **state UNUSED)
+{
     uint64_t last;
 
     start(3, 3);
@@ -142,7 +148,7 @@ static void an_idle_cluster_lists_every_fourth_cut(void **state UNUSED)
     last = status().last;
     trial_run(&t, 20000);
     assert_in_range(status().last - last, 5, 6);
-    assert_int_equal(ask_op(t.c.nodes, "", set, NULL)->status, STATUS_OK);
+    write_key();
     last = status().last;
     trial_run(&t, 3100);
     assert_in_range(status().last - last, 3, 4);
@@ -191,7 +197,7 @@ static void the_bound_follows_the_round_trip(void **state UNUSED)
     before = status();
     network_lag(&t.c, far->place, meta->place, 80);
     for (unsigned i = 0; i < 1000; i++) {
-        const struct operation o = {.op = OP_DELETE,
+        const struct operation o = {.op = OP_SET,
                                     .key = slice_of(&i, sizeof i)};
         asking_send(meta, "", &o, NULL);
         trial_run(&t, 5);
@@ -268,7 +274,10 @@ static void cuts_thin_out_without_an_agent(void **state UNUSED)
 {
     start(1, 1);
     assert_int_equal(set_interval(100), STATUS_OK);
-    trial_run(&t, UINT64_C(110) * CUT_LOG_COUNT_MAX / CUT_LOG_FULL);
+    for (unsigned i = 0; i < 110; i++) { /* it must not be idle */
+        write_key();
+        trial_run(&t, CUT_LOG_COUNT_MAX / CUT_LOG_FULL);
+    }
     assert_in_range(cuts_within(2000), 9, 11);
     archive_all();
     assert_in_range(cuts_within(2000), 18, 21);

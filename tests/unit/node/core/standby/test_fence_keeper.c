@@ -160,7 +160,7 @@ static void only_a_full_outage_with_a_standby_waits(void **state UNUSED)
 static void the_startup_wait_is_bounded(void **state UNUSED)
 {
     set_fence(ARCHIVE_FENCE_OFF);
-    ask_standby((struct standby_request){STANDBY_SET_WAIT, .timeout_ms = 6000});
+    ask_standby((struct standby_request){STANDBY_SET_WAIT, .timeout_ms = 9500});
     restart(0, 3);
     assert_int_equal(write_to(1), STATUS_UNAVAILABLE);
     trial_run(&t, 6000);
