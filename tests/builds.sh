@@ -48,7 +48,9 @@ build_lint() {
 
 # A test would build the release that it needs, but overload the other tests.
 # Status 3 means a checkout without history, where that test is skipped.
-build_release() { tests/system/releases/build "$1" || [ $? = 3 ]; } # NUMBER
+build_release() { # NUMBER [PART]
+    tests/system/releases/build "$@" || [ $? = 3 ]
+}
 
 build_releases() {
     local folder
@@ -56,4 +58,5 @@ build_releases() {
     for folder in tests/system/releases/[0-9]*; do
         build_release "${folder##*/}" || return
     done
+    build_release 4 cli
 }

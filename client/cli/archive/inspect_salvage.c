@@ -301,8 +301,9 @@ static int check_heartbeat(struct cli *cli, const struct archive_index *x,
         return 0;
     return cli_error(cli, EXIT_REFUSED, "archive salvage: the list is "
                      "incomplete: timeline %s ends at %s, but its primary "
-                     "could take writes until %s; bring its nodes back or run "
-                     "`coatcheck recover` there, and see its agent's log",
+                     "could take writes until %s; start its nodes and agent; "
+                     "if some nodes are lost, run `coatcheck recover` there, "
+                     "and save its data with `coatcheck dump`",
                      t->name.text, moment_format(t->newest_ms).text,
                      moment_format(alive_ms).text);
 }

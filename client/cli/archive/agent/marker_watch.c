@@ -280,7 +280,7 @@ static const char *poll_markers(struct marker_watch *w,
         if (w->superseded)
             return depose(w, map, &markers.last);
         renew(w, map, urgent);
-        w->wants_heartbeat = stalled && map->role.kind != CLUSTER_DEMOTING;
+        w->wants_heartbeat = stalled && !w->status.state.final_cut.id;
     }
     return note_standbys(w, map, &found);
 }
