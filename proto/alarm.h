@@ -116,7 +116,7 @@
       "another cluster was promoted, so this one refuses writes",              \
       "send applications to the new primary; salvage, then recreate this one") \
     X(WRITES_FENCED, writes_fenced, critical,                                  \
-      "no agent has renewed the write fence, so writes are refused",           \
+      "a write fence or the startup wait holds up writes",                     \
       "check `coatcheck archive run` and its storage")                         \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \

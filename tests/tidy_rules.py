@@ -233,6 +233,10 @@ UNTESTED |= {f"client/cli/archive/follow/{name}.c":
 UNTESTED |= {f"client/cli/archive/agent/{name}.c":
              "see tests/system/standby/test_old_primary.py"
              for name in ("marker_watch", "primary")}
+UNTESTED |= {f"client/cli/archive/agent/{name}.c":
+             "see tests/system/standby/test_disasters.py"
+             for name in ("presence", "successor")}
+UNTESTED["proto/base/invariant.c"] = "it defines one variable"
 UNTESTED |= {name: "see tests/system/history/test_history_space.py"
              for name in ("client/view/history.c",
                           "node/shell/history/footprint_meter.c",
@@ -248,6 +252,7 @@ TESTED_BY = {
     "proto/archive/archive_name.c": "archive_file",
     "proto/auth/command_table.c": "command_rules",
     "proto/standby/step.c": "switchover",
+    "node/core/standby/startup_wait.c": "fence_keeper",
     "node/core/receivers.c": "shard_cluster",
     "node/core/history/archive_requests.c": "cut_driver",
     "node/core/history/cut_message.c": "cut_driver",

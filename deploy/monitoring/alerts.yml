@@ -234,7 +234,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: no agent has renewed the write fence, so writes are refused"
+          summary: "{{ $labels.instance }}: a write fence or the startup wait holds up writes"
           description: "check `coatcheck archive run` and its storage"
       - alert: CoatcheckNoPrimary
         expr: coatcheck_alarm{alarm="no_primary"} == 1

@@ -171,7 +171,9 @@ static void check_history(const struct history_vitals *v, struct health *h)
                   "has discarded changes that were not archived");
     report_groups(h->alarms[ALARM_WRITES_FENCED],
                   (struct troubled){v->fenced, v->fenced_group},
-                  "refuses writes until the agent reaches the archive");
+                  v->has_fence || v->startup_wait
+                      ? "refuses writes until the agent reaches the archive"
+                      : "refuses writes, as another cluster was promoted");
     if (s->group)
         set_text(h->alarms[ALARM_STREAM_SHORTENED],
                  "for lack of space, the stream of keyspace %s covers %" PRIu64

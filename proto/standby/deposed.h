@@ -2,8 +2,8 @@
  *
  * It writes the successor's marker if the archive lacks it. For a forced
  * promotion, it confirms, writes the cluster's own marker, and sends RETURN
- * once that is the last. Each step follows from a status and a later listing,
- * so agents may crash or overlap. Pure. */
+ * once that is the last. It gives up if a rival's is later. Each step follows
+ * from a status and a later listing, so agents may crash or overlap. Pure. */
 #ifndef PROTO_STANDBY_DEPOSED_H
 #define PROTO_STANDBY_DEPOSED_H
 

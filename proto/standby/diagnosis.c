@@ -204,7 +204,7 @@ static void describe_primary(const struct standby_status *s,
         describe(d, "archiving is off", "",
                  "run `coatcheck archive start` before you create a standby");
     else if (s->unchecked)
-        describe(d, "writes wait until the agent has looked for a promotion",
+        describe(d, "writes may wait until the agent looks for a promotion",
                  "", "start the agent; if no standby was promoted, `coatcheck "
                  "archive start --startup-wait off` also ends the wait");
     else if (!s->archive.agent)

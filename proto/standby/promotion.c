@@ -48,7 +48,7 @@ static bool check_observer(struct promotion *p, const struct standby_status *s,
         "add --without-archive and --even-if-alive";
     const bool failed = s->state.trouble > STANDBY_TROUBLE_WAITING;
 
-    if (failed || s->archive.now_ms > s->state.observed_ms + ARCHIVE_LEASE_MS)
+    if (failed)
         p->blocked_ms = s->archive.now_ms;
     else if (s->state.observed_ms >= p->started_ms)
         return false;
@@ -80,6 +80,12 @@ static bool check_archive(struct promotion *p, const struct standby_status *s,
                          "the agent has yet to report");
 }
 
+/* Silence counts only up to this time. */
+static uint64_t looked_ms(const struct standby_status *s)
+{
+    return is_deposed(s) ? s->state.observed_ms : s->archive.now_ms;
+}
+
 /* A cut that was noticed late says nothing about when the next is due. */
 static bool next_cut_is_overdue(const struct standby_status *s)
 {
@@ -89,7 +95,7 @@ static bool next_cut_is_overdue(const struct standby_status *s)
                       : MIN_OF(state->advanced_ms,
                                state->position.cut.time_ms + QUIET_MAX_MS);
 
-    return s->archive.now_ms >= last_ms + state->interval_ms + QUIET_MARGIN_MS;
+    return looked_ms(s) >= last_ms + state->interval_ms + QUIET_MARGIN_MS;
 }
 
 static bool check_primary(const struct promotion *p,
@@ -125,7 +131,7 @@ static bool check_primary(const struct promotion *p,
                              "another cluster has been promoted%s",
                              is_deposed(s) ? ", and this archive does not show "
                                              "whether it is alive" : "");
-    if (s->archive.now_ms < MAX_OF(heard_ms, changed_ms) + quiet_ms)
+    if (looked_ms(s) < MAX_OF(heard_ms, changed_ms) + quiet_ms)
         return role_step_set(step, ROLE_WAIT, alive_advice(s),
                              "the primary may still be archiving");
     if (!p->without_archive && (state->file.cut.id || state->trouble))
@@ -142,8 +148,8 @@ static bool check_primary(const struct promotion *p,
     return false;
 }
 
-static bool send(const struct promotion *p, const struct standby_status *s,
-                 enum standby_kind kind, struct role_step *step)
+static bool submit(const struct promotion *p, const struct standby_status *s,
+                   enum standby_kind kind, struct role_step *step)
 {
     step->request = (struct standby_request){
         .kind = kind, .epoch = s->role.epoch, .timeout_ms = p->prepare_ms,
@@ -162,7 +168,7 @@ static bool force_now(const struct promotion *p, const struct standby_status *s,
     const enum standby_kind kind = role_table[role_state_of(s)].way_out;
 
     if (!state->file.cut.id || state->abandoned)
-        return send(p, s, kind, step);
+        return submit(p, s, kind, step);
     if (!p->accept_torn)
         return role_step_set(step, ROLE_WAIT,
                              "let `coatcheck archive run` finish that file, "
@@ -177,36 +183,44 @@ static bool force_now(const struct promotion *p, const struct standby_status *s,
         return role_step_set(step, ROLE_WAIT,
                              "run this command again, or stop the agent",
                              "the agent may still finish its log file");
-    return send(p, s, kind, step);
+    return submit(p, s, kind, step);
 }
 
 static bool drain(struct promotion *p, const struct standby_status *s,
                   struct role_step *step)
 {
-    static const char need_access[] =
-        "give the agent write access, " OR_WITHOUT_ARCHIVE;
-
     if (s->state.draining)
         return role_step_set(step, ROLE_WAIT,
                              "run this command again to keep waiting, "
                              OR_WITHOUT_ARCHIVE,
                              "%s", standby_diagnose(s).text);
-    if (!s->state.can_write)
-        return role_step_set(step, ROLE_WAIT, need_access,
-                             "the agent cannot write to the archive");
     if (standby_is_prepared(s))
         return role_step_set(step, ROLE_WAIT, need_agent,
                              "the agent has yet to confirm the promotion");
     /* A cluster or an agent of 0.2.0 knows no PREPARE. */
     if (!is_deposed(s) && s->state.observer != s->archive.agent)
-        return send(p, s, STANDBY_FORCE, step);
+        return submit(p, s, STANDBY_FORCE, step);
     p->phase = ROLE_PREPARED;
-    return send(p, s, STANDBY_PREPARE, step);
+    return submit(p, s, STANDBY_PREPARE, step);
+}
+
+/* A storage that refuses writes may also silence a live primary. */
+static bool check_access(struct promotion *p, const struct standby_status *s,
+                         struct role_step *step)
+{
+    if (p->without_archive || s->state.draining || s->state.can_write)
+        return false;
+    p->blocked_ms = s->archive.now_ms;
+    return role_step_set(step, ROLE_WAIT,
+                         "give the agent write access, " OR_WITHOUT_ARCHIVE,
+                         "the agent cannot write to the archive");
 }
 
 static bool force(struct promotion *p, const struct standby_status *s,
                   struct role_step *step)
 {
+    bool unsure;
+
     if (is_deposed(s) && s->level < LEVEL_OF_ROLE_RECOVERY)
         return role_step_set(step, ROLE_REFUSED, need_upgrade,
                              "promoting a deposed cluster needs feature level "
@@ -218,8 +232,9 @@ static bool force(struct promotion *p, const struct standby_status *s,
                             check_observer(p, s, step)
                       : !p->without_archive && check_archive(p, s, step))
         return true;
-    if (!p->even_if_alive && p->phase != ROLE_COMMITTED &&
-        check_primary(p, s, step))
+    unsure = !p->even_if_alive && p->phase != ROLE_COMMITTED &&
+             check_primary(p, s, step);
+    if (step->action == ROLE_REFUSED || check_access(p, s, step) || unsure)
         return true;
     return p->without_archive ? force_now(p, s, step) : drain(p, s, step);
 }
@@ -241,7 +256,7 @@ static bool cancel(const struct promotion *p, const struct standby_status *s,
                              "%s is already a primary", p->name);
     /* A PREPARE may also be in flight. */
     if (s->level >= LEVEL_OF_ROLE_RECOVERY && s->state.cancels == p->cancels)
-        return send(p, s, STANDBY_CANCEL, step);
+        return submit(p, s, STANDBY_CANCEL, step);
     return role_step_set(step, ROLE_CANCELLED, NULL, "%s",
                          p->phase == ROLE_PREPARED
                              ? "the promotion is cancelled"

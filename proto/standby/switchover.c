@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/standby/diagnosis.h"
 
 enum {
@@ -114,11 +115,15 @@ static bool depose_replaced(const struct view *v)
     const struct standby_status *loser = to_wins ? v->from : v->to;
     struct standby_request r = {.kind = STANDBY_DEPOSE,
                                 .epoch = loser->role.epoch,
-                                .generation = winner->role.generation,
+                                .generation = winner->role.generation +
+                                              winner->state.unmarked,
                                 .position = winner->state.parent};
 
     memcpy(r.cluster, winner->cluster, ID_BYTES);
-    if (v->run->dry_run || v->run->cancel || standby_refusal(loser, &r))
+    /* The loser must have a way back. A tie goes only the operator's way. */
+    if (v->run->dry_run || v->run->cancel || standby_refusal(loser, &r) ||
+        loser->level < LEVEL_OF_ROLE_RECOVERY ||
+        (!to_wins && winner->role.generation == loser->role.generation))
         return false;
     v->step->request = r;
     return role_step_set(v->step, to_wins ? ROLE_SEND_FROM : ROLE_SEND_TO,

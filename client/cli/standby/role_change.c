@@ -185,7 +185,29 @@ static bool has_waited(const struct change *c, uint64_t ms)
     return meta_request_now() - c->phase_ms > ms;
 }
 
+static bool reads_yes(const struct change *c)
+{
+    char line[16];
+
+    fputs(" Type yes: ", c->cli->err);
+    fflush(c->cli->err);
+    return fgets(line, sizeof line, stdin) && !strcasecmp(line, "yes\n");
+}
+
 /* ---- a switch ---- */
+
+/* The promotion may have been the mistake, with applications still here. */
+static bool may_depose(struct change *c)
+{
+    if (c->shown || !c->cli->in_is_terminal)
+        return true;
+    fprintf(c->cli->err, "A forced promotion has replaced %s, which may still "
+            "take writes. Make it read-only?",
+            (c->step.action == ROLE_SEND_FROM ? c->from : c->to)->name);
+    c->switchover.dry_run = !reads_yes(c);
+    c->phase_ms = meta_request_now();
+    return !c->switchover.dry_run;
+}
 
 /* A signal cancels a switch that has stopped writes. After the commit, the
  * quickest way back to writes is to finish. */
@@ -259,7 +281,8 @@ static int run_switch(struct change *c)
         } else if (c->step.request.kind == STANDBY_DEMOTE) {
             c->paused_ms = meta_request_now();
         }
-        perform(c);
+        if (c->step.request.kind != STANDBY_DEPOSE || may_depose(c))
+            perform(c);
     }
 }
 
@@ -267,14 +290,10 @@ static int run_switch(struct change *c)
 
 static bool confirm(const struct change *c)
 {
-    char line[16];
-
     if (c->options->yes || c->options->cancel || !c->cli->in_is_terminal)
         return true;
-    fprintf(c->cli->err, "Promote %s? This cannot be undone. Type yes: ",
-            c->to->name);
-    fflush(c->cli->err);
-    return fgets(line, sizeof line, stdin) && !strcasecmp(line, "yes\n");
+    fprintf(c->cli->err, "Promote %s? This cannot be undone.", c->to->name);
+    return reads_yes(c);
 }
 
 static int conclude_promotion(struct change *c, bool was_deposed)
@@ -311,7 +330,8 @@ static int stop_promotion(struct change *c, struct promotion *p, bool sent)
     const bool refused = c->step.action == ROLE_REFUSED;
     bool may_finish = !refused && (sent || c->step.phase == ROLE_COMMITTED);
 
-    if (sent && c->step.phase == ROLE_PREPARED && !p->without_archive)
+    if (c->step.phase == ROLE_PREPARED && !c->options->dry_run &&
+        !(sent && p->without_archive))
         may_finish = !withdraw(c, p);
     if (may_finish)
         return fail(c, EXIT_UNKNOWN, "stopped waiting, but the promotion may "

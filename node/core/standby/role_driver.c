@@ -109,7 +109,7 @@ void role_driver_on_closed_group(struct shard *s, struct replica *r,
     const struct cluster_map *map = r->machine.map;
     const struct standby_request depose = {
         .kind = STANDBY_DEPOSE, .epoch = map->role.epoch,
-        .generation = map->role.generation + 1};
+        .generation = map->role.generation + 2}; /* as is usual: lineage.h */
 
     if (map->role.kind == CLUSTER_PRIMARY &&
         map->level >= LEVEL_OF_ROLE_RECOVERY &&

@@ -259,6 +259,17 @@ static void advance(struct doing *d, struct standby_state *state,
     state->advanced_ms = d->s->clock_ms;
 }
 
+static void note_trouble(struct standby_state *state,
+                         const struct standby_request *r)
+{
+    state->can_write = r->can_write;
+    state->trouble = r->trouble;
+    memcpy(state->text, r->text, sizeof state->text);
+    /* After a repair, the command must check for a live primary again. */
+    if (!r->can_write)
+        state->prepared_until_ms = 0;
+}
+
 static void note_report(struct doing *d, struct standby_state *state,
                         const struct standby_request *r)
 {
@@ -268,9 +279,7 @@ static void note_report(struct doing *d, struct standby_state *state,
     d->m->cuts.state.agent = r->agent;
     d->m->cuts.state.reported_ms = d->s->clock_ms;
     state->known_generation = MAX_OF(state->known_generation, r->generation);
-    state->can_write = r->can_write;
-    state->trouble = r->trouble;
-    memcpy(state->text, r->text, sizeof state->text);
+    note_trouble(state, r);
     if (!memcmp(r->cluster, none, ID_BYTES) ||
         !memcmp(r->cluster, map->role.lineage, ID_BYTES))
         return;
@@ -313,16 +322,16 @@ static void observe(struct doing *d, struct standby_state *state,
     }
     if (d->m->map->role.kind != CLUSTER_DEPOSED)
         return;
-    if (r->generation >= state->successor.generation)
+    if (r->generation && !state->draining &&
+        (r->generation >= state->successor.generation ||
+         !standby_id_is_known(state->successor.cluster)))
         set_successor(state, r->generation, r->cluster);
     if (r->interval_ms) {
         state->interval_ms = r->interval_ms;
         state->fence_ms = r->fence_ms;
     }
     state->rival_version = MAX_OF(state->rival_version, r->position.version);
-    state->can_write = r->can_write;
-    state->trouble = r->trouble;
-    memcpy(state->text, r->text, sizeof state->text);
+    note_trouble(state, r);
 }
 
 /* The requests from STANDBY_OBSERVE on. */

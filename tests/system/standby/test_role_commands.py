@@ -177,7 +177,7 @@ def a_promotion_asks_at_a_terminal_and_deposes_the_old_primary():
             ends(spawn(west, ["promote", "--force"], stdin=terminal), code,
                  "has all writes up to", "Type yes", text)
         says(west, ["promote", "--force"], 0, "already")
-        says(west, switch(east), 4, "both clusters take writes")
+        says(west, switch(east, "--dry-run"), 4, "both clusters take writes")
         east.agent.start()
         wait_on(east, east.nodes[1], "deposed", "another cluster")
         says(east, switch(west), 4, "deposed", "salvage", writes(west))

@@ -13,8 +13,8 @@ from upgrades.test_mixed_releases import (FOURTH, MANY, build_release, change,
 
 @test(full=True)
 def a_primary_and_its_standby_are_upgraded_as_the_guide_says():
-    """Breaks if the releases cannot mix, if either cluster cannot go back before
-    `upgrade`, or if the archive does not continue."""
+    """Breaks if the releases cannot mix, if either cluster cannot go back
+    before `upgrade`, or if the archive does not continue."""
     def run_agent(c, cli):
         c.agent = stack.enter_context(start_agent(c, path=path, cli=cli))
 
@@ -49,10 +49,10 @@ def a_primary_and_its_standby_are_upgraded_as_the_guide_says():
             ask(c, "upgrade")
         east.agent.wait(lambda: role_of(east)["has_standby"], "it is announced")
         hammer.interrupt()
+        hammer.verify()
         expect(len(east.agent.timelines()) == 1, east.agent.said())
         subprocess.run([*west.prefix, old_cli, "-e", west.endpoints, "standby",
                         "switch", "--from", east.endpoints], check=True,
                        stdout=subprocess.DEVNULL, timeout=120)
-        hammer.verify(west.endpoints)
         expect_equal(west, east)
         west.agent.check_restore()

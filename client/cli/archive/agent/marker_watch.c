@@ -18,7 +18,7 @@ enum {
     STATUS_MS = 400,
     POLL_MS = 1000,
     URGENT_POLL_MS = 200,
-    DEPOSED_POLL_MS = 2000,
+    DEPOSED_REMOTE_MS = 5000, /* each poll makes a dozen requests */
     LATE_MS = 1000,     /* for a status, or for archiving a cut */
     STALLED_MS = 10000, /* for archiving the final cut */
     DELETE_MS = 3600000,
@@ -157,8 +157,10 @@ static struct renewal *renewal_of(struct marker_watch *w, uint32_t group)
 static void renew(struct marker_watch *w, const struct cluster_map *map,
                   bool urgent)
 {
+    /* Without the meta group there is no lease. A fence still needs one. */
     const bool extends =
-        !w->superseded && (w->may_renew || !map->archive_fence_ms);
+        !w->superseded &&
+        (w->may_renew || (!map->archive_fence_ms && !has_status(w)));
     const duration period = MS(map->archive_fence_ms / RENEWALS_PER_FENCE);
     const instant now = agent_now();
 
@@ -184,6 +186,13 @@ static void renew(struct marker_watch *w, const struct cluster_map *map,
 
 /* ---- standbys ---- */
 
+static bool is_fenced(const struct marker_watch *w,
+                      const struct cluster_map *map)
+{
+    return map->archive_fence_ms && !w->may_renew &&
+           is_stalled(w, map->archive_fence_ms);
+}
+
 /* A group that has logged a renewal also takes writes. */
 static void write_heartbeat(struct marker_watch *w)
 {
@@ -193,7 +202,8 @@ static void write_heartbeat(struct marker_watch *w)
         storage_wait(&w->heartbeat); /* shipping reports a failing storage */
     while (r && !r->answered)
         r = r->next;
-    if (!r || !w->wants_heartbeat || w->heartbeat.active)
+    if (!r || !w->wants_heartbeat || w->heartbeat.active ||
+        w->status.state.final_cut.id)
         return;
     w->wants_heartbeat = false;
     presence_start_heartbeat(&w->heartbeat, w->location.storage,
@@ -280,7 +290,7 @@ static const char *poll_markers(struct marker_watch *w,
         if (w->superseded)
             return depose(w, map, &markers.last);
         renew(w, map, urgent);
-        w->wants_heartbeat = stalled && !w->status.state.final_cut.id;
+        w->wants_heartbeat = stalled && !is_fenced(w, map);
     }
     return note_standbys(w, map, &found);
 }
@@ -303,11 +313,13 @@ static const char *poll_archive(struct marker_watch *w,
         storage_close(l->storage); /* the directory may have been replaced */
         l->storage = storage_open(w->path, STORAGE_NO_RETRIES, &l->error);
     }
-    if (status.role.kind == CLUSTER_DEPOSED &&
-        status.role.epoch >= map->role.epoch)
-        return successor_watch_poll(&w->successor, l, &w->calls, &status,
-                                    is_stalled(w, STALLED_MS));
-    return map->role.kind == CLUSTER_DEPOSED ? NULL : poll_markers(w, map);
+    if (status.role.kind != CLUSTER_DEPOSED ||
+        status.role.epoch < map->role.epoch)
+        return map->role.kind == CLUSTER_DEPOSED ? NULL : poll_markers(w, map);
+    if (!w->may_renew && status.archive.interval_ms)
+        return NULL; /* a spare */
+    return successor_watch_poll(&w->successor, l, &w->calls, &status,
+                                is_stalled(w, STALLED_MS));
 }
 
 /* An idle cluster acknowledges no writes that a later look would prevent. */
@@ -318,10 +330,12 @@ static uint64_t poll_period(const struct marker_watch *w)
 
     if (!has_status(w) || w->trouble.event)
         return POLL_MS;
-    if (s->unchecked || s->state.draining || standby_is_prepared(s))
+    if (w->may_renew &&
+        (s->unchecked || s->state.draining || standby_is_prepared(s)))
         return URGENT_POLL_MS;
-    if (s->role.kind == CLUSTER_DEPOSED)
-        return s->state.observed_ms ? DEPOSED_POLL_MS : POLL_MS;
+    if (s->role.kind == CLUSTER_DEPOSED && w->successor.lineage.count &&
+        w->location.storage && storage_is_remote(w->location.storage))
+        return DEPOSED_REMOTE_MS;
     if (!s->idle || is_stalled(w, s->archive.interval_ms + LATE_MS))
         return POLL_MS;
     if (s->archive.fence_ms)

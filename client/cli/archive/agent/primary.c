@@ -210,7 +210,8 @@ static bool check_markers(struct agent *a, const struct standby_status *s)
     if (a->deposed)
         return true;
     if (s->state.unmarked)
-        return claim_archive(a, s->role.epoch, lineage_claim(&markers, *own));
+        return agent_has_lease(a) &&
+               claim_archive(a, s->role.epoch, lineage_claim(&markers, *own));
     if (archive_marker_compare(own, &markers.last) > 0)
         return !location_put_marker(&a->location, own) || storage_failed(a);
     own->generation = markers.last.generation; /* higher after a rollback */

@@ -154,8 +154,6 @@ static bool take_step(struct successor_watch *w, struct location *l,
 {
     struct deposed_step step = deposed_next(s, &w->lineage, stalled);
 
-    if (standby_is_prepared(s) || instant_reached(agent_now(), w->probe_at))
-        probe(w, l);
     if (step.marker.generation)
         return put_marker(l, &s->state, &step.marker);
     if (!find_parent(w, l, s->cluster, &step.request.position))
@@ -180,7 +178,9 @@ const char *successor_watch_poll(struct successor_watch *w, struct location *l,
         ok = s->level < LEVEL_OF_ROLE_RECOVERY || observe(w, l, &r);
     else
         r.trouble = STANDBY_TROUBLE_WAITING;
-    ok = ok && take_step(w, l, calls, s, stalled);
+    if (ok &&
+        (standby_is_prepared(s) || instant_reached(agent_now(), w->probe_at)))
+        probe(w, l);
     if (!ok) {
         r.trouble = STANDBY_TROUBLE_UNREACHABLE;
         snprintf(r.text, sizeof r.text, "%.*s", STANDBY_TEXT_BYTES - 1,
@@ -189,5 +189,5 @@ const char *successor_watch_poll(struct successor_watch *w, struct location *l,
     r.can_write = w->can_write;
     if (s->level >= LEVEL_OF_ROLE_RECOVERY)
         agent_call_standby(calls, &r);
-    return ok ? NULL : l->error.text;
+    return ok && take_step(w, l, calls, s, stalled) ? NULL : l->error.text;
 }

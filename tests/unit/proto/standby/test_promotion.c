@@ -1,4 +1,5 @@
 /* test_promotion.c - when a forced promotion starts, waits or is refused. */
+#include "proto/standby/deposed.h"
 #include "proto/standby/promotion.h"
 #include "tests/unit/proto/standby/statuses.h"
 
@@ -166,7 +167,10 @@ static void write_access_is_checked_first(void **state UNUSED)
     west.state.can_write = false;
     next(ROLE_WAIT, "cannot write");
     assert_int_equal(step.phase, ROLE_CHECKING);
-    run.without_archive = true;
+    west.state.can_write = true; /* the primary may have been silenced too */
+    next(ROLE_WAIT, "may still be archiving");
+    west.state.can_write = false;
+    run = (struct promotion){.name = "west", .without_archive = true};
     sends(STANDBY_FORCE_NOW);
 }
 
@@ -212,11 +216,26 @@ static void a_deposed_cluster_checks_for_its_rival(void **state UNUSED)
     sends(STANDBY_PREPARE);
     hear();
     next(ROLE_REFUSED, "alive");
-    run.without_archive = true;
-    west.archive.now_ms += 60000;
-    next(ROLE_WAIT, "yet to read the archive");
+    run = (struct promotion){.name = "west", .without_archive = true};
+    next(ROLE_WAIT, "may still be archiving");
+    west.archive.now_ms += 60000; /* the agent has not looked since */
+    next(ROLE_WAIT, "may still be archiving");
     run.even_if_alive = true;
     sends(STANDBY_RETURN);
+}
+
+static void a_returning_cluster_yields_to_a_later_marker(void **state UNUSED)
+{
+    struct archive_lineage l = {.last = {2, {EAST}}};
+
+    upgrade();
+    west.state.known_generation = 2;
+    west.state.draining = true;
+    l.last = deposed_next(&west, &l, false).marker;
+    assert_int_equal(deposed_next(&west, &l, false).request.generation, 4);
+    l.last.cluster[0] = NORTH;
+    assert_int_equal(deposed_next(&west, &l, false).request.kind,
+                     STANDBY_RESUME);
 }
 
 #define TEST(f) cmocka_unit_test_setup(f, setup)
@@ -238,6 +257,7 @@ int main(void)
         TEST(an_agent_of_the_last_release_still_promotes),
         TEST(a_file_is_abandoned_only_as_a_last_resort),
         TEST(a_deposed_cluster_checks_for_its_rival),
+        TEST(a_returning_cluster_yields_to_a_later_marker),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

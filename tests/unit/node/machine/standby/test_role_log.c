@@ -235,6 +235,9 @@ static void a_prepared_promotion_lapses_or_is_cancelled(void **state UNUSED)
     now += 1000;
     REFUSED(ASK(&west, CONFIRM));
     OK(ASK(&west, PREPARE));
+    OK(ASK(&west, REPORT, .can_write = false));
+    REFUSED(ASK(&west, CONFIRM));
+    OK(ASK(&west, PREPARE));
     OK(ASK(&west, CANCEL));
     REFUSED(ASK(&west, PREPARE)); /* a delayed copy */
     REFUSED(ASK(&west, CONFIRM, .cancels = 1));
