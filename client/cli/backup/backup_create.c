@@ -247,7 +247,8 @@ static void lost(struct source *s)
 {
     struct backup_job *x = s->of;
 
-    if (x->t->consistent && x->t->may_fall_back && x->all && x->n > 1)
+    if (x->t->consistent && x->t->may_fall_back && x->all && x->n > 1 &&
+        ++x->t->lost_views > BACKUP_CREATE_RESTARTS)
         fall_back(x->t, "a group lost its view, usually by a leader change");
     if (x->t->consistent || !x->all) {
         restart_all(x, "leaders keep changing");

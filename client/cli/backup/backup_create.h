@@ -7,15 +7,16 @@
  * moved meanwhile, or if on_views() asks for it.
  *
  * A consistent backup pins its views under a barrier
- * (node/core/backup_barrier.h). If it loses a view, all groups start again,
- * unless it may fall back to a backup that is not consistent. Blocking. */
+ * (node/core/backup_barrier.h). If it loses a view, all groups start again.
+ * After BACKUP_CREATE_RESTARTS such restarts, it falls back to a backup that is
+ * not consistent, if it may. Blocking. */
 #ifndef CLIENT_CLI_BACKUP_BACKUP_CREATE_H
 #define CLIENT_CLI_BACKUP_BACKUP_CREATE_H
 
 #include "client/cli/backup/backup_dir.h"
 #include "client/cli/cli.h"
 
-enum { BACKUP_CREATE_AGAIN = -1 };
+enum { BACKUP_CREATE_AGAIN = -1, BACKUP_CREATE_RESTARTS = 3 };
 
 struct backup_create {
     struct cli *cli;
@@ -36,6 +37,7 @@ struct backup_create {
     /* Results. */
     uint64_t keys, bytes;    /* user keys, and total file size */
     unsigned again;          /* restarts of one group or of all */
+    unsigned lost_views;     /* while it could still fall back */
     /* Highest keyspace IDs seen in the records, without and with the bit
      * KEYSPACE_TOGETHER; 0 if none. */
     uint32_t last_keyspace, last_together;

@@ -135,8 +135,7 @@ def a_bank_adds_up_in_a_consistent_backup():
         wait_until(lambda: all(t.moved > 20 or t.wrong for t in tellers), 60,
                    "money moves")
         try:
-            # Without the option, a leader change makes it inconsistent.
-            ask(c, "backup", path, "--consistent")
+            ask(c, "backup", path)
             done = [t.moved for t in tellers]
             wait_until(lambda: all(t.moved > m or t.wrong for t, m in
                                    zip(tellers, done)), 60, "it goes on")
@@ -207,10 +206,8 @@ def backups_and_restores_outlive_leaders():
         leader.kill()
         child.send_signal(signal.SIGCONT)
         expect(child.poll() is None, "it was still at it")
-        expect("warning: a group lost its view" in end(child, "backup"),
-               "it warns of the fallback")
-        expect("not consistent" in ask(c, "backup", "verify", path),
-               "the manifest records the fallback")
+        said = end(child, "backup")
+        expect("at one point in time" in ask(c, "backup", "verify", path), said)
         os.rename(hammer.journal, path + ".journal")
     try:
         with Cluster(3, 2, init=WAITING) as c:

@@ -164,11 +164,22 @@ static void a_failed_barrier_falls_back_only_if_allowed(void **state)
                      EXIT_UNAVAILABLE);
 }
 
+/* Breaks if a few leader changes make a default backup inconsistent. */
+static void a_lost_view_starts_all_groups_over(void **state)
+{
+    struct backup_create t = {.barrier_timeout = MS(30000),
+                              .may_fall_back = true};
+    const struct faults f = {.lost_views = 3};
+
+    assert_int_equal(take_with(f, &t, path_of(*state, "a")), 0);
+    assert_true(t.consistent);
+}
+
 static void a_lost_view_falls_back_only_if_allowed(void **state)
 {
     struct backup_create strict = {.barrier_timeout = MS(30000)};
     struct backup_create usual = strict;
-    const struct faults f = {.lost_views = 1};
+    const struct faults f = {.lost_views = 4};
 
     usual.may_fall_back = true;
     assert_int_equal(take_with(f, &usual, path_of(*state, "a")), 0);
@@ -194,6 +205,7 @@ int main(void)
                                         scratch_teardown),
         WITH_SCRATCH(a_failed_try_releases_the_other_groups),
         WITH_SCRATCH(a_failed_barrier_falls_back_only_if_allowed),
+        WITH_SCRATCH(a_lost_view_starts_all_groups_over),
         WITH_SCRATCH(a_lost_view_falls_back_only_if_allowed),
     };
 
