@@ -252,6 +252,12 @@ enum coat_watch_flag {
      * in place. Deliver such a change with the type COAT_PUT_OMITTED, instead
      * of ending with COAT_COMPACTED. */
     COAT_WATCH_MAY_OMIT = 1 << 3,
+    /* Without a cursor, start at each group's oldest stored change: in the
+     * keyspace's change stream, or else in memory. Even a watch of one key then
+     * reads all groups. Cannot be combined with `tag`, `after` or
+     * COAT_WATCH_PREVIOUS. Below feature level 8, the watch ends with
+     * COAT_WRONG_VERSION. */
+    COAT_WATCH_OLDEST = 1 << 4,
 };
 
 /* Which changes. Begin with COAT_WATCH_OPTIONS, which means all, and set one of
@@ -378,6 +384,12 @@ void coat_watch_stop(struct coat_watch *watch);
  * If the cluster's data is rolled back, it ends a watch with COAT_COMPACTED.
  * Free it with free(). */
 char *coat_watch_cursor(const struct coat_watch *watch);
+
+/* The number of changes with the same group and version that precede the change
+ * just delivered. It is the same in every watch of the same keys. For each key,
+ * the pair (version, index) grows with every change, so it identifies a change
+ * that is repeated after you resume from an older cursor. */
+uint32_t coat_watch_index(const struct coat_watch *watch);
 
 /* The version up to which all changes in the group of `key` were delivered; 0:
  * none yet. It grows also if nothing changes. A copy that you keep with this

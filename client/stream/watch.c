@@ -40,10 +40,15 @@ static const char *check(const struct coat_watch_options *o)
     if (kinds > 1)
         return "a watch takes only one of a key, a prefix and a range";
     if (o->flags & ~(unsigned)(COAT_WATCH_PREVIOUS | COAT_WATCH_PROGRESS |
-                               COAT_WATCH_KEYS_ONLY | COAT_WATCH_MAY_OMIT))
+                               COAT_WATCH_KEYS_ONLY | COAT_WATCH_MAY_OMIT |
+                               COAT_WATCH_OLDEST))
         return "a flag does not apply to a watch";
     if (o->flags & COAT_WATCH_PREVIOUS && o->flags & COAT_WATCH_KEYS_ONLY)
         return "a watch of keys only cannot have previous values";
+    if (o->flags & COAT_WATCH_OLDEST &&
+        (o->flags & COAT_WATCH_PREVIOUS || o->tag.size || o->after))
+        return "a watch from the oldest change cannot have a tag, a version to "
+               "start after, or previous values";
     if (o->progress && (o->progress < WATCH_PROGRESS_MIN_MS ||
                         o->progress > WATCH_PROGRESS_MAX_MS))
         return "the progress interval must be 100 to 60000 ms";
@@ -103,7 +108,8 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
     buf_append(&w->begin, begin.data, begin.size);
     buf_append(&w->end, o->end.data, o->end.size);
     buf_append(&w->tag, o->tag.data, o->tag.size);
-    w->after = o->after;
+    w->after = MIN_OF(o->after, WATCH_AFTER_OLDEST - 1);
+    w->oldest = o->flags & COAT_WATCH_OLDEST;
     set_identity(w, w->keyspace);
     if (!o->cursor ||
         cursor_read(o->cursor, w->identity, &w->cursor) == STATUS_OK)
@@ -245,20 +251,6 @@ static void on_end(const struct coat_reply *reply, void *user)
     watch_pump(w);
 }
 
-uint64_t strand_rest(const struct strand *x, uint32_t *count)
-{
-    bool passing = x->skip_version > x->place.version; /* what came before */
-
-    if (x->in_progress > (passing ? x->skip_version : 0) ||
-        (x->in_progress && x->in_progress == x->skip_version &&
-         x->count > x->skip)) {
-        *count = x->count;
-        return x->in_progress;
-    }
-    *count = passing ? x->skip : 0;
-    return passing ? x->skip_version : 0;
-}
-
 /* A progress mark wakes the program once, and a probe twice. But one probe
  * covers all watches at a node, so only one request asks for extra marks. */
 static bool wants_heartbeats(const struct coat_watch *w)
@@ -272,12 +264,13 @@ static bool wants_heartbeats(const struct coat_watch *w)
 static void ask(struct strand *x)
 {
     struct coat_watch *w = x->watch;
+    const bool oldest = w->oldest && !x->place.known;
     struct watch_request m = {
-        .flags = w->flags | (x->place.known ? 0 : WATCH_FROM_NOW),
+        .flags = w->flags | (x->place.known || w->oldest ? 0 : WATCH_FROM_NOW),
         .kind = w->kind,
         .begin = buf_slice(&w->begin),
         .end = buf_slice(&w->end),
-        .after = x->place.version,
+        .after = oldest ? WATCH_AFTER_OLDEST : x->place.version,
         .slot = WATCH_ANY_SLOT,
     };
     struct buf body = {0}, payload = {0};
@@ -340,9 +333,10 @@ void watch_on_part(void *strand, struct slice payload)
     x->refused_since.ms = 0;
     w->n_heard += !x->heard;
     x->heard = x->placed = true;
-    /* A watch with callbacks has a backlog only because of a pause. */
+    /* The first part is always taken: it says where the strand begins. */
     if (w->failed ||
-        w->queued_bytes > (w->on_end ? PAUSED_BYTES_MAX : QUEUE_BYTES_MAX)) {
+        (x->place.known &&
+         w->queued_bytes > (w->on_end ? PAUSED_BYTES_MAX : QUEUE_BYTES_MAX))) {
         /* Nobody takes them: ask again when the queue is empty. */
         flow_end(w->flow.client, x->asked);
         x->asked = 0;
@@ -368,12 +362,8 @@ void watch_on_part(void *strand, struct slice payload)
     /* Parts can arrive just before a session polls: it must not block long. */
     if (w->session && (!q->empty || w->tells_progress))
         sleep_end(w->flow.client);
-    if (q->empty && !x->place.known && !x->queued) { /* it begins here */
-        x->place.known = true;
-        x->place.version = x->place.began = x->place.last = q->part.through;
-        x->owned = q->part.owned;
-        x->place.empty = x->follows && !w->one && !x->owned;
-    }
+    if (q->empty && !x->place.known && !x->queued)
+        strand_begin(x, &q->part);
     *w->last = q;
     w->last = &q->next;
     w->queued_bytes += q->size;
@@ -441,7 +431,8 @@ static bool is_new(struct strand *x, uint64_t version)
         x->in_progress = version;
         x->count = 0;
     }
-    x->count++;
+    x->watch->index = x->count++;
+    x->place.empty = false;
     x->place.last = MAX_OF(x->place.last, version);
     return version != x->skip_version || x->count > x->skip;
 }
@@ -476,7 +467,7 @@ bool watch_pull(struct coat_watch *w, struct coat_event *out)
             *out = (struct coat_event){.kind = COAT_EVENT_READY};
             return true;
         }
-        if (!q)
+        if (!q || watch_seeks_oldest(w))
             return false;
         if (watch_part_event(&q->part, &e)) {
             if (watch_is_mark(e.kind)) {

@@ -73,6 +73,8 @@ struct coat_watch {
     enum watch_kind kind;
     unsigned flags;         /* watch_flag */
     bool keys_only;
+    bool oldest;            /* strands begin at their oldest stored change */
+    uint32_t index;         /* see coat_watch_index() */
     bool tells_progress;    /* to who waits for the next event */
     unsigned progress;
     struct buf begin, end, tag;
@@ -143,6 +145,14 @@ void watch_close_strands(struct coat_watch *w);
 /* Is the strand's group still there? False: do not ask it now; all strands may
  * have been freed. */
 bool strand_has_group(struct strand *x);
+/* Places a strand that has no position where its first part says. */
+void strand_begin(struct strand *x, const struct watch_part *first);
+/* Returns true until all groups have reported their oldest position. Events
+ * wait meanwhile, because their cursors would lack the other groups. */
+static inline bool watch_seeks_oldest(const struct coat_watch *w)
+{
+    return w->oldest && !w->whole;
+}
 /* All strands have been heard: is it one moment? */
 void watch_look_whole(struct coat_watch *w);
 /* The strand has come to a mark. */

@@ -228,7 +228,15 @@ void watch_open_strands(struct coat_watch *w)
 
     w->next_group = map->next_group;
     all = open_from_cursor(w);
-    w->one = is_tagged(w);
+    w->oldest &= !w->n_strands;
+    if (w->oldest && map->level < SINCE_8) {
+        watch_fail(w, STATUS_WRONG_VERSION, "starting at the oldest change "
+                   "needs feature level 8: run `coatcheck upgrade`");
+        map_fetch_want(w->flow.client);
+        return;
+    }
+    /* A key's oldest changes can be in any group. */
+    w->one = is_tagged(w) && !w->oldest && !all;
     w->whole = w->one || w->n_strands || !watch_follows(w);
     if (w->one && !w->n_strands) {
         struct place at = {.group = routes_group(&c->routes, watch_slot(w))};
@@ -244,10 +252,33 @@ void watch_open_strands(struct coat_watch *w)
         uint32_t group = map->groups[i].id;
         /* On a retry, include groups without slots: our map may be stale. */
         bool asked = flow_slot_of(c, group) >= 0 ||
-                     (group && (w->whole_by.ms || has_stream(w)));
+                     (group && (w->whole_by.ms || w->oldest || has_stream(w)));
         if (asked && !strand_in(w, group))
             strand_add(w, (struct place){.group = group});
     }
+}
+
+void strand_begin(struct strand *x, const struct watch_part *first)
+{
+    x->place.known = true;
+    x->place.version = x->place.last = first->through;
+    x->place.began = x->watch->oldest ? 0 : first->through;
+    x->owned = first->owned;
+    x->place.empty = x->follows && !x->watch->one && !x->owned;
+}
+
+uint64_t strand_rest(const struct strand *x, uint32_t *count)
+{
+    bool passing = x->skip_version > x->place.version; /* what came before */
+
+    if (x->in_progress > (passing ? x->skip_version : 0) ||
+        (x->in_progress && x->in_progress == x->skip_version &&
+         x->count > x->skip)) {
+        *count = x->count;
+        return x->in_progress;
+    }
+    *count = passing ? x->skip : 0;
+    return passing ? x->skip_version : 0;
 }
 
 void watch_look_whole(struct coat_watch *w)

@@ -83,7 +83,7 @@ char *watch_cursor(const struct coat_watch *w, bool packed)
     bool all = w->whole;
     char *text;
 
-    if (!w->strands) /* no map yet: where it began */
+    if (!w->strands || watch_seeks_oldest(w)) /* still where it began */
         return cursor_write(w->identity, &w->cursor, packed);
     for (unsigned i = 0; i < w->n_strands; i++) {
         const struct strand *x = w->strands[i];
@@ -101,6 +101,11 @@ char *watch_cursor(const struct coat_watch *w, bool packed)
 char *coat_watch_cursor(const struct coat_watch *w)
 {
     return watch_cursor(w, false);
+}
+
+uint32_t coat_watch_index(const struct coat_watch *w)
+{
+    return w->index;
 }
 
 uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)

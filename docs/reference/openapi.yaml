@@ -140,6 +140,10 @@ paths:
         - $ref: "#/components/parameters/keys_only"
         - $ref: "#/components/parameters/cursor"
         - {name: key, in: query, schema: {type: string}}
+        - name: oldest
+          in: query
+          description: Without a cursor, start at the oldest stored change.
+          schema: {type: boolean}
         - name: Last-Event-ID
           in: header
           description: Resume after this event. Overrides `cursor`.
@@ -420,6 +424,9 @@ components:
         length: {type: integer, description: Elements; only in scans.}
         expires_at_ms: {type: [integer, "null"], description: Only in scans.}
         evicted: {const: true, description: Only in delete events.}
+        index:
+          type: integer
+          description: Orders the events of one version. Omitted if it is 0.
     Prefix:
       type: object
       oneOf: [{required: [prefix]}, {required: [prefix_base64]}]

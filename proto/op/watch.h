@@ -53,6 +53,10 @@
  * MAY_OMIT: where a change stream lacks the value of a paged string, the PUT
  * comes with the type 128 and no value. Other watches are COMPACTED there.
  *
+ * OLDEST: with `after` = WATCH_AFTER_OLDEST, the watch begins where the
+ * keyspace's change stream does, or without one, the history in memory. Nodes
+ * of earlier releases answer COMPACTED.
+ *
  * SLOTS THAT MOVE. A group tells what it changes itself, so who watches has to
  * go from group to group with the slots. Where it gave some away, or got some,
  * each group's history has a MARK, in its place among the changes. A watch that
@@ -122,6 +126,8 @@ enum {
     /* A part ends here, or behind one larger event. */
     WATCH_PART_BYTES_MAX = 256 * 1024,
 };
+
+#define WATCH_AFTER_OLDEST UINT64_MAX /* since feature level 8 */
 
 #define WATCH_FORKED_TEXT                                                      \
     "the data was rolled back or restored, or its keyspace was recreated"

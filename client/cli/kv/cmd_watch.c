@@ -10,10 +10,10 @@
 #include "client/cli/parse.h"
 
 enum { KEY_PREFIX = 300, KEY_FROM, KEY_TO, KEY_TAG, KEY_CURSOR, KEY_AFTER,
-       KEY_PREVIOUS, KEY_KEYS };
+       KEY_PREVIOUS, KEY_KEYS, KEY_OLDEST };
 struct watch_args {
     const char *key, *prefix, *from, *to, *tag, *cursor;
-    bool previous, keys;
+    bool previous, keys, oldest;
     uint64_t count, after;
 };
 
@@ -26,6 +26,8 @@ static const struct argp_option options[] = {
     {"cursor", KEY_CURSOR, "TEXT", 0, "Continue an earlier watch", 0},
     {"after", KEY_AFTER, "VERSION", 0, "Start after this version, taken from "
      "get -o json or an event; requires a KEY or --tag", 0},
+    {"oldest", KEY_OLDEST, NULL, 0,
+     "Without --cursor, start at the oldest stored change", 0},
     {"previous", KEY_PREVIOUS, NULL, 0, "Print the previous value, too", 0},
     {"keys", KEY_KEYS, NULL, 0, "Omit values", 0},
     {"count", 'n', "N", 0, "Exit after N events", 0},
@@ -99,6 +101,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_KEYS:
         a->keys = true;
         return 0;
+    case KEY_OLDEST:
+        a->oldest = true;
+        return 0;
     case 'n':
         if (!parse_u64(arg, &a->count) || !a->count)
             argp_error(state, "--count must be a number above 0, not '%s'",
@@ -117,6 +122,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "give only one of a key, a prefix and a range");
         if (a->keys && a->previous)
             argp_error(state, "use --keys or --previous, not both");
+        if (a->oldest && (a->after || a->tag || a->previous))
+            argp_error(state, "--oldest cannot be combined with --after, --tag "
+                              "or --previous");
         if (a->after && a->cursor)
             argp_error(state, "use --after or --cursor, not both");
         if (a->after && !a->key && !a->tag)
@@ -136,7 +144,9 @@ static const struct argp argp = {
     "--previous, the last column is the previous value, if there was one, or "
     "\\... if it is larger than 1 MiB. -o json writes one object per line.\v"
     "When the watch ends, even by Ctrl-C, it prints a cursor on standard "
-    "error; pass that to --cursor to continue. Changes within a group arrive "
+    "error; pass that to --cursor to continue. A script that reads a pipe may "
+    "not have come that far: it must use -o json, and the cursor of the last "
+    "event that it has processed. Changes within a group arrive "
     "in order and none is skipped: if they are no longer kept, the watch ends "
     "with an error. `keyspace alter --stream` keeps them on disk. From there, "
     "VALUE is \\... for a string above 16 KiB that was edited in place.",
@@ -162,10 +172,12 @@ static const char *name_of(const struct coat_event *e)
                                             : "delete";
 }
 
-static void event_json(struct cli *cli, const struct coat_event *e, bool keys)
+static void event_json(struct cli *cli, const struct coat_watch *watch,
+                       const struct coat_event *e, bool keys)
 {
     static const char *const types[] = {"string", "hash", "set",
                                         "zset",   "list", "stream"};
+    char *cursor = coat_watch_cursor(watch);
     json_t *j = json_object();
 
     json_object_set_new(j, "event", json_string(name_of(e)));
@@ -185,13 +197,18 @@ static void event_json(struct cli *cli, const struct coat_event *e, bool keys)
         json_object_set_new(j, "previous", json_null());
     else if (e->before == COAT_BEFORE_LARGE)
         json_object_set_new(j, "previous_too_large", json_true());
+    if (coat_watch_index(watch))
+        json_object_set_new(j, "index", json_integer(coat_watch_index(watch)));
+    json_object_set_new(j, "cursor", json_string(cursor));
     json_print_line(j, cli->out);
+    free(cursor);
 }
 
-static void event_print(struct cli *cli, const struct coat_event *e, bool keys)
+static void event_print(struct cli *cli, const struct coat_watch *watch,
+                        const struct coat_event *e, bool keys)
 {
     if (cli->output == OUTPUT_JSON) {
-        event_json(cli, e, keys);
+        event_json(cli, watch, e, keys);
     } else {
         fprintf(cli->out, "%s\t", name_of(e));
         text_print(cli, slice_of(e->key.data, e->key.size));
@@ -225,6 +242,7 @@ static struct coat_watch_options watch_options(const struct watch_args *a)
     o.end = bytes_of(a->to);
     o.tag = bytes_of(a->tag);
     o.flags = (a->previous ? COAT_WATCH_PREVIOUS : 0u) |
+              (a->oldest ? COAT_WATCH_OLDEST : 0u) |
               (a->keys ? COAT_WATCH_KEYS_ONLY : COAT_WATCH_MAY_OMIT);
     o.cursor = a->cursor;
     o.after = a->after;
@@ -244,7 +262,7 @@ static enum coat_status follow(struct cli *cli, struct coat_watch *watch,
             continue;
         if (rv)
             return rv;
-        event_print(cli, &event, a->keys);
+        event_print(cli, watch, &event, a->keys);
         told++;
     }
     return COAT_OK;
@@ -295,13 +313,14 @@ int cmd_watch(struct cli *cli, int argc, char **argv)
     o = watch_options(&a);
     rv = coat_watch_open(k.session, &o, &watch);
     if (!rv) {
-        if (a.key && !a.cursor && !a.after)
+        if (a.key && !a.cursor && !a.after && !a.oldest)
             note_prefix(&k, a.key);
         following = k.session;
         rv = follow(cli, watch, &a);
         following = NULL;
         coat_session_resume(k.session);
-        cursor_show(cli, watch);
+        if (!ferror(cli->out)) /* otherwise it is past a lost event */
+            cursor_show(cli, watch);
         coat_watch_close(watch);
     }
     if (rv)

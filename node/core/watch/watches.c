@@ -13,6 +13,7 @@
 #include "node/core/watch/watch_filter.h"
 #include "node/core/watch/watch_private.h"
 #include "proto/base/planted.h"
+#include "proto/base/sorted.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
 
@@ -214,6 +215,16 @@ static void refuse_elsewhere(struct shard *s, struct origin from,
     replies_send(s, from, OP_WATCH, &reply, fx);
 }
 
+static uint64_t oldest_position(const struct replica *r, uint32_t keyspace)
+{
+    const struct event_logs *all = &r->machine.events;
+    const struct event_log *log =
+        SORTED_FIND(all->v, all->n, keyspace, keyspace);
+    const struct recent *recent = &r->watched->recent;
+
+    return log ? MIN_OF(log->begin, recent->through) : recent->begin;
+}
+
 static bool has_position(const struct replica *r, uint32_t keyspace,
                          const struct watch_request *m)
 {
@@ -250,6 +261,8 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (st == STATUS_OK && (s->watches->count >= WATCHES_MAX ||
                             s->watches->bytes >= WATCH_SHARD_BYTES))
         st = STATUS_TOO_MANY;
+    if (m.after == WATCH_AFTER_OLDEST && s->map->level >= SINCE_8)
+        m.after = oldest_position(r, keyspace);
     if (st == STATUS_OK && !has_position(r, keyspace, &m))
         st = STATUS_COMPACTED;
     if (st != STATUS_OK) {

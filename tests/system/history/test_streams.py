@@ -93,6 +93,52 @@ def a_stream_outlives_a_restart():
         expect(is_compacted(c, end), "a change was skipped")
 
 
+def watched(c, count, *options):
+    said = ask(c, "-o", "json", "watch", "--oldest", f"-n{count}", *options)
+    return [json.loads(line) for line in said.splitlines()]
+
+
+def streamed(c, count, cursor=None):
+    with EventStream(c.nodes[1], "oldest=1", last_id=cursor) as events:
+        return [events.next()[1] | {"cursor": events.last_id}
+                for _ in range(count)]
+
+
+def by_key(events):
+    return [(e["key"], int(e["version"]), e.get("index", 0), e["value"][0])
+            for e in sorted(events, key=lambda e: e["key"])]
+
+
+@test(ci=True)
+def a_consumer_starts_at_the_oldest_change_and_resumes_after_any():
+    """Breaks if a former group's changes are missed, if an event's cursor skips
+    or repeats one, or if version and index do not identify a key's change."""
+    with Cluster(1, 2, options=API) as c:
+        ask(c, "pause")
+        c.set("before the stream", b"x")
+        set_stream(c, "1h")
+        for n, group in enumerate("12"):
+            for key in "ab":  # large enough to fill a watch's queue
+                redis(c, ["MULTI"], ["SET", key, str(2 * n) * 300_000],
+                      ["SET", key, 2 * n + 1], ["EXEC"])
+            ask(c, "move", "slots", "0-16383", "--to", group, "--wait")
+        changes = by_key(watched(c, 8))
+        same([(key, index, value) for key, _, index, value in changes],
+             [(key, n % 2, str(n)) for key in "ab" for n in range(4)])
+        same(changes, sorted(changes))
+        restart(c)
+        for events in watched(c, 8), streamed(c, 8):
+            for n, e in enumerate(events[:-1], 1):
+                for rest in (watched(c, 8 - n, "--cursor", e["cursor"]),
+                             streamed(c, 8 - n, e["cursor"])):
+                    same(by_key(events[:n] + rest), changes)
+        for key, its in ("a", changes[:4]), ("b", changes[4:]):
+            first = watched(c, 1, key)
+            rest = watched(c, 3, key, "--cursor", first[0]["cursor"])
+            same(by_key(first + rest), its)
+        same(c.cli("watch", "--oldest", "--previous").code, 2)
+
+
 @test(full=True, plain=PLAIN)
 def a_stream_outlives_moves_and_rebuilt_replicas():
     """Breaks if the library, the command line or HTTP misses, repeats or
@@ -145,6 +191,8 @@ def a_stream_outlives_moves_and_rebuilt_replicas():
             for versions in seen.values():
                 same(versions, sorted(set(versions)))
                 same(len(versions), len(faults))
+        count = len(faults) * len(KEYS)
+        same(by_key(watched(c, count)), by_key(by_cli(c, start, count)[0]))
 
 
 @test(full=True, plain=PLAIN)
@@ -174,6 +222,7 @@ def a_stream_ends_after_its_retention():
         set_stream(c, "1h")
         c.set("new", b"")
         same(by_cli(c, after, 1)[0][0]["key"], "new")
+        same(watched(c, 1)[0]["key"], "new")
 
 
 @test(full=True)
@@ -206,5 +255,7 @@ def a_stream_waits_for_level_7():
             expect("needs feature level 7" in done.err, done.err)
             node.daemon = current
             restart(c)
+        done = c.cli("watch", "--oldest")
+        expect("needs feature level 8" in done.err, done.err)
         wait_until(lambda: c.cli("upgrade").code == 0, 60, "the upgrade")
         set_stream(c, "1h")

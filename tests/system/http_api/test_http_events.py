@@ -102,7 +102,7 @@ def a_watch_of_keys_resumes_after_a_large_value():
         same(c.cli(*watch, "--keys").out,
              f"put\tfile\t{data['version']}\n".encode())
         same(sorted(json.loads(c.cli("-o", "json", *watch, "--keys").out)),
-             ["event", "group", "key", "version"])
+             ["cursor", "event", "group", "key", "version"])
         expect("too large" in c.cli(*watch).err, "values cannot be skipped")
         same(c.cli(*watch, "--keys", "--previous").code, 2)
 

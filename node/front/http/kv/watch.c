@@ -26,7 +26,7 @@ struct watch_stream {
     struct kv_client *client;
     struct coat_watch *watch;
     uv_timer_t timer; /* the start timeout; after `begun`, the progress timer */
-    bool keys_only, resumed, begun;
+    bool keys_only, oldest, resumed, begun;
     char *id;       /* the last cursor sent, or the one resumed from */
     unsigned quiet; /* timer periods since the last event */
 };
@@ -118,6 +118,8 @@ static void send_change(struct watch_stream *s, const struct coat_event *e)
     }
     if (e->kind == COAT_EVENT_DELETE && e->type == COAT_DELETE_EVICTED)
         json_text_raw(&event, ",\"evicted\":true");
+    if (coat_watch_index(s->watch))
+        kv_format_number(&event, ",\"index\":", coat_watch_index(s->watch));
     send_event(s, &event);
 }
 
@@ -129,7 +131,8 @@ static void on_event(const struct coat_event *e, void *user)
         send_empty(s, "ready");
     else if (!kv_streams_can_send(s->x, e->value.size))
         shed(&s->stream);
-    else if (e->kind != COAT_EVENT_PROGRESS && (s->begun || s->resumed))
+    else if (e->kind != COAT_EVENT_PROGRESS &&
+             (s->begun || s->resumed || s->oldest))
         send_change(s, e);
 }
 
@@ -239,9 +242,11 @@ static void start(struct exchange *x, const struct http_request *r,
     o.end = kv_bytes(q->text[KV_END]);
     o.flags =
         q->number[KV_KEYS_ONLY] ? COAT_WATCH_KEYS_ONLY : COAT_WATCH_MAY_OMIT;
+    o.flags |= q->number[KV_OLDEST] ? COAT_WATCH_OLDEST : 0;
     o.cursor = kv_query_string(q, KV_CURSOR);
     s = xmalloc(sizeof *s);
     *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,
+                               .oldest = q->number[KV_OLDEST],
                                .keys_only = q->number[KV_KEYS_ONLY]};
     s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};
     kv_streams_add(x, &s->stream);
