@@ -544,5 +544,6 @@ int config_read(int argc, char **argv, struct config *c)
     good = settings_read(argc, argv, &s) && take(&s, c);
     settings_release();
     c->check_only = s.check;
+    c->past_clock = s.past_clock;
     return good ? 0 : 2;
 }

@@ -10,6 +10,7 @@ struct config {
     enum log_level log_level;
     bool log_json;
     bool check_only; /* --check-config */
+    bool past_clock; /* see node_clock_set_back() */
 };
 
 /* Read all settings. 0: go on; another number: exit with it

@@ -83,6 +83,8 @@ int main(int argc, char **argv)
     settings_warn_of_unknown();
     systemd_starting(SYSTEMD_PATIENCE);
     node_clock_shift();
+    if (c.past_clock)
+        node_clock_set_back();
     c.node.doors = doors_all;
     c.node.n_doors = FRONTENDS;
     return node_run(&c.node);

@@ -14,7 +14,8 @@
 #define PREFIX "COATCHECKD_"
 
 enum {
-    OPT_CHECK = 256,
+    OPT_PAST_CLOCK = 256,
+    OPT_CHECK,
 #define X(option, member, name, list) OPT_##option,
     SETTINGS(X)
 #undef X
@@ -172,6 +173,7 @@ static const struct argp_option options[] = {
     {"weight", OPT_WEIGHT, "N", 0,
      "for a new node: its relative share of the replicas (default: 100)", 0},
     {"check-config", OPT_CHECK, NULL, 0, "check the settings, then exit", 0},
+    {"temporary-node-clock", OPT_PAST_CLOCK, NULL, OPTION_HIDDEN, NULL, 0},
     {NULL, 'h', NULL, 0, "same as --help", -1}, /* argp provides only -? */
     {0},
 };
@@ -211,6 +213,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
         argp_state_help(state, state->out_stream, ARGP_HELP_STD_HELP);
         break;
+    case OPT_PAST_CLOCK: s->past_clock = true; break;
     case OPT_CHECK: s->check = true; break;
     case ARGP_KEY_ARG:
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */

@@ -84,6 +84,7 @@ struct settings {
 #undef X
     const char *config; /* path of the YAML file */
     bool check;         /* --check-config */
+    bool past_clock;    /* --temporary-node-clock */
 };
 
 /* Reads all settings. The strings are valid until settings_release(), which

@@ -39,7 +39,8 @@ add_library(coat_cli STATIC
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/collection_rows_dump.c dump/collection_rows_load.c dump/hash_rows.c
   dump/hash_order.c dump/jsonl.c dump/keyspace_rows.c dump/library_rows.c
-  dump/load_checkpoint.c dump/load_expiry.c dump/load_partial.c dump/loader.c
+  dump/load_checkpoint.c dump/load_expiry.c dump/load_partial.c
+  dump/load_step.c dump/loader.c
   dump/rdb/rdb_check.c dump/rdb/rdb_input.c dump/rdb/rdb_load.c
   file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c
   file/rows.c file/temp_file.c file/text_in.c
@@ -47,7 +48,8 @@ add_library(coat_cli STATIC
   kv/cmd_lock.c kv/cmd_lock_keeper.c kv/cmd_many.c kv/cmd_run.c kv/cmd_scan.c
   kv/cmd_txn.c kv/cmd_watch.c kv/histogram.c kv/key_hint.c kv/keys.c
   kv/range_options.c kv/write_options.c
-  rescue/rescue.c rescue/target.c rescue/temp_node.c rescue/workspace.c
+  rescue/grants.c rescue/rescue.c rescue/staging.c rescue/target.c
+  rescue/temp_node.c rescue/workspace.c rescue/write_back.c
   standby/cmd_standby.c standby/role_change.c standby/role_link.c
   standby/role_report.c
   storage/directory.c storage/rclone.c storage/rclone_http.c storage/remote.c

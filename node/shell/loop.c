@@ -54,7 +54,7 @@ static uint64_t clock_ns(clockid_t id)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static uint64_t shift_ns;
+static uint64_t shift_ns, set_back_ms;
 static _Thread_local uint32_t last_us;
 
 void node_clock_shift(void)
@@ -83,9 +83,14 @@ uint32_t node_last_us(void)
     return last_us;
 }
 
+void node_clock_set_back(void)
+{
+    set_back_ms = MIN_OF(UINT64_C(86400000) * 365 * 20, node_wall_ms() / 2);
+}
+
 uint64_t node_wall_ms(void)
 {
-    return clock_ns(CLOCK_REALTIME) / 1000000u;
+    return clock_ns(CLOCK_REALTIME) / 1000000u - set_back_ms;
 }
 
 void node_die(const char *what, const char *detail)

@@ -90,6 +90,9 @@ struct loop {
  * thread starts. Raft's timers are aligned to fixed intervals, so nodes on one
  * machine would otherwise campaign at the same instant and split the vote. */
 void node_clock_shift(void);
+/* Sets the wall clock back by 20 years, so that no key expires in the temporary
+ * node of `restore --only`. Call it before any thread starts. */
+void node_clock_set_back(void);
 /* Clocks; any thread. */
 instant node_now(void);
 wal_instant node_now_us(void);

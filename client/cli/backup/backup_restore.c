@@ -446,6 +446,8 @@ static void prepare(struct restore_job *x)
     x->version = MAX_OF(m->version, p ? p->cut.version : 0);
     if (!x->g->standby)
         x->version = restore_version(x->version, x->clock, x->g->clock_ms);
+    if (x->g->temporary) /* no key may expire there */
+        x->clock = 0;
     memcpy(s->id, m->id, ID_BYTES);
     if (p)
         put_u64(s->id, p->cut.id);

@@ -14,6 +14,7 @@ enum {
     KEY_ONLY,
     KEY_INTO,
     KEY_OVERWRITE,
+    KEY_REMAINING_TTL,
 };
 
 static const struct argp_option options[] = {
@@ -38,6 +39,10 @@ static const struct argp_option options[] = {
     {"overwrite", KEY_OVERWRITE, NULL, 0,
      "Allow --into a keyspace that has keys: replace those with the same "
      "names, and keep the others",
+     1},
+    {"remaining-ttl", KEY_REMAINING_TTL, NULL, 0,
+     "With --only, give keys and hash fields the time to live that they had "
+     "left. By default they keep their deadlines, and expired ones are omitted",
      1},
     {0},
 };
@@ -77,6 +82,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_OVERWRITE:
         all->overwrite = true;
         return 0;
+    case KEY_REMAINING_TTL:
+        all->remaining_ttl = true;
+        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
             argp_error(state, "expected only one directory%s",
@@ -88,6 +96,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "missing backup directory");
         if (a->only && !all->into)
             argp_error(state, "--only requires --into NAME");
+        if (!a->only && all->remaining_ttl)
+            argp_error(state, "--remaining-ttl requires --only KEYSPACE");
         if (!a->only && (all->into || all->overwrite))
             argp_error(state, "--into and --overwrite require --only KEYSPACE");
         return 0;
@@ -159,26 +169,71 @@ static void print_text(struct cli *cli, const struct restore_result *r)
                 r->groups, r->groups == 1 ? "" : "s");
 }
 
+static void print_keyspace_json(struct cli *cli, const struct rescue_options *a,
+                                const struct rescue_result *r)
+{
+    const struct write_back_counts *n = &r->counts;
+    json_t *j = json_pack("{s:s, s:o, s:b, s:b}", "keyspace", a->into, "keys",
+                          json_u64(n->keys), "created", r->created, "resumed",
+                          r->resumed);
+
+    json_object_set_new(j, "failed", json_u64(n->failed));
+    json_object_set_new(j, "vanished", json_u64(n->vanished));
+    json_object_set_new(j, "expired", json_u64(n->expired));
+    json_object_set_new(j, "expired_fields", json_u64(n->expired_fields));
+    json_object_set_new(j, "grants",
+                        r->grants ? json_incref(r->grants) : json_array());
+    set_moment(j, &r->source);
+    json_print(j, cli->out);
+}
+
+static void warn_of(struct cli *cli, uint64_t n, const char *noun,
+                    const char *fate)
+{
+    if (n)
+        fprintf(cli->err, "coatcheck: restore: warning: %" PRIu64 " %s%s %s\n",
+                n, noun, n == 1 ? " was" : "s were", fate);
+}
+
+static void print_keyspace_text(struct cli *cli, const struct rescue_options *a,
+                                const struct rescue_result *r)
+{
+    const struct write_back_counts *n = &r->counts;
+    const char *expired =
+        a->remaining_ttl ? "left out as expired"
+                         : "left out as expired: --remaining-ttl restores "
+                           "them with the time that they had left";
+
+    fprintf(cli->out, "%" PRIu64 " key%s restored into the %skeyspace %s%s%s\n",
+            n->keys, n->keys == 1 ? "" : "s", r->created ? "new " : "", a->into,
+            r->source.sequence ? ", as of " : "",
+            r->source.sequence ? moment_format(r->source.time_ms).text : "");
+    warn_of(cli, n->expired, "key", expired);
+    warn_of(cli, n->expired_fields, "hash field", expired);
+    warn_of(cli, n->vanished, "more key",
+            "written, but then deleted, evicted or expired");
+    if (json_array_size(r->grants))
+        fprintf(cli->err, "coatcheck: restore: warning: rights to the former "
+                "keyspace %s do not apply to this one; to grant them again, "
+                "run:\n", a->into);
+    for (size_t i = 0; i < json_array_size(r->grants); i++)
+        fprintf(cli->err, "  %s\n",
+                json_string_value(json_array_get(r->grants, i)));
+}
+
 static int restore_keyspace(struct cli *cli, const struct rescue_options *a)
 {
     struct rescue_result r;
-    int code = rescue_run(cli, a, &r);
+    const int code = rescue_run(cli, a, &r);
 
-    if (code)
+    if (!r.complete)
         return code;
-    if (cli->output == OUTPUT_JSON) {
-        json_t *j = json_pack("{s:s, s:o, s:b, s:b}", "keyspace", a->into,
-                              "keys", json_u64(r.keys), "created", r.created,
-                              "resumed", r.resumed);
-        set_moment(j, &r.source);
-        json_print(j, cli->out);
-        return 0;
-    }
-    fprintf(cli->out, "%" PRIu64 " key%s restored into the %skeyspace %s%s%s\n",
-            r.keys, r.keys == 1 ? "" : "s", r.created ? "new " : "", a->into,
-            r.source.sequence ? ", as of " : "",
-            r.source.sequence ? moment_format(r.source.time_ms).text : "");
-    return 0;
+    if (cli->output == OUTPUT_JSON)
+        print_keyspace_json(cli, a, &r);
+    else
+        print_keyspace_text(cli, a, &r);
+    json_decref(r.grants);
+    return code || r.counts.keys ? code : EXIT_NOT_FOUND;
 }
 
 int cmd_restore(struct cli *cli, int argc, char **argv)

@@ -16,6 +16,21 @@
 #include "proto/base/crc.h"
 #include "proto/op/round.h"
 
+static uint64_t wall_clock_ms(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+/* The temporary node of `--only` does not know the time. */
+static uint64_t now_ms_of(const struct survey *s,
+                          const struct restore_options *o)
+{
+    return o->only ? wall_clock_ms() : s->clock_ms;
+}
+
 /* ---- checks ---- */
 
 /* Returns nonzero if the cluster cannot hold the whole backup. Earlier releases
@@ -112,10 +127,16 @@ static int keep_only(struct cli *cli, struct backup_manifest *m,
 }
 
 static int prepare_catalog(struct cli *cli, const struct cluster_map *map,
-                           struct backup_manifest *m, const char *only)
+                           struct backup_manifest *m,
+                           const struct restore_options *o,
+                           struct restore_origin origin)
 {
-    int code = only ? keep_only(cli, m, only) : 0;
+    int code;
 
+    origin.access = buf_slice(&m->access);
+    code = o->on_origin ? o->on_origin(&origin, o->user) : 0;
+    if (!code && o->only)
+        code = keep_only(cli, m, o->only);
     if (!code)
         code = check_conflicts(cli, map, m);
     if (!code)
@@ -263,6 +284,8 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
 {
     struct backup_manifest *m = &chain->dirs[0].m;
     struct backup_restore g = {.cli = cli, .chain = chain};
+    const struct restore_origin origin = {
+        .cluster = m->cluster, .clock_ms = m->clock, .time_ms = m->created_ms};
     uint64_t number = number_of(m, o->only);
     struct survey s;
     int code = read_target(cli, &s);
@@ -270,11 +293,11 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
     if (!code && !s.map->restoring)
         code = s.map->backup == number ? CHANGED_ALREADY : refuse_in_use(cli);
     if (!code)
-        code = prepare_catalog(cli, s.map, m, o->only);
+        code = prepare_catalog(cli, s.map, m, o, origin);
     if (!code) {
-        g.clock_ms = s.clock_ms;
+        g.clock_ms = now_ms_of(&s, o);
         g.temporary = o->only != NULL;
-        warn_of_clocks(cli, m, s.clock_ms);
+        warn_of_clocks(cli, m, g.clock_ms);
         code = check(cli, chain);
     }
     survey_release(&s);
@@ -359,14 +382,18 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
     if (!code)
         code = choose_cut(p, s.map);
     if (!code) {
-        g.clock_ms = s.clock_ms;
+        g.clock_ms = now_ms_of(&s, p->options);
         g.temporary = p->options->only != NULL;
         out->resumed = p->ticket;
-        print_choice(p, s.clock_ms);
+        print_choice(p, g.clock_ms);
         code = archive_plan_verify(p);
     }
     if (!code)
-        code = prepare_catalog(p->cli, s.map, &p->catalog, p->options->only);
+        code = prepare_catalog(
+            p->cli, s.map, &p->catalog, p->options,
+            (struct restore_origin){.cluster = p->chain.dirs[0].m.cluster,
+                                    .clock_ms = p->cut.clock,
+                                    .time_ms = p->cut.time_ms});
     survey_release(&s);
     if (!code)
         code = load(&g, &p->catalog, p->ticket, out);
@@ -397,14 +424,6 @@ int restore_load_standby(struct archive_plan *p)
                                .standby = true};
 
     return load(&g, &p->catalog, p->ticket, &(struct restore_result){0});
-}
-
-static uint64_t wall_clock_ms(void)
-{
-    struct timespec t;
-
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
 int restore_run(struct cli *cli, const struct restore_options *o,

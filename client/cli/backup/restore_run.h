@@ -6,12 +6,24 @@
 #include "client/cli/cli.h"
 #include "proto/archive/archive_file.h"
 
+/* What a restore of one keyspace leaves out. All of it is borrowed. */
+struct restore_origin {
+    const uint8_t *cluster;
+    uint64_t clock_ms; /* the latest of its groups */
+    uint64_t time_ms;
+    struct slice access;
+};
+
 struct restore_options {
     const char *location;
     const char *at;       /* as in moment.h; NULL: the latest cut */
     const char *timeline; /* NULL: the one that has that moment */
     /* Restore only the keyspace with this name, and no users. NULL: all. */
     const char *only;
+    /* Optional. With `only`, is called before anything is restored. Returns an
+     * exit code. */
+    int (*on_origin)(const struct restore_origin *origin, void *user);
+    void *user;
     bool skip_unlisted;
 };
 

@@ -22,6 +22,7 @@
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/load_expiry.h"
 #include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/load_step.h"
 #include "client/cli/dump/loader.h"
 #include "client/cli/dump/rdb/rdb_load.h"
 #include "client/cli/dump/transfer.h"
@@ -53,6 +54,7 @@ struct load {
     uint64_t further;       /* rows that are not their collection's first */
     uint64_t over;          /* rows whose deadline was over */
     uint64_t made;          /* rows that make keyspaces or libraries */
+    uint64_t first_line;    /* of the last row's key */
     uint64_t failed_row, failed_line;
     struct load_partial partial;
 };
@@ -152,6 +154,7 @@ static struct load_write *row_begin(struct load *l)
     struct load_write *s = loader_begin(l->out);
 
     s->row.line = l->rows.line;
+    s->row.first_line = l->first_line;
     s->sum = l->rows.sum;
     s->more = l->collection.more;
     return s;
@@ -169,6 +172,24 @@ static bool row_failed(const struct load_write *s)
     l->failed_row = s->number;
     l->failed_line = s->row.line;
     return true;
+}
+
+static void on_key(const struct load_write *s, const struct load_refusal *r)
+{
+    const struct load_step *step = s->loader->args->step;
+    const struct loaded_key k = {buf_slice(&s->key), s->row.first_line,
+                                 s->row.collection, r->status,
+                                 r->status ? r->detail : ""};
+    char what[48];
+
+    if (step && k.key.size) {
+        step->on_key(&k, step->user);
+    } else if (k.status) {
+        snprintf(what, sizeof what, "load: line %" PRIu64, r->line);
+        load_report_key(s->loader->cli, what, k.key, k.status, k.detail, "");
+        if (k.collection)
+            load_partial_name(s->loader->cli, exit_code_of(k.status), k.key);
+    }
 }
 
 static void on_written(const struct coat_reply *r, void *user)
@@ -255,6 +276,8 @@ static void collection_write(struct load *l, struct load_write *s)
     if (s->more)
         buf_append(&l->begun, s->key.data, s->key.size);
     rv = collection_row_run(&l->collection, &l->record, run, run_until, s);
+    if (rv) /* the next key must not get its buffered elements */
+        hash_order_release(&l->collection.order);
     if (rv == COAT_CANCELLED)
         load_partial_add(&l->partial, buf_slice(&s->key));
     else if (rv)
@@ -267,16 +290,19 @@ static void collection_write(struct load *l, struct load_write *s)
 static int row_write(struct load *l, bool collection)
 {
     struct record *r = &l->record;
-    struct coat_write with = {.deadline = r->deadline, .ttl = r->ttl};
+    struct coat_write with = {.ttl = r->ttl};
     struct load_write *s = row_begin(l);
     bool first = !collection || l->collection.first;
     enum coat_status rv;
 
     l->further += !first;
-    if (first)
+    if (l->args->step)
+        l->passed = !load_step_keeps(l->args->step, &l->collection, collection,
+                                     &r->deadline);
+    else if (first)
         l->passed = r->deadline && !l->args->past && r->deadline <= wall_ms();
     if (l->passed) {
-        if (r->deadline < DEADLINE_IS_SECONDS)
+        if (!l->args->step && r->deadline < DEADLINE_IS_SECONDS)
             return row_error(l, "deadline_ms is a time in 1970: it must be in "
                                 "milliseconds, not seconds (--past accepts it "
                                 "as it is)");
@@ -289,8 +315,8 @@ static int row_write(struct load *l, bool collection)
         return EXIT_DONE;
     }
     s->row.persist = r->persist || (l->fades && !r->deadline && !r->ttl);
-    if (s->row.persist)
-        buf_append(&s->key, r->key.data, r->key.size);
+    with.deadline = r->deadline;
+    buf_append(&s->key, r->key.data, r->key.size);
     do /* the request takes over this function's reference to `s` */
         rv = coat_set_with(l->out->client, COAT_BYTES(r->key.data, r->key.size),
                            COAT_BYTES(r->value.data, r->value.size), &with,
@@ -415,6 +441,10 @@ static int row_take(struct load *l)
         return space_write(l);
     if (!l->columns.key && !l->columns.value && library_row_is(f))
         return library_write(l);
+    if (!l->collection.more)
+        l->first_line = l->rows.line;
+    if (!l->collection.more && l->args->step)
+        load_step_begin_key(l->args->step, &l->collection, wall_ms());
     if (!(collection ? columns_read_key
                      : columns_read)(&l->columns, f, &l->record))
         why = l->columns.why;
@@ -450,7 +480,7 @@ static bool await_input(void *arg, int fd)
 
 static const char *partly_loaded(const struct load *l)
 {
-    if (l->args->is_step)
+    if (l->args->step)
         return "some keys were written";
     return strcmp(l->args->path, "-") != 0
                ? "some rows were written: continue with --resume"
@@ -512,7 +542,7 @@ static int file_open(struct load *l)
         return cli_error(l->cli, EXIT_USAGE,
                          "load: --dry-run, --database and --skip-unsupported "
                          "need an RDB file, and %s is not one", a->path);
-    if (is_input)
+    if (is_input || a->step)
         return EXIT_DONE;
     l->out->checkpoint.size = (uint64_t)st.st_size;
     l->out->resumable = st.st_size != 0;
@@ -533,6 +563,7 @@ static int client_open(struct load *l)
         return code;
     l->out->reader = l;
     l->out->on_failure = row_failed;
+    l->out->on_key = on_key;
     l->collection.client = l->out->client;
     l->collection.loop = &l->out->loop;
     l->collection.failed = &l->out->failed;
@@ -555,18 +586,20 @@ static void load_close(struct load *l)
 
 static int finish(struct load *l, int code)
 {
+    const struct load_step *step = l->args->step;
+    const uint64_t others = l->over + l->made + l->further + l->out->refused;
     char what[64];
 
-    progress_end(&l->out->progress,
-                 l->out->done - MIN_OF(l->out->done,
-                                       l->over + l->made + l->further));
-    if (l->over)
+    if (step) /* its caller reports the result */
+        progress_clear(&l->out->progress);
+    else
+        progress_end(&l->out->progress,
+                     l->out->done - MIN_OF(l->out->done, others));
+    if (l->over && !step)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
-                "and were not written%s\n", l->over,
-                l->args->is_step
-                    ? ""
-                    : " (with --past, such rows delete their keys)");
-    if (!code && !l->out->failed) {
+                "and were not written (with --past, such rows delete their "
+                "keys)\n", l->over);
+    if (!code && !l->out->failed && !l->out->refused) {
         state_drop(l);
         return EXIT_DONE;
     }
@@ -579,13 +612,14 @@ static int finish(struct load *l, int code)
                                      ? partly_loaded(l) : NULL);
     }
     load_partial_report(&l->partial, l->cli, (enum exit_code)code);
-    return code;
+    return step ? code : loader_report_refused(l->out, code);
 }
 
 static int load_file(struct cli *cli, struct load_args a)
 {
     struct loader out = {.cli = cli, .args = &a};
-    struct load l = {.cli = cli, .args = &a, .out = &out, .fades = a.has_ttl};
+    struct load l = {.cli = cli, .args = &a, .out = &out,
+                     .fades = a.step && a.step->has_ttl};
     int code;
 
     l.columns.key = a.key;
@@ -606,10 +640,9 @@ static int load_file(struct cli *cli, struct load_args a)
     return code;
 }
 
-int load_keyspace(struct cli *cli, const char *path, bool has_ttl)
+int load_keyspace(struct cli *cli, const char *path, struct load_step *step)
 {
-    const struct load_args a = {.path = path, .resume = true, .is_step = true,
-                                .has_ttl = has_ttl,
+    const struct load_args a = {.path = path, .keep_going = true, .step = step,
                                 .window = LOAD_WINDOW_DEFAULT};
 
     return load_file(cli, a);

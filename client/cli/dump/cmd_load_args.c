@@ -14,6 +14,7 @@ enum {
     KEY_VALUE,
     KEY_ENCODING,
     KEY_PAST,
+    KEY_KEEP_GOING,
     KEY_DRY_RUN,
     KEY_DATABASE,
     KEY_SKIP_UNSUPPORTED,
@@ -36,6 +37,8 @@ static const struct argp_option options[] = {
      "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
     {"past", KEY_PAST, NULL, 0,
      "Accept rows whose deadline has passed; they delete their keys", 2},
+    {"keep-going", KEY_KEEP_GOING, NULL, 0,
+     "Name each key that the cluster refuses, and continue with the others", 2},
     {"dry-run", KEY_DRY_RUN, NULL, 0,
      "RDB: report what the file holds and what cannot be loaded, without "
      "contacting a cluster", 3},
@@ -74,6 +77,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_PAST:
         a->past = true;
         return 0;
+    case KEY_KEEP_GOING:
+        a->keep_going = true;
+        return 0;
     case KEY_DRY_RUN:
         a->dry_run = true;
         return 0;
@@ -103,7 +109,8 @@ static const struct argp argp = {
     "anything is written. Database 0 goes to the keyspace default, and "
     "databases 1 to 15 go to db1 to db15.\v"
     "Stops at the first row that cannot be written, and says which; all rows "
-    "before it were written. --resume continues from that row.",
+    "before it were written. --resume continues from that row. A key that "
+    "conflicts with another client's write is named, but does not stop it.",
     cli_common, NULL, NULL};
 
 bool load_args_parse(struct cli *cli, int argc, char **argv,

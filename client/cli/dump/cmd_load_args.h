@@ -9,14 +9,14 @@ enum { LOAD_WINDOW_DEFAULT = 2048 };
 /* The strings point into `argv`, and are NULL for absent options. */
 struct load_args {
     const char *path, *key, *value, *encoding;
-    bool resume, past;
+    bool resume, past, keep_going;
     /* Both are set by --window, but RDB files have their own default. */
     uint64_t window, rdb_window;
     /* Only for RDB files. */
     bool dry_run, skip_unsupported, one_database;
     uint64_t database;
     /* Only for load_keyspace(). */
-    bool is_step, has_ttl;
+    struct load_step *step;
 };
 
 /* Prints an error and returns false if the arguments are invalid. */

@@ -74,6 +74,16 @@ enum coat_status collection_rows_write(const struct collection_dump *d,
 
 /* ---- load ---- */
 
+/* How to treat the deadlines of one key. All zero: keep them as they are. */
+struct load_deadlines {
+    uint64_t source_ms; /* deadlines up to here had passed in the source */
+    uint64_t shift_ms;  /* is added to the others */
+    uint64_t now_ms;
+    uint64_t expired;   /* deadlines that have passed since `source_ms` */
+};
+/* Shifts a deadline. Returns false if it has passed. */
+bool load_deadline_keep(struct load_deadlines *d, uint64_t *deadline);
+
 /* Parser state across the rows of a file. Zero-initialize it. */
 struct collection_load {
     bool first, more;    /* the current row starts its key; more rows follow */
@@ -81,6 +91,8 @@ struct collection_load {
     uint64_t states;     /* stream state rows of this collection so far */
     bool state;          /* the current row holds stream state */
     unsigned type;
+    struct load_deadlines deadlines; /* expired hash fields are left out */
+    bool kept; /* load_step.h has passed a row of this key */
     struct buf key;
     /* The row's strings, each as u32 size | bytes. The size UINT32_MAX ends an
      * element; UINT32_MAX - 1 precedes the three strings of a field with a

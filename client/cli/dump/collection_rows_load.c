@@ -4,11 +4,13 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdlib.h>
 #include <strings.h>
 
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/load_partial.h"
+#include "proto/op/operation.h"
 
 enum {
     COMMAND_BYTES = 200 << 10, /* limit for a command with several elements */
@@ -97,8 +99,22 @@ static bool element_read(unsigned type, const json_t *j, bool packed,
     return fits;
 }
 
-static bool expiring_read(const json_t *j, bool packed, struct buf *out)
+bool load_deadline_keep(struct load_deadlines *d, uint64_t *deadline)
 {
+    if (*deadline <= d->source_ms)
+        return false;
+    *deadline = MIN_OF(*deadline + d->shift_ms, OPERATION_EXPIRE_MAX);
+    d->expired += *deadline <= d->now_ms;
+    return *deadline > d->now_ms;
+}
+
+static bool expiring_read(struct collection_load *l, const json_t *j,
+                          bool packed)
+{
+    struct buf *out = &l->texts;
+    const size_t start = out->size;
+    char text[PLACE_BYTES];
+    uint64_t deadline;
     size_t at = 0;
 
     buf_u32(out, FIELD_EXPIRES);
@@ -107,7 +123,18 @@ static bool expiring_read(const json_t *j, bool packed, struct buf *out)
         if (!text_read(json_array_get(j, i), packed, out))
             return false;
     }
-    return hash_rows_is_deadline(slice_of(out->data + at, out->size - at));
+    if (!hash_rows_is_deadline(slice_of(out->data + at, out->size - at)))
+        return false;
+    buf_u8(out, 0);
+    deadline = strtoull((const char *)out->data + at, NULL, 10);
+    if (!load_deadline_keep(&l->deadlines, &deadline)) {
+        out->size = start;
+        return true;
+    }
+    out->size = at - 4;
+    buf_u32(out, (uint32_t)snprintf(text, sizeof text, "%" PRIu64, deadline));
+    buf_append(out, text, strlen(text));
+    return true;
 }
 
 static const char *elements_read(struct collection_load *l,
@@ -121,7 +148,7 @@ static const char *elements_read(struct collection_load *l,
     for (size_t i = 0; fits && i < json_array_size(all); i++) {
         const json_t *j = json_array_get(all, i);
         fits = l->type == HASH && json_array_size(j) == 3
-                   ? expiring_read(j, packed, &l->texts)
+                   ? expiring_read(l, j, packed)
                    : element_read(l->type, j, packed, &l->texts);
     }
     l->elements += json_array_size(all);

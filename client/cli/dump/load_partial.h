@@ -16,10 +16,16 @@ struct load_partial {
 
 /* Adds a copy of `key`, unless it is empty or already present. */
 void load_partial_add(struct load_partial *p, struct slice key);
-/* Prints one error line per key. */
+/* These print one error line per key. */
+void load_partial_name(struct cli *cli, enum exit_code code, struct slice key);
 void load_partial_report(const struct load_partial *p, struct cli *cli,
                          enum exit_code code);
 void load_partial_release(struct load_partial *p);
+
+/* Prints why `key` was not written, after `what`. */
+void load_report_key(struct cli *cli, const char *what, struct slice key,
+                     enum coat_status status, const char *detail,
+                     const char *advice);
 
 /* After load_catch_signals(), SIGINT and SIGTERM only make load_interrupted()
  * true; a repeated signal ends the program. load_release_signals() restores the

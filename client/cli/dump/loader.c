@@ -1,6 +1,7 @@
 /* loader.c - see loader.h. */
 #include "client/cli/dump/loader.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -79,8 +80,11 @@ void loader_close(struct loader *l)
     while (uv_run(&l->loop, UV_RUN_DEFAULT))
         ;
     (void)uv_loop_close(&l->loop);
-    for (uint64_t i = 0; i < l->window; i++)
+    for (uint64_t i = 0; i < l->window; i++) {
         buf_release(&l->ring[i].key);
+        free(l->ring[i].refusal.detail);
+    }
+    free(l->refusal.detail);
     free(l->ring);
 }
 
@@ -108,19 +112,81 @@ struct load_write *loader_begin(struct loader *l)
     return w;
 }
 
+static void take_refusal(struct loader *l, struct load_write *w)
+{
+    if (l->refusal.status)
+        free(w->refusal.detail);
+    else
+        l->refusal = w->refusal;
+    w->refusal = (struct load_refusal){0};
+}
+
+static void end_key(struct loader *l, const struct load_write *w)
+{
+    l->on_key(w, &l->refusal);
+    if (!l->refusal.status)
+        return;
+    l->refused++;
+    l->last_refused = l->refusal.status;
+    free(l->refusal.detail);
+    l->refusal = (struct load_refusal){0};
+}
+
 void load_write_unref(struct load_write *w)
 {
     struct loader *l = w->loader;
 
     if (--w->refs)
         return;
-    l->keys += w->is_key;
+    l->keys += w->is_key && !w->refusal.status;
     while (l->done < l->count && !(w = &l->ring[l->done % l->window])->refs) {
         l->done++;
+        take_refusal(l, w);
         if (w->more)
+            continue;
+        end_key(l, w);
+        if (l->refused)
             continue;
         l->checkpoint.rows = l->done;
         l->checkpoint.sum = w->sum;
+    }
+}
+
+/* Returns true for the errors that another client causes by writing a key
+ * between two of our commands. */
+static bool is_conflict(const char *error)
+{
+    static const char *const starts[] = {
+        "WRONGTYPE", "NOGROUP", "BUSYGROUP", "ERR no such key",
+        "ERR The ID specified in XADD is equal",
+        "ERR The ID specified in XSETID", "ERR The entries_added",
+        "ERR The XGROUP subcommand requires the key",
+        "ERR Bad data format: the IDs of a stream",
+        "ERR Bad data format: the last ID of the stream"};
+
+    for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+        if (!strncmp(error, starts[i], strlen(starts[i])))
+            return true;
+    return false;
+}
+
+static bool is_refusal(const struct loader *l, enum coat_status status,
+                       const char *detail)
+{
+    switch (status) {
+    case COAT_INVALID:
+        return l->args->keep_going || is_conflict(detail);
+    case COAT_KEY_TOO_LARGE:
+    case COAT_VALUE_TOO_LARGE:
+    case COAT_TOO_LARGE:
+    case COAT_WRONG_TYPE:
+    case COAT_WRONG_VERSION:
+    case COAT_DENIED:
+    case COAT_FENCED:
+    case COAT_QUOTA:
+        return l->args->keep_going;
+    default:
+        return false;
     }
 }
 
@@ -129,6 +195,13 @@ void load_write_fail(struct load_write *w, enum coat_status status,
 {
     struct loader *l = w->loader;
 
+    if (is_refusal(l, status, detail)) {
+        if (!w->refusal.status)
+            w->refusal =
+                (struct load_refusal){status, xstrdup(detail), w->row.line};
+        load_write_unref(w);
+        return;
+    }
     if (!l->on_failure(w))
         return;
     l->failed = status;
@@ -170,6 +243,26 @@ void load_write_reply(struct load_write *w, const struct coat_reply *r,
     else
         load_write_unref(w);
     coat_answer_free(a);
+}
+
+int loader_report_refused(struct loader *l, int code)
+{
+    for (uint64_t i = l->done; i < l->count; i++) {
+        struct load_write *w = &l->ring[i % l->window];
+
+        take_refusal(l, w);
+        if (l->refusal.status && !w->more)
+            end_key(l, w);
+    }
+    if (!l->refused)
+        return code;
+    return cli_error(l->cli, code ? (enum exit_code)code
+                                  : exit_code_of(l->last_refused),
+                     "load: %" PRIu64 " key%s could not be written%s%s",
+                     l->refused, l->refused == 1 ? "" : "s",
+                     code ? "" : "; all others were",
+                     l->resumable ? ": --resume continues at the first failure"
+                                  : "");
 }
 
 /* ---- the checkpoint ---- */

@@ -3,7 +3,10 @@
  * A reader (cmd_load.c for rows, rdb/rdb_load.c for RDB files) begins a write
  * for each record of its input, submits the record's requests and releases the
  * write. Writes complete in any order, so the checkpoint counts the records
- * before the first incomplete one. Loading a record twice is harmless. */
+ * before the first incomplete one. Loading a record twice is harmless.
+ *
+ * A failure that concerns only its key can be a *refusal*: the load continues,
+ * but the checkpoint stays before that key. Other failures stop the load. */
 #ifndef CLIENT_CLI_DUMP_LOADER_H
 #define CLIENT_CLI_DUMP_LOADER_H
 
@@ -13,6 +16,12 @@
 #include "client/cli/dump/load_checkpoint.h"
 #include "client/cli/file/text_in.h"
 #include "client/cli/progress.h"
+
+struct load_refusal {
+    enum coat_status status; /* COAT_OK: none */
+    char *detail;            /* owned */
+    uint64_t line;           /* only for rows */
+};
 
 /* An input record whose write to the cluster has begun. */
 struct load_write {
@@ -25,9 +34,10 @@ struct load_write {
     bool more;    /* the key continues in the next record: no checkpoint here */
     bool is_key;  /* completion increments the loader's `keys` */
     struct buf key;
+    struct load_refusal refusal; /* the first one */
     union {
         struct {
-            uint64_t line;
+            uint64_t line, first_line; /* of this row, and of its key */
             bool collection;
             bool persist; /* remove the key's deadline after the SET */
         } row;
@@ -64,6 +74,12 @@ struct loader {
     bool (*on_failure)(const struct load_write *w);
     enum coat_status failed;
     char detail[COAT_ERROR_MAX];
+    /* Called in input order for the last record of each key, with the first
+     * refusal of any of its records. */
+    void (*on_key)(const struct load_write *w, const struct load_refusal *r);
+    struct load_refusal refusal; /* of the key at `done` */
+    uint64_t refused;            /* keys */
+    enum coat_status last_refused;
 };
 
 /* Creates the client and a window of that many writes. Returns an exit code. */
@@ -88,6 +104,7 @@ bool loader_await_room(struct loader *l);
 struct load_write *loader_begin(struct loader *l);
 /* Drops a reference. Dropping the last one completes the write. */
 void load_write_unref(struct load_write *w);
+/* Stops the load, or records a refusal and drops a reference. */
 void load_write_fail(struct load_write *w, enum coat_status status,
                      const char *detail);
 
@@ -100,6 +117,10 @@ void loader_on_reply(struct loader *l, enum coat_status status);
  * write. The error text `harmless` (may be NULL) counts as success. */
 void load_write_reply(struct load_write *w, const struct coat_reply *r,
                       const char *harmless);
+
+/* Reports the refusals that remain after the load has ended with exit code
+ * `code`, and their number. Returns the final exit code. */
+int loader_report_refused(struct loader *l, int code);
 
 /* ---- the checkpoint ---- */
 

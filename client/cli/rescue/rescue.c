@@ -10,17 +10,20 @@
 #include "client/cli/archive/moment.h"
 #include "client/cli/backup/backup_dir.h"
 #include "client/cli/dump/transfer.h"
-#include "client/cli/file/temp_file.h"
+#include "client/cli/rescue/grants.h"
 #include "client/cli/rescue/target.h"
 #include "client/cli/rescue/temp_node.h"
 
-#define DUMP "keys.jsonl"
 #define RESUME_ADVICE "run the same command within a day to continue, or delete"
 
 /* Saved in the workspace, which only this release on this machine reads. */
 struct state {
     enum { STEP_EXTRACT, STEP_PREPARE, STEP_LOAD } step;
+    /* Of the source; set before the temporary node gets any data. */
+    uint64_t clock_ms, time_ms;
+    bool same_cluster;
     /* From STEP_PREPARE on. */
+    uint64_t dumped;
     struct rescue_result result;
     struct map_keyspace source;
     /* In STEP_LOAD. */
@@ -91,18 +94,11 @@ static int open_workspace(struct rescue *r)
     return code;
 }
 
-static int report_unwritten(struct rescue *r)
-{
-    return cli_error(r->cli, EXIT_REFUSED, "restore: cannot write to %s (%s): "
-                     "set TMPDIR to a larger disk", temp_file_folder(),
-                     strerror(errno));
-}
-
 static int save(struct rescue *r)
 {
     return workspace_save(&r->workspace, &r->state, sizeof r->state)
                ? 0
-               : report_unwritten(r);
+               : workspace_report_unwritten(r->cli);
 }
 
 /* ---- from the source to a dump ---- */
@@ -118,23 +114,36 @@ static int write_dump(struct rescue *r, struct cli node)
         return code;
     if (!source.has_keys)
         return cli_error(r->cli, EXIT_NOT_FOUND, "restore: keyspace %s was "
-                         "empty at that time, or its keys have expired: choose "
-                         "another time or backup", node.keyspace);
+                         "empty at that time: choose another time or backup",
+                         node.keyspace);
     r->state.source = source.keyspace;
     fputs("step 2 of 3: exporting its keys\n", r->cli->err);
-    node.out = fopen(workspace_path(&r->workspace, DUMP).text, "we");
+    node.out = fopen(workspace_path(&r->workspace, WRITE_BACK_DUMP).text, "we");
     if (!node.out)
-        return report_unwritten(r);
-    code = dump_keyspace(&node, &r->state.result.keys);
+        return workspace_report_unwritten(r->cli);
+    code = dump_keyspace(&node, &r->state.dumped);
     errno = ENOSPC; /* ferror() does not keep the cause */
     if (fflush(node.out) || ferror(node.out) || fsync(fileno(node.out)))
-        code = report_unwritten(r);
+        code = workspace_report_unwritten(r->cli);
     fclose(node.out);
     return code;
 }
 
+static int on_origin(const struct restore_origin *origin, void *user)
+{
+    struct rescue *r = user;
+    struct state *s = &r->state;
+    const int code = grants_save(r->cli, &r->workspace, origin->access);
+
+    s->clock_ms = origin->clock_ms;
+    s->time_ms = MAX_OF(origin->time_ms, origin->clock_ms);
+    s->same_cluster = !memcmp(origin->cluster, r->target.cluster, ID_BYTES);
+    return code ? code : save(r);
+}
+
 static int extract(struct rescue *r)
 {
+    struct restore_options source = r->options->source;
     struct rescue_result *result = &r->state.result;
     const bool repeated =
         !access(workspace_path(&r->workspace, TEMP_NODE_DATA).text, F_OK);
@@ -145,7 +154,9 @@ static int extract(struct rescue *r)
             "node in %s\n", r->options->source.only, r->workspace.path);
     code = temp_node_start(&node, r->cli, &r->workspace);
     if (!code) {
-        code = restore_run(&node.cli, &r->options->source, &result->source);
+        source.on_origin = on_origin;
+        source.user = r;
+        code = restore_run(&node.cli, &source, &result->source);
         r->partly_extracted = code && (repeated || result->source.began);
     }
     if (!code)
@@ -185,29 +196,41 @@ static int prepare(struct rescue *r)
         code = check_target(r);
     if (code)
         return code;
-    workspace_delete(&r->workspace, DUMP ".loaded");
     r->state.target_id = r->target.keyspace.id;
     r->state.step = STEP_LOAD;
     return save(r);
 }
 
+/* Writes every key, also those that an earlier run has written: they may have
+ * been destroyed again. */
 static int load(struct rescue *r)
 {
-    const struct rescue_result *result = &r->state.result;
-    const uint64_t ms = result->source.time_ms;
+    struct state *s = &r->state;
+    const uint64_t ms = s->result.source.time_ms;
+    const struct load_step step = {
+        .has_ttl = r->target.keyspace.default_ttl_ms != 0,
+        .clock_ms = s->clock_ms,
+        .ttl_from_ms = r->options->remaining_ttl ? s->time_ms : 0};
     int code;
 
     fprintf(r->cli->err, "step 3 of 3: writing %" PRIu64 " keys%s%s to "
-            "keyspace %s\n", result->keys, ms ? " of " : "",
+            "keyspace %s\n", s->dumped, ms ? " of " : "",
             ms ? moment_format(ms).text : "", r->options->into);
-    code = load_keyspace(r->cli, workspace_path(&r->workspace, DUMP).text,
-                         r->target.keyspace.default_ttl_ms != 0);
-    return code || !result->created
-               ? code
-               : target_configure(r->cli, &r->target, &r->state.source);
+    code = write_back(r->cli, &r->workspace, step, &s->result.counts);
+    if (!code && s->result.created)
+        code = target_configure(r->cli, &r->target, &s->source);
+    if (code)
+        return code;
+    s->result.complete = true;
+    if (!strcmp(r->options->into, r->options->source.only) &&
+        !(s->same_cluster && s->source.id == s->target_id))
+        s->result.grants = grants_missing(r->cli, &r->workspace,
+                                          s->same_cluster, s->source.id,
+                                          s->target_id);
+    return s->result.counts.failed ? EXIT_REFUSED : 0;
 }
 
-/* Repeats the load if the target was emptied or replaced since the last run. */
+/* Checks the target again if it was emptied or replaced since the last run. */
 static int resume(struct rescue *r)
 {
     struct state *s = &r->state;
@@ -252,6 +275,7 @@ int rescue_run(struct cli *cli, const struct rescue_options *o,
     bool resumable;
     int code;
 
+    *out = (struct rescue_result){0};
     cli->keyspace = o->into;
     code = target_inspect(cli, &r.target);
     if (!code)

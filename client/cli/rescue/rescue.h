@@ -6,18 +6,25 @@
 #ifndef CLIENT_CLI_RESCUE_RESCUE_H
 #define CLIENT_CLI_RESCUE_RESCUE_H
 
+#include <jansson.h>
+
 #include "client/cli/backup/restore_run.h"
+#include "client/cli/rescue/write_back.h"
 
 struct rescue_options {
     struct restore_options source; /* `only` is set */
     const char *into;
     bool overwrite; /* accept a target that has keys */
+    bool remaining_ttl; /* keys get the time that they had left */
 };
 
 struct rescue_result {
     struct restore_result source;
-    uint64_t keys; /* that had not expired when they were dumped */
     bool created, resumed;
+    /* Every key was tried, and the rest is valid, even if some have failed. */
+    bool complete;
+    struct write_back_counts counts;
+    json_t *grants; /* see grants.h; may be NULL. The caller frees it */
 };
 
 /* Prints progress and errors, and returns an exit code. A call with the same

@@ -61,7 +61,7 @@ static void exec_node(const struct temp_node *n, const char *program, int log)
               workspace_path(n->workspace, TEMP_NODE_DATA).text,
               "--unsafe-disk", "--threads=1", "--memory-mib=128",
               "--segment-mib=32", "--segment-fill-mib=1",
-              "--disk-reserve-mib=64", (char *)NULL);
+              "--disk-reserve-mib=64", "--temporary-node-clock", (char *)NULL);
     dprintf(log, "%s\n", strerror(errno));
 }
 

@@ -1,7 +1,8 @@
 /* temp_node.h - a one-node cluster in a workspace, to restore into.
  *
  * The node opens no TCP port, and its socket is inside the workspace. It is
- * killed when this process ends. Blocking. */
+ * killed when this process ends. Its clock is far in the past, so it keeps
+ * expired keys. Blocking. */
 #ifndef CLIENT_CLI_RESCUE_TEMP_NODE_H
 #define CLIENT_CLI_RESCUE_TEMP_NODE_H
 

@@ -133,6 +133,13 @@ void workspace_delete(const struct workspace *w, const char *name)
     delete_tree(workspace_path(w, name).text);
 }
 
+int workspace_report_unwritten(struct cli *cli)
+{
+    return cli_error(cli, EXIT_REFUSED, "restore: cannot write to %s (%s): "
+                     "set TMPDIR to a larger disk", temp_file_folder(),
+                     strerror(errno));
+}
+
 bool workspace_save(const struct workspace *w, const void *state, size_t size)
 {
     FILE *f = fopen(workspace_path(w, "state.new").text, "we");

@@ -31,6 +31,9 @@ struct workspace_path workspace_path(const struct workspace *w,
 /* Deletes a file or folder, if it exists. */
 void workspace_delete(const struct workspace *w, const char *name);
 
+/* Reports a failed write, with errno. Returns an exit code. */
+int workspace_report_unwritten(struct cli *cli);
+
 /* Replaces the saved state atomically. Sets errno on failure. */
 MUST_CHECK bool workspace_save(const struct workspace *w, const void *state,
                                size_t size);

@@ -505,8 +505,10 @@ def a_load_needs_rights():
                 (b"\xfe\3" + record("a:3", "v"), "keyspace db3"),
                 (b"\xf5" + length(len(LIBRARY)) + LIBRARY.encode(), "library")):
             load(c, file_of(c, records), code=4, says=named)
+        load(c, file_of(c, record("b", ["v"] * 2500), record("a:4", "v")),
+             "--keep-going", "--window=1", code=4, says='key "b"')
         log_in(c, "root")
-        expect(done(c, "count").text.split() == ["2"], "only her keys")
+        expect(done(c, "count").text.split() == ["3"], "only her keys")
 
 
 @test(full=True)

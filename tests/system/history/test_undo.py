@@ -1,5 +1,6 @@
 """test_undo.py - `restore --only` brings a keyspace back into a running
 cluster."""
+import contextlib
 import glob
 import json
 import os
@@ -8,9 +9,11 @@ import shlex
 import shutil
 import signal
 import subprocess
+import threading
 
 from backups.test_backup import ask, everything, fill, is_as
 from cluster import Cluster, die_with_parent, expect, program, wait_until
+from failures.test_machines import set_clock, with_own_clocks
 from harness import test
 from history.agents import Agent
 from history.test_replay import run_all
@@ -192,7 +195,7 @@ def kill_during_export(c, scratch, command):
 @test(full=True)
 def an_interrupted_restore_of_a_keyspace_resumes():
     """Breaks if the temporary node is exposed or outlives the command, or if a
-    repeated command starts over or skips keys that the target lacks."""
+    repeated command extracts again or skips keys that the target lacks."""
     with Cluster(1, 2) as c:
         scratch = use_scratch(c)
         run_all(Resp(c.nodes[1].redis_port),
@@ -210,8 +213,6 @@ def an_interrupted_restore_of_a_keyspace_resumes():
         ask(c, "-k", "b", "del", "k0")
         done(c, *only("default", "b"), code=4, words="--overwrite")
         done(c, *only("default", "b", "--overwrite"), words="resuming")
-        expect("1" in ask(c, "-k", "b", "run", "SADD", "k0", "x"),
-               "the first key was not written again")
         ask(c, "keyspace", "drop", "c")
         done(c, *only("default", "c"), words="resuming")
         for name in "abc":
@@ -240,3 +241,161 @@ def an_unreadable_source_does_not_discard_a_partial_restore():
         os.rename(c.folder + "/hidden", c.folder + "/full")
         os.remove(c.folder + "/full/group-1")  # a fresh start would need it
         done(c, *only("default", "a"), words="8000 keys restored")
+
+
+def report(c, *command, code=0):
+    return json.loads(done(c, "-o", "json", *command, code=code).text)
+
+
+def expect_counts(said, **counts):
+    for name in "keys", "failed", "vanished", "expired", "expired_fields":
+        expect(int(said[name]) == counts.get(name, 0), f"{name}: {said}")
+
+
+@contextlib.contextmanager
+def application(c, *commands):
+    r, stop = Resp(c.nodes[1].redis_port), threading.Event()
+
+    def write():
+        while not stop.is_set():
+            r.pipeline(commands)
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+@test(ci=True)
+def streams_come_back_while_the_application_appends():
+    """Breaks if a conflict stops the restore, or if a key that is written under
+    a temporary name loses entries, groups or its deadline."""
+    with Cluster(1, 2) as c:
+        use_scratch(c)
+        r, names = Resp(c.nodes[1].redis_port), (b"a}\xff", "b{tag}")
+        for name in names:
+            run_all(r, *[("XADD", name, i + 1, "n", i) for i in range(6000)],
+                    ("XGROUP", "CREATE", name, "g", 7))
+        run_all(r, ("EXPIRE", names[1], 900000), ("SET", "z", 1))
+        look = [command for name in names for command in (
+            ("XRANGE", name, 0, 6000), ("PEXPIRETIME", name),
+            ("XPENDING", name, "g"))] + [("DBSIZE",)]
+        before = r.pipeline(look)
+        ask(c, "backup", "backup")
+        run_all(r, ("FLUSHALL",))
+        with application(c, *[("XADD", name, "*", "n", 0) for name in names]):
+            said = report(c, *only("default", "default", "--overwrite"))
+        expect_counts(said, keys=3)
+        expect(r.pipeline(look) == before, "all is back, and nothing else")
+
+
+@test(ci=True)
+def a_refused_key_is_named_and_stops_no_other():
+    """Breaks if a refusal stops a restore or a load, or is reported as success,
+    or if a repeated restore trusts what the first run has written."""
+    with Cluster(1, 1) as c:
+        scratch = use_scratch(c)
+        run_all(Resp(c.nodes[1].redis_port), ("SET", "a", "good"),
+                ("SET", "b\n", "x" * 2**21), ("RPUSH", "c", "x" * 2**21),
+                *[("SET", f"k{i}", i) for i in range(5000)])
+        ask(c, "backup", "backup")
+        ask(c, "dump", "dump")
+        for name in "xy":
+            ask(c, "keyspace", "create", name, "--bytes-max=1M")
+        restore = only("default", "x", "--overwrite")
+        done(c, *restore, code=4, words=r'key "b\n"')
+        expect_counts(report(c, *restore, code=4), keys=5001, failed=2)
+        rows = read(*glob.glob(scratch + "/*/failed.jsonl")).splitlines()
+        expect([json.loads(row)["key"] for row in rows] == ["b\n", "c"], rows)
+        done(c, "-k", "y", "load", "--keep-going", "dump", code=4,
+             words='line 3: key "c"')
+        expect(keys(c, "x") == keys(c, "y"), "the load went on")
+        for name in "xy":
+            ask(c, "keyspace", "alter", name, "--bytes-max=0")
+        ask(c, "-k", "x", "set", "a", "garbage")
+        expect_counts(report(c, *restore), keys=5003)
+        ask(c, "-k", "y", "load", "--resume", "dump")
+        expect(keys(c, "x") == keys(c, "y") == keys(c, "default"), "complete")
+        ask(c, "keyspace", "create", "z", "--keys-max=2000", "--evict=oldest")
+        said = json.loads(c.cli("-o", "json", *only("default", "z")).text)
+        expect(int(said["keys"]) < 5003 == sum(
+            int(said[n]) for n in ("keys", "vanished", "failed")), said)
+
+
+@test(ci=True)
+def a_conflict_does_not_stop_a_load():
+    """Breaks if the error that a concurrent XADD causes stops the next rows."""
+    with Cluster(1, 1) as c:
+        rows = [{"key": "s", "type": "stream",
+                 "elements": [[n, "f", "v"] for n in "21"]},
+                {"key": "k", "value": "v"}]
+        done(c, "load", "--window=1", "-", code=2, words='key "s"',
+             stdin="\n".join(map(json.dumps, rows)).encode())
+        expect(c.get("k") == b"v", "the next key is written")
+
+
+@test(ci=True, plain="certificates were not valid yesterday")
+def expired_keys_are_counted_or_get_their_remaining_time():
+    """Breaks if keys or fields are left out silently, if they delete their
+    successors, or if --remaining-ttl gives them the wrong time."""
+    with Cluster(1, 1, start=False) as c:
+        with_own_clocks(c)
+        set_clock(c.nodes[1], "-1d")  # only the restore has today's date
+        c.start()
+        use_scratch(c)
+        r, many = Resp(c.nodes[1].redis_port), range(3000)
+        run_all(r, ("SET", "stays", 1), ("SET", "cart", "good", "EX", 3600),
+                ("RPUSH", "list", *many), ("EXPIRE", "list", 3600),
+                ("HSET", "all", "f", 1), ("HSET", "some", *many, "kept", 1),
+                ("HEXPIRE", "all", 3600, "FIELDS", 1, "f"),
+                ("HEXPIRE", "some", 3600, "FIELDS", 1500, *many[::2]))
+        today, c.prefix = c.prefix, [
+            *c.prefix, "ASAN_OPTIONS=verify_asan_link_order=0",
+            *map("=".join, c.nodes[1].environment.items())]
+        ask(c, "backup", "backup")
+        c.prefix = today
+        run_all(r, ("FLUSHALL",), ("MSET", "all", "new", "some", "new"))
+        restore = only("default", "default", "--overwrite")
+        done(c, *restore, words="3 keys were left out as expired")
+        expect_counts(report(c, *restore), keys=2, expired=3,
+                      expired_fields=1500)
+        expect(c.get("all") == b"new" and r.ask("HLEN", "some") == 1, "left")
+        expect_counts(report(c, *restore, "--remaining-ttl"), keys=5)
+        left = [r.ask("TTL", "cart"), r.ask("TTL", "list"),
+                *r.ask("HTTL", "all", "FIELDS", 1, "f")]
+        expect(all(3000 < s - 86400 <= 3601 for s in left), left)
+        expect(r.ask("TTL", "stays") == -1, "no deadline is added")
+
+
+@test(ci=True)
+def the_printed_grants_restore_the_rights_to_a_dropped_keyspace():
+    """Breaks if a rule is missing or misquoted, or if a removed role or a rule
+    that is in force is printed."""
+    with Cluster(1, 1) as c:
+        add(c, "root", "admin")
+        c.prefix += ["env", "COATCHECK_USER=root", "COATCHECK_PASSWORD=sesame"]
+        use_scratch(c)
+        ask(c, "keyspace", "create", "orders")
+        ask(c, "-k", "orders", "set", "k", "v")
+        ask(c, "role", "add", "edited", "--read=default", "--write=orders/a $b")
+        ask(c, "role", "add", "--read=orders/it's\\\né**", "--", "-odd")
+        ask(c, "role", "add", "removed", "--read=orders")
+        ask(c, "backup", "backup")
+        ask(c, "role", "remove", "removed")
+        ask(c, "role", "add", "later", "--read-write=orders")
+        before = ask(c, "role", "list")
+        ask(c, "keyspace", "drop", "orders")
+        wait_until(lambda: len(settings(c)) == 1, 30, "the drop has finished")
+        ask(c, "role", "grant", "edited", "--read=default")
+        restore = only("orders", "orders", "--overwrite")
+        script = done(c, *restore).err.partition("run:\n")[2]
+        expect(len(report(c, *restore)["grants"]) == 3, script)
+        subprocess.run(
+            [*c.prefix, "bash", "-ec",
+             'coatcheck() { "$0" --timeout=60000 "$@"; }\n' + script,
+             program("coatcheck")], check=True, stdout=subprocess.DEVNULL)
+        expect(ask(c, "role", "list") == before, script)
+        expect(not report(c, *restore)["grants"], "nothing is left to grant")

@@ -88,6 +88,20 @@ static bool on_failure(const struct load_write *s)
     return true;
 }
 
+static void on_key(const struct load_write *s, const struct load_refusal *r)
+{
+    char what[48];
+
+    if (!r->status)
+        return;
+    snprintf(what, sizeof what, "load: database %" PRIu64, s->rdb.database);
+    load_report_key(s->loader->cli, what, buf_slice(&s->key), r->status,
+                    r->detail, "");
+    if (s->rdb.parts > 1)
+        load_partial_name(s->loader->cli, exit_code_of(r->status),
+                          buf_slice(&s->key));
+}
+
 static void on_set(const struct coat_reply *r, void *user)
 {
     struct load_write *s = user;
@@ -116,9 +130,9 @@ static bool must_retry(struct load *l, enum coat_status status)
 {
     if (loader_retry(l->out, status))
         return true;
+    l->current->refs++;
     if (status)
         load_write_fail(l->current, status, "");
-    l->current->refs++;
     return false;
 }
 
@@ -142,6 +156,8 @@ static void run(struct load *l, const struct coat_bytes *words, size_t n,
         s->refs++;
         return;
     }
+    if (s->refusal.status)
+        return;
     s->rdb.items = items;
     l->items += items;
     while (must_retry(l, coat_run(l->out->client, words, n, NULL, on_run, s)))
@@ -486,7 +502,7 @@ static int write_all(struct load *l)
     if (l->skipped)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " unsupported records "
                 "were skipped\n", l->skipped);
-    code = report_stop(l);
+    code = loader_report_refused(l->out, report_stop(l));
     if (code && !keyspace_is_missing(l)) {
         loader_save(l->out);
         report_incomplete(l, (enum exit_code)code);
@@ -505,6 +521,7 @@ static int connect_client(struct load *l)
         return code;
     out->reader = l;
     out->on_failure = on_failure;
+    out->on_key = on_key;
     code = loader_await_map(out);
     out->client->settings.fail_fast = false;
     if (!code && out->client->routes.map->level <
