@@ -305,7 +305,7 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     struct operation_reply reply = {0};
     const size_t bytes = x->bytes;
     const uint64_t work = x->work;
-    struct eval e;
+    struct eval e = {0};
 
     begin(x, t, &e);
     if (x->task && c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS)
