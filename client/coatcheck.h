@@ -191,8 +191,8 @@ struct coat_options {
     unsigned tls_not_used; /* reserved; leave 0 */
 
     /* Log in as `user`, on each connection: with `password`, which may be a
-     * token, or with the first line of `password_file`, read when the client is
-     * made. A cluster without users takes any login. In one with users requests
+     * token, or with the first line of `password_file`, read each time unless a
+     * pipe. A cluster without users takes any login. In one with users requests
      * end COAT_UNAUTHENTICATED if it is missing or wrong, and COAT_DENIED if
      * the user may not do that; so does a watch whose right is withdrawn. */
     const char *user;

@@ -314,7 +314,10 @@ struct coat_options cli_options(const struct cli *cli)
     o.tls_key = cli->tls_key;
     if (cli->login.user[0]) {
         o.user = cli->login.user;
-        o.password = cli->login.secret;
+        if (login_has_file(&cli->login))
+            o.password_file = cli->login.file;
+        else
+            o.password = cli->login.secret;
     }
     return o;
 }

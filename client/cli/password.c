@@ -57,7 +57,7 @@ static bool find_secret(struct cli *cli, char *error)
     if (!path && fits)
         path = variable("COATCHECK_PASSWORD_FILE");
     if (path)
-        return login_read_file(path, cli->login.secret, error) == STATUS_OK;
+        return login_use_file(&cli->login, path, error) == STATUS_OK;
     if (cli->in_is_terminal || cli->err_is_terminal)
         return type_in("Password", cli->login.user, cli->login.secret, error);
     if (!fits)

@@ -60,6 +60,7 @@ struct link {
     struct dialer *dialer;
     bool up;             /* ... and logged in */
     bool shut_out;       /* its last login was wrong */
+    bool sent_previous;  /* that login used login.previous */
     bool heard;          /* a frame since it came up */
     bool reports;        /* REPORT_ERRORS was sent */
     instant busy_until;  /* it has recently replied BUSY: reporter.c */

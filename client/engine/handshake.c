@@ -54,19 +54,34 @@ static void skip_node(struct link *l, const struct outcome *o)
     engine_run(c);
 }
 
+/* A password file may change before the cluster knows the new password. */
+static bool try_previous(struct link *l)
+{
+    struct conn *conn = dialer_conn(l->dialer);
+
+    if (!conn || l->sent_previous || !l->client->login.previous[0])
+        return false;
+    l->sent_previous = true;
+    login_send_previous(&l->client->login, conn);
+    return true;
+}
+
 static void on_login(struct link *l, const struct frame_header *header,
                      struct slice payload)
 {
+    struct login *login = &l->client->login;
     struct outcome o = {0};
     char why[120];
 
     o.status = login_answer(header, payload, &o.detail);
     if (o.status == STATUS_OK) {
+        if (!l->sent_previous)
+            explicit_bzero(login->previous, sizeof login->previous);
         mark_ready(l);
     } else if (o.status == STATUS_UNAUTHENTICATED) {
         if (login_met_no_users(header, payload))
             skip_node(l, &o);
-        else
+        else if (!try_previous(l))
             shut_out(l, &o);
     } else if (dialer_conn(l->dialer)) {
         snprintf(why, sizeof why, "%.*s",
@@ -78,7 +93,7 @@ static void on_login(struct link *l, const struct frame_header *header,
 
 static void log_in(struct link *l, struct conn *conn)
 {
-    l->identifying = false;
+    l->identifying = l->sent_previous = false;
     if (l->client->login.user[0])
         login_send(&l->client->login, conn);
     else

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "proto/auth/login.h"
@@ -64,6 +65,50 @@ enum status login_read_file(const char *path,
     return st;
 }
 
+static bool is_regular(const char *path)
+{
+    struct stat st;
+
+    return !stat(path, &st) && S_ISREG(st.st_mode);
+}
+
+/* A descriptor may later belong to another file, which must not be sent. */
+static bool names_descriptor(const char *path)
+{
+    return !strcmp(path, "-") || !strcmp(path, "/dev/stdin") ||
+           !strncmp(path, "/dev/fd/", 8) || !strncmp(path, "/proc/", 6);
+}
+
+enum status login_use_file(struct login *l, const char *path, char *error)
+{
+    char folder[PATH_MAX] = "";
+
+    /* Links stay unresolved, because Kubernetes updates a secret by link. */
+    if (names_descriptor(path) || !is_regular(path) ||
+        (*path != '/' && !getcwd(folder, sizeof folder)) ||
+        snprintf(l->file, sizeof l->file, "%s%s%s", folder, *folder ? "/" : "",
+                 path) >= (int)sizeof l->file)
+        l->file[0] = 0;
+    return login_read_file(path, l->secret, error);
+}
+
+static bool read_again(const struct login *l, char *secret)
+{
+    char ignored[COAT_ERROR_MAX];
+
+    return l->file[0] && is_regular(l->file) &&
+           login_read_file(l->file, secret, ignored) == STATUS_OK;
+}
+
+bool login_has_file(const struct login *l)
+{
+    char secret[sizeof l->secret];
+    bool valid = read_again(l, secret);
+
+    explicit_bzero(secret, sizeof secret);
+    return valid;
+}
+
 enum status login_from(const struct coat_options *options, struct login *out,
                        char *error)
 {
@@ -84,12 +129,12 @@ enum status login_from(const struct coat_options *options, struct login *out,
     snprintf(out->user, sizeof out->user, "%s", o.user);
     return o.password
                ? take_secret(slice_str(o.password), "", out->secret, error)
-               : login_read_file(o.password_file, out->secret, error);
+               : login_use_file(out, o.password_file, error);
 }
 
-void login_send(const struct login *l, struct conn *c)
+static void send_secret(const char *user, const char *secret, struct conn *c)
 {
-    const struct auth_request m = {slice_str(l->user), slice_str(l->secret)};
+    const struct auth_request m = {slice_str(user), slice_str(secret)};
     const struct frame_header h = {.id = LOGIN_ID, .type = MESSAGE_AUTH,
                                    .kind = FRAME_REQUEST};
     struct buf payload = {0};
@@ -101,6 +146,24 @@ void login_send(const struct login *l, struct conn *c)
         conn_close(c, STATUS_BUSY, "no buffer space for the login request");
     explicit_bzero(payload.data, payload.size);
     buf_release(&payload);
+}
+
+void login_send(struct login *l, struct conn *c)
+{
+    char secret[sizeof l->secret] = "";
+
+    if (read_again(l, secret) && strcmp(secret, l->secret) != 0) {
+        if (!l->previous[0])
+            memcpy(l->previous, l->secret, sizeof secret);
+        memcpy(l->secret, secret, sizeof secret);
+    }
+    explicit_bzero(secret, sizeof secret);
+    send_secret(l->user, l->secret, c);
+}
+
+void login_send_previous(const struct login *l, struct conn *c)
+{
+    send_secret(l->user, l->previous, c);
 }
 
 enum status login_answer(const struct frame_header *h, struct slice payload,

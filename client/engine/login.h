@@ -3,6 +3,8 @@
 #ifndef CLIENT_ENGINE_LOGIN_H
 #define CLIENT_ENGINE_LOGIN_H
 
+#include <limits.h>
+
 #include "client/coatcheck.h"
 #include "proto/auth/access.h"
 #include "rpc/conn.h"
@@ -14,6 +16,9 @@
 struct login {
     char user[ACCESS_NAME_MAX + 1]; /* "": no login */
     char secret[ACCESS_PASSWORD_MAX + 1];
+    char file[PATH_MAX]; /* read again for each login; "": none */
+    /* The secret before the file changed, until the new one is accepted. */
+    char previous[ACCESS_PASSWORD_MAX + 1];
 };
 
 /* Reads the credentials from `options` and their password_file. `options` may
@@ -26,9 +31,17 @@ MUST_CHECK enum status login_from(const struct coat_options *options,
 MUST_CHECK enum status login_read_file(const char *path,
                                        char secret[ACCESS_PASSWORD_MAX + 1],
                                        char *error);
+/* Reads l->secret likewise, and sets l->file unless `path` is a pipe or a file
+ * descriptor. */
+MUST_CHECK enum status login_use_file(struct login *l, const char *path,
+                                      char *error);
+/* Returns true if l->file holds a valid secret at present. */
+bool login_has_file(const struct login *l);
 
-/* Sends the login request on `c`. */
-void login_send(const struct login *l, struct conn *c);
+/* Sends the login request on `c`, with the file's current secret. Keeps the
+ * last one while the file is missing or invalid. */
+void login_send(struct login *l, struct conn *c);
+void login_send_previous(const struct login *l, struct conn *c);
 /* Decodes the reply to a login. Returns OK (also from a release without
  * logins), UNAUTHENTICATED, or another status that is worth a retry. `*detail`
  * borrows from `payload`. */

@@ -77,6 +77,43 @@ static void the_login_is_repeated(void **state UNUSED)
     coat_disconnect(s);
 }
 
+static void must_log_in_again(struct coat_session *s)
+{
+    struct link *l;
+
+    while ((l = peer_up_link(session_client(s)->peers))) {
+        conn_close(dialer_conn(l->dialer), STATUS_CANCELLED, "by the test");
+        while (l->up)
+            session_turn(s);
+    }
+    assert_int_equal(set(s, "a:1"), COAT_OK);
+}
+
+/* Breaks if a rotation locks a running client out at any of its steps. */
+static void the_password_file_is_read_again(void **state UNUSED)
+{
+    struct coat_options o = options_of("rita", NULL);
+    char *path = xstrdup(path_of(socket_folder, "rotated"));
+    struct coat_session *s;
+
+    ADD_USER("rita", "a");
+    file_put(path, slice_str("sesame\n"));
+    o.password_file = path;
+    o.connections_per_node = 1;
+    s = coat_connect(&o, error, sizeof error);
+    assert_non_null(s);
+    file_put(path, slice_str(""));
+    must_log_in_again(s);
+    file_put(path, slice_str("barley\n"));
+    must_log_in_again(s);
+    MUST(ADMIN("user", "password", "rita", "--new-password-file", path));
+    must_log_in_again(s);
+    unlink(path);
+    must_log_in_again(s);
+    coat_disconnect(s);
+    free(path);
+}
+
 /* Breaks if one user's password is sent for another user. */
 static void the_environment_names_user_and_password(void **state UNUSED)
 {
@@ -296,6 +333,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_wrong_is_said_at_once),
         cmocka_unit_test(the_login_is_repeated),
+        cmocka_unit_test(the_password_file_is_read_again),
         cmocka_unit_test(the_environment_names_user_and_password),
         cmocka_unit_test(any_user_cancels_abandoned_writes),
         cmocka_unit_test(any_user_learns_what_became_of_a_pipeline),
