@@ -85,8 +85,10 @@ static bool open_one(struct backup_chain *c, const char *path)
 {
     struct backup_dir *d = &c->dirs[c->n++];
 
-    if (!backup_dir_open(d, path))
+    if (!backup_dir_open(d, path)) {
+        c->remote_failed = d->remote_failed;
         return fail(c, "%s", d->why);
+    }
     /* Keep `backup --keep` from deleting this backup. Reading works without the
      * lock, so a failure is ignored. */
     if (d->fd >= 0)

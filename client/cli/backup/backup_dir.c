@@ -268,8 +268,8 @@ static bool decode_manifest(struct backup_dir *d, struct slice bytes)
 static bool was_read(struct backup_dir *d, enum storage_result result,
                      const struct storage_error *error)
 {
-    d->remote_failed =
-        result == STORAGE_FAILED && storage_is_remote(d->storage);
+    d->remote_failed = result == STORAGE_FAILED && !error->unreadable &&
+                       storage_is_remote(d->storage);
     return result == STORAGE_OK || fail(d, "%s", error->text);
 }
 

@@ -85,6 +85,20 @@ static enum storage_result directory_put(struct storage *s, const char *name,
     return result;
 }
 
+/* Like finish(). Blames the file only if its folder still shows it. */
+static enum storage_result fail_get(const struct storage *s, const char *name,
+                                    int fd, struct storage_error *error)
+{
+    bool of_file = errno == EACCES || errno == EPERM || errno == EIO ||
+                   errno == EBADMSG || errno == EUCLEAN || errno == ELOOP;
+    enum storage_result result = finish(false, fd, error);
+    struct stat st;
+
+    error->unreadable =
+        of_file && !fstatat(s->fd, name, &st, AT_SYMLINK_NOFOLLOW);
+    return result;
+}
+
 static enum storage_result directory_get(struct storage *s, const char *name,
                                          uint64_t offset, size_t size,
                                          struct buf *out,
@@ -95,15 +109,17 @@ static enum storage_result directory_get(struct storage *s, const char *name,
     uint64_t end;
 
     if (fd < 0 || fstat(fd, &st))
-        return finish(false, fd, error);
+        return fail_get(s, name, fd, error);
     end = MIN_OF(offset + size, (uint64_t)st.st_size);
     while (offset < end) {
         size_t left = (size_t)(end - offset);
         ssize_t n = pread(fd, buf_reserve(out, left), left, (off_t)offset);
         if (n < 0 && errno == EINTR)
             continue;
-        if (n <= 0)
-            return finish(!n, fd, error);
+        if (n < 0)
+            return fail_get(s, name, fd, error);
+        if (!n)
+            break;
         out->size += (size_t)n;
         offset += (uint64_t)n;
     }

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -17,6 +18,7 @@
 
 #include "client/cli/storage/backend.h"
 #include "proto/text/base64.h"
+#include "rpc/tls/tls_context.h"
 
 enum {
     START_SECONDS = 30,
@@ -31,6 +33,7 @@ static struct child {
     bool supervised;             /* a supervisor thread is running */
     struct rclone_server server; /* the port is 0 until it listens */
     unsigned idle_ms;
+    uint32_t stamp;              /* of the configuration in use */
     int exit_code;               /* of the last child, or 0 */
     struct storage_error log[LOG_LINES]; /* the newest line first */
 } child;
@@ -82,6 +85,27 @@ static char **environment_with(char *extra)
     return variables;
 }
 
+/* rclone 1.60 does not tell which file it uses, so this covers all of the usual
+ * ones. The stamp follows symbolic links. */
+static uint32_t configuration_stamp(void)
+{
+    static const char *const files[][2] = {
+        {"RCLONE_CONFIG", ""}, {"XDG_CONFIG_HOME", "/rclone/rclone.conf"},
+        {"HOME", "/.config/rclone/rclone.conf"}, {"HOME", "/.rclone.conf"},
+        {"AWS_SHARED_CREDENTIALS_FILE", ""}, {"HOME", "/.aws/credentials"}};
+    uint32_t stamp = 0;
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        const char *start = getenv(files[i][0]);
+        if (!start)
+            continue;
+        snprintf(path, sizeof path, "%s%s", start, files[i][1]);
+        stamp = tls_files_stamp(&(struct tls_files){.key = path}, stamp);
+    }
+    return stamp;
+}
+
 /* Chooses a password, and formats the variable that passes it to rclone. */
 static void choose_password(char variable[64])
 {
@@ -99,14 +123,17 @@ static void choose_password(char variable[64])
     buf_release(&encoded);
 }
 
+/* An upload needs no HEAD afterwards: S3 checks its Content-MD5, and rclone the
+ * ETag of the reply. A backend's own Purge would delete old versions too. */
 static _Noreturn void execute(pid_t parent, int log, const char *timeout,
-                              char **environment)
+                              const char *disabled, char **environment)
 {
     const char *argv[] = {"rclone", "rcd", "--rc-addr=127.0.0.1:0",
                           "--rc-user=coatcheck", "--rc-serve",
                           "--ask-password=false", "--low-level-retries=1",
                           "--timeout", timeout, "--contimeout", timeout,
-                          "--use-server-modtime", NULL};
+                          "--use-server-modtime", "--s3-no-head",
+                          "--disable", disabled, NULL};
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     sigset_t none;
 
@@ -124,17 +151,20 @@ static _Noreturn void execute(pid_t parent, int log, const char *timeout,
 /* Starts the child and returns its log, or NULL. Needs the lock. */
 static FILE *spawn(void)
 {
-    char password[64], timeout[16], **environment;
+    char password[64], timeout[16], disabled[1024], **environment;
+    const char *also = getenv("RCLONE_DISABLE");
     pid_t parent = getpid(), pid = -1;
     int log[2];
 
     choose_password(password);
     snprintf(timeout, sizeof timeout, "%ums", child.idle_ms);
+    snprintf(disabled, sizeof disabled, "Purge,%s", also ? also : "");
     environment = environment_with(password);
+    child.stamp = configuration_stamp();
     if (!pipe2(log, O_CLOEXEC)) {
         pid = fork();
         if (!pid)
-            execute(parent, log[1], timeout, environment);
+            execute(parent, log[1], timeout, disabled, environment);
         close(log[1]);
         if (pid < 0)
             close(log[0]);
@@ -236,6 +266,18 @@ enum storage_result rclone_server(struct rclone_server *out, unsigned idle_ms,
     if (result != STORAGE_OK)
         rclone_kill(out);
     return result;
+}
+
+bool rclone_configuration_changed(void)
+{
+    uint32_t stamp = configuration_stamp();
+    bool changed;
+
+    pthread_mutex_lock(&child.lock);
+    changed = stamp != child.stamp;
+    child.stamp = stamp;
+    pthread_mutex_unlock(&child.lock);
+    return changed;
 }
 
 bool rclone_is_running(const struct rclone_server *server)

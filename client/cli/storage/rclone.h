@@ -23,6 +23,9 @@ MUST_CHECK enum storage_result rclone_server(struct rclone_server *out,
                                              unsigned idle_ms,
                                              struct storage_error *error);
 
+/* Returns true once after each change of the server's configuration files. */
+bool rclone_configuration_changed(void);
+
 /* Returns false once the server has ended. Its port is then free. */
 bool rclone_is_running(const struct rclone_server *server);
 

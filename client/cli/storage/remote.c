@@ -24,6 +24,10 @@ enum {
     UPLOAD_BYTES_PER_MS_MIN = 16,
     FOLDER_TIMEOUTS = 10, /* a whole folder takes many requests */
     JSON_BYTES_MAX = 1 << 30,
+    RELOAD_PAUSE_MS = 5000,
+    SUSPECT_TRIES = 3,
+    URL_BYTES = 2 * PATH_MAX,
+    CRYPT_BLOCK_BYTES = 64 << 10,
 };
 
 static _Atomic bool contacted;
@@ -85,17 +89,55 @@ static enum storage_result failure_of(const struct rclone_reply *reply,
     return missing ? STORAGE_MISSING : STORAGE_FAILED;
 }
 
+static bool says(const struct storage_error *error, const char *text)
+{
+    return strcasestr(error->text, text) != NULL;
+}
+
+/* The statuses 400 to 409, in the words of both AWS SDKs. */
+static bool is_refusal(const struct storage_error *error)
+{
+    return says(error, "status code: 40") || says(error, "StatusCode: 40") ||
+           says(error, "permission denied");
+}
+
+/* rclone reads a changed configuration by itself, but only for remotes that are
+ * not in its cache. Transfers in progress are not affected. */
+static void reload(const struct storage *s, const struct rclone_server *server)
+{
+    const struct rclone_request request = {
+        .path = "fscache/clear", .json = "{}", .size = 1,
+        .idle_ms = s->timeout_ms / 2};
+    struct rclone_reply reply = {0};
+
+    if (!rclone_exchange(server, &request, &reply, &(struct storage_error){0}))
+        rclone_kill(server);
+    buf_release(&reply.bytes);
+}
+
 static enum storage_result exchange(const struct storage *s,
                                     const struct rclone_request *request,
                                     struct rclone_reply *reply,
                                     struct storage_error *error)
 {
+    static _Atomic uint64_t reload_at_ms;
+    uint64_t now_ms = uv_hrtime() / 1000000;
     struct rclone_server server;
+    enum storage_result result;
 
-    if (rclone_server(&server, s->timeout_ms / 4, error) != STORAGE_OK ||
-        !rclone_exchange(&server, request, reply, error))
+    if (rclone_server(&server, s->timeout_ms / 4, error) != STORAGE_OK)
         return STORAGE_FAILED;
-    return reply->code / 100 == 2 ? STORAGE_OK : failure_of(reply, error);
+    if (rclone_configuration_changed())
+        reload(s, &server);
+    if (!rclone_exchange(&server, request, reply, error))
+        return STORAGE_FAILED;
+    result = reply->code / 100 == 2 ? STORAGE_OK : failure_of(reply, error);
+    /* The credentials may be in a file that is not watched. */
+    if (result != STORAGE_OK && is_refusal(error) && now_ms >= reload_at_ms) {
+        reload_at_ms = now_ms + RELOAD_PAUSE_MS;
+        reload(s, &server);
+    }
+    return result;
 }
 
 /* Calls a method, and allows it `extra_ms` more than a small request. Takes
@@ -130,7 +172,28 @@ static json_t *path_of(const struct storage *s, const char *name)
     return text;
 }
 
-/* ---- operations ---- */
+/* Lists one level of a folder, or with `deep` all the files below it. */
+static enum storage_result list_once(const struct storage *s,
+                                     const char *folder, bool deep,
+                                     json_t **output,
+                                     struct storage_error *error)
+{
+    /* Times and types would each cost a request per file. */
+    json_t *input = json_pack("{ss so s{sb sb sb sb}}", "fs", s->remote,
+                              "remote", path_of(s, folder),
+                              "opt", "noModTime", true, "noMimeType", true,
+                              "recurse", deep, "filesOnly", deep);
+
+    return call(s, "operations/list", input,
+                (size_t)FOLDER_TIMEOUTS * s->timeout_ms, output, error);
+}
+
+static json_t *own_descriptors(void)
+{
+    return json_sprintf(":local,copy_links:/proc/%d/fd", (int)getpid());
+}
+
+/* ---- puts ---- */
 
 /* Uploads the open file `fd`. rclone reads it through /proc, and so knows its
  * size. A request body would become a multipart upload. */
@@ -139,7 +202,7 @@ static enum storage_result upload(const struct storage *s, int fd, size_t size,
 {
     json_t *input = json_pack(
         "{so so ss so s{sb}}",
-        "srcFs", json_sprintf(":local,copy_links:/proc/%d/fd", (int)getpid()),
+        "srcFs", own_descriptors(),
         "srcRemote", json_sprintf("%d", fd),
         "dstFs", s->remote, "dstRemote", path_of(s, name),
         "_config", "NoCheckDest", true);
@@ -184,41 +247,180 @@ out:
     return result;
 }
 
+/* ---- gets ---- */
+
+struct download {
+    const struct storage *storage;
+    const char *name;
+    char *path;
+    struct rclone_request request;
+    struct rclone_reply reply;
+    unsigned suspect; /* failures in a row that point to the file */
+};
+
+/* rclone does not say why it cannot serve a file, but why it cannot copy it.
+ * The target cannot be created, so nothing is stored. */
+static void explain_failed_open(const struct download *d,
+                                struct storage_error *error)
+{
+    static const char prefix[] = "failed to open source object: ";
+    json_t *input = json_pack("{ss ss so ss}", "srcFs", d->storage->remote,
+                              "srcRemote", d->path, "dstFs", own_descriptors(),
+                              "dstRemote", "none");
+    struct storage_error why;
+    const char *at;
+
+    if (call(d->storage, "operations/copyfile", input, 0, NULL, &why) &&
+        (at = strstr(why.text, prefix)))
+        storage_fail(error, "%s", at + strlen(prefix));
+}
+
+static void blame_crypt(struct storage_error *error)
+{
+    storage_fail(error, "it is damaged, or the crypt password is wrong");
+    error->unreadable = true;
+}
+
+/* rclone 1.60 reports damage in a file's last block like a lost connection. */
+static bool lacks_last_block(const struct download *d,
+                             const struct storage_error *error)
+{
+    return d->storage->encrypted && d->reply.code / 100 == 2 &&
+           says(error, "unexpected EOF") &&
+           d->request.offset + d->reply.body.size + CRYPT_BLOCK_BYTES >=
+               d->reply.file_size;
+}
+
+static enum storage_result get_once(struct download *d,
+                                    struct storage_error *error)
+{
+    struct rclone_reply *reply = &d->reply;
+    enum storage_result result =
+        exchange(d->storage, &d->request, reply, error);
+
+    if (reply->code && d->request.offset >= reply->file_size) {
+        reply->body.size = 0;
+        return STORAGE_OK; /* backends differ on a range past the end */
+    }
+    if (result != STORAGE_FAILED)
+        return result;
+    if (reply->code == 404)
+        explain_failed_open(d, error);
+    else if (reply->code / 100 == 2)
+        rclone_logged_error(d->path, error);
+    if (is_refusal(error) || lacks_last_block(d, error))
+        d->suspect++;
+    else if (!says(error, "reply was cut off")) /* the log may be late */
+        d->suspect = 0;
+    error->unreadable =
+        says(error, "Object in GLACIER") || says(error, "blob in archive tier");
+    if (says(error, "failed to authenticate decrypted block") ||
+        says(error, "bad magic string"))
+        blame_crypt(error);
+    return result;
+}
+
+/* The last file that was read. The lock is only tried, since a fork may have
+ * left it locked. */
+static char witness[URL_BYTES];
+static pthread_mutex_t witness_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void copy_witness(char *to, const char *from)
+{
+    if (pthread_mutex_trylock(&witness_lock))
+        return;
+    memcpy(to, from, strlen(from) + 1);
+    pthread_mutex_unlock(&witness_lock);
+}
+
+/* Returns STORAGE_MISSING if this remote has no witness. */
+static enum storage_result read_witness(const struct download *d)
+{
+    char url[URL_BYTES] = "";
+    const struct rclone_request request = {.path = url, .size = 1,
+                                           .idle_ms = d->request.idle_ms};
+    enum storage_result result = STORAGE_MISSING;
+    struct rclone_reply reply = {0};
+    struct storage_error ignored;
+
+    copy_witness(url, witness);
+    if (!strncmp(url, d->request.path, strlen(d->storage->remote) + 2))
+        result = exchange(d->storage, &request, &reply, &ignored);
+    buf_release(&reply.bytes);
+    return result;
+}
+
+/* Returns true if the storage works apart from this file. For a suspect file
+ * without a witness, a listing rules out a revoked key. Any other failure has
+ * to outlast the retries. */
+static bool fails_alone(const struct download *d, bool exhausted)
+{
+    const char *slash = strrchr(d->name, '/');
+    enum storage_result result;
+    char folder[PATH_MAX];
+
+    if (d->suspect != SUSPECT_TRIES && !exhausted)
+        return false;
+    result = read_witness(d);
+    if (result != STORAGE_MISSING || d->suspect < SUSPECT_TRIES)
+        return result == STORAGE_OK;
+    snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - d->name) : 0,
+             d->name);
+    return !list_once(d->storage, folder, false, NULL,
+                      &(struct storage_error){0});
+}
+
+static enum storage_result get_with_retries(struct download *d,
+                                            struct storage_error *error)
+{
+    struct retry retry = retry_begin();
+    bool exhausted = false, alone = false;
+
+    /* The file gets another try after fails_alone(): an outage may have ended
+     * just before that. */
+    do {
+        enum storage_result result = get_once(d, error);
+
+        if (result == STORAGE_FAILED && alone &&
+            (exhausted || d->suspect > SUSPECT_TRIES)) {
+            error->unreadable = true;
+            if (lacks_last_block(d, error))
+                blame_crypt(error);
+        }
+        if (result == STORAGE_FAILED && error->unreadable)
+            return result;
+        exhausted = !retry_next(&retry, d->storage, result);
+        if (result != STORAGE_FAILED)
+            return result;
+        alone = fails_alone(d, exhausted);
+    } while (alone || !exhausted);
+    return STORAGE_FAILED;
+}
+
 static enum storage_result remote_get(struct storage *s, const char *name,
                                       uint64_t offset, size_t size,
                                       struct buf *out,
                                       struct storage_error *error)
 {
-    char *path = storage_join(s->root, name), url[2 * PATH_MAX];
-    const struct rclone_request request = {
-        .path = url, .offset = offset, .size = size ? size : 1,
-        .idle_ms = s->timeout_ms / 2};
-    struct rclone_reply reply = {0};
-    struct retry retry = retry_begin();
+    char url[URL_BYTES];
+    struct download d = {
+        .storage = s, .name = name, .path = storage_join(s->root, name),
+        .request = {.path = url, .offset = offset, .size = size ? size : 1,
+                    .idle_ms = s->timeout_ms / 2}};
     enum storage_result result;
 
-    snprintf(url, sizeof url, "[%s]/%s", s->remote, path);
-    do {
-        result = exchange(s, &request, &reply, error);
-        if (reply.code && offset >= reply.file_size) {
-            result = STORAGE_OK; /* backends differ on a range past the end */
-            reply.body.size = 0;
-        }
-        if (result != STORAGE_FAILED)
-            continue;
-        rclone_logged_error(path, error);
-        if (strstr(error->text, "failed to authenticate decrypted block")) {
-            storage_fail(error, "it is damaged, or the crypt password is "
-                                "wrong");
-            break;
-        }
-    } while (retry_next(&retry, s, result));
-    if (result == STORAGE_OK)
-        buf_append(out, reply.body.data, MIN_OF(reply.body.size, size));
-    buf_release(&reply.bytes);
-    free(path);
+    snprintf(url, sizeof url, "[%s]/%s", s->remote, d.path);
+    result = get_with_retries(&d, error);
+    if (result == STORAGE_OK) {
+        buf_append(out, d.reply.body.data, MIN_OF(d.reply.body.size, size));
+        copy_witness(witness, url);
+    }
+    buf_release(&d.reply.bytes);
+    free(d.path);
     return result;
 }
+
+/* ---- listings and deletes ---- */
 
 static enum storage_result add_entries(json_t *list, struct buf *out,
                                        struct storage_error *error)
@@ -262,12 +464,7 @@ static enum storage_result remote_list(struct storage *s, const char *folder,
     json_t *output = NULL;
 
     do {
-        /* Times and types would each cost a request per file. */
-        json_t *input = json_pack("{ss so s{sb sb}}", "fs", s->remote,
-                                  "remote", path_of(s, folder),
-                                  "opt", "noModTime", true, "noMimeType", true);
-        result = call(s, "operations/list", input,
-                      (size_t)FOLDER_TIMEOUTS * s->timeout_ms, &output, error);
+        result = list_once(s, folder, false, &output, error);
     } while (retry_next(&retry, s, result));
     if (result == STORAGE_OK)
         result = add_entries(json_object_get(output, "list"), out, error);
@@ -279,10 +476,22 @@ static enum storage_result remote_list(struct storage *s, const char *folder,
 
 static bool folder_is_missing(const struct storage *s, const char *folder)
 {
-    return call(s, "operations/list",
-                json_pack("{ss so}", "fs", s->remote,
-                          "remote", path_of(s, folder)),
-                0, NULL, &(struct storage_error){0}) == STORAGE_MISSING;
+    return list_once(s, folder, false, NULL, &(struct storage_error){0}) ==
+           STORAGE_MISSING;
+}
+
+/* rclone's purge succeeds even if it could not list the files to delete. */
+static enum storage_result check_purged(const struct storage *s,
+                                        const char *folder,
+                                        struct storage_error *error)
+{
+    json_t *output = NULL;
+    enum storage_result result = list_once(s, folder, true, &output, error);
+
+    if (json_array_size(json_object_get(output, "list")))
+        result = storage_fail(error, "some of its files remain");
+    json_decref(output);
+    return result;
 }
 
 static enum storage_result remote_remove(struct storage *s, const char *name,
@@ -298,6 +507,8 @@ static enum storage_result remote_remove(struct storage *s, const char *name,
             s, is_folder ? "operations/purge" : "operations/deletefile",
             json_pack("{ss so}", "fs", s->remote, "remote", path_of(s, name)),
             extra_ms, NULL, error);
+        if (result == STORAGE_OK && is_folder)
+            result = check_purged(s, name, error);
         /* Some backends report a missing folder like any other failure. */
         if (result == STORAGE_FAILED && is_folder && s->needs_rename &&
             folder_is_missing(s, name))

@@ -26,6 +26,7 @@ enum storage_result storage_fail(struct storage_error *error,
     va_start(ap, format);
     vsnprintf(error->text, sizeof error->text, format, ap);
     va_end(ap);
+    error->unreadable = false;
     for (char *c = error->text; *c; c++)
         if (iscntrl((unsigned char)*c))
             *c = ' ';
@@ -95,6 +96,7 @@ static enum storage_result describe(enum storage_result result,
         const struct storage_error cause = *error;
         char *path = storage_path(s, name);
         storage_fail(error, "cannot %s %s: %s", verb, path, cause.text);
+        error->unreadable = cause.unreadable;
         free(path);
     }
     return result;

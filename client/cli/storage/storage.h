@@ -23,6 +23,9 @@ enum storage_result {
 /* Set with any result but STORAGE_OK. One line with the path and the cause. */
 struct storage_error {
     char text[512];
+    /* After a get has FAILED: the storage works, but does not deliver this
+     * file. It may be damaged, forbidden, or intact in cold storage. */
+    bool unreadable;
 };
 
 enum storage_flag {
@@ -97,7 +100,8 @@ storage_delete(struct storage *s, const char *name,
                struct storage_error *error);
 
 /* Deletes a folder with all its contents, in any order, including what
- * interrupted puts have left. Succeeds if it is missing. */
+ * interrupted puts have left. Succeeds if it is missing. A bucket with
+ * versioning keeps the old versions. */
 MUST_CHECK enum storage_result
 storage_delete_folder(struct storage *s, const char *folder,
                       struct storage_error *error);
