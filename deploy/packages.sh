@@ -31,7 +31,7 @@ TEST_PACKAGES=(
     g++ make ca-certificates git strace
     procps curl psmisc iproute2 libfaketime openssl
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl haproxy
-    python3-django-redis python3-yaml python3-jsonschema
+    python3-django-redis python3-yaml python3-jsonschema tzdata
     prometheus-redis-exporter dpkg-dev zsh fish promtool nginx rclone ccache
 )
 # Test tools whose packages start a service of the same name. Tests need none.

@@ -11,4 +11,5 @@ coat_fuzz(fuzz_record SOURCES fuzz_record.c ${CMAKE_SOURCE_DIR}/raft/members.c
 coat_fuzz(fuzz_words SOURCES fuzz_words.c
   ${CMAKE_SOURCE_DIR}/client/stream/cursor.c
   ${CMAKE_SOURCE_DIR}/client/cli/archive/moment.c
+  ${CMAKE_SOURCE_DIR}/client/cli/archive/zone.c
   LIBS coat_proto coat_checker CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/words)

@@ -49,6 +49,21 @@ archive_index_newest(const struct archive_index *x)
     return newest;
 }
 
+bool archive_timelines_compete(const struct indexed_timeline *a,
+                               const struct indexed_timeline *b)
+{
+    const struct indexed_timeline *newer =
+        archive_timeline_is_newer(a, b) ? a : b;
+    const struct indexed_timeline *older = newer == a ? b : a;
+    bool promoted =
+        a->file.start.id && b->file.start.id
+            ? a->file.primary.generation != b->file.primary.generation
+            : strcmp(older->name.text, newer->file.parent) <= 0;
+
+    return a != b && !promoted && newer->began_ms &&
+           older->ended_ms > newer->began_ms;
+}
+
 /* ---- single files ---- */
 
 enum archive_read archive_index_result(struct archive_index *x,
@@ -60,7 +75,8 @@ enum archive_read archive_index_result(struct archive_index *x,
     char *path;
 
     if (fetched == STORAGE_FAILED)
-        return ARCHIVE_READ_FAILED;
+        return x->error.unreadable ? ARCHIVE_READ_DAMAGED : ARCHIVE_READ_FAILED;
+    x->error.unreadable = false;
     if (fetched == STORAGE_MISSING)
         problem = "is missing";
     else if (decoded == STATUS_OK)
@@ -133,7 +149,7 @@ static void extend(struct indexed_timeline *t, uint64_t sequence, uint64_t ms)
     t->newest_ms = MAX_OF(t->newest_ms, ms);
 }
 
-/* `archive verify` reports an unreadable file. */
+/* `archive verify` reports a missing or damaged file. */
 static bool load_parent(struct archive_index *x, struct indexed_timeline *t)
 {
     struct buf file = {0};
@@ -151,7 +167,10 @@ static bool load_parent(struct archive_index *x, struct indexed_timeline *t)
         if (p->n_bases) /* proves that the log has reached this cut */
             extend(p, t->file.parent_cut.sequence, t->file.parent_cut.time_ms);
     }
-    return fetched != STORAGE_FAILED;
+    t->unreadable = fetched == STORAGE_FAILED && x->error.unreadable;
+    if (t->unreadable)
+        note_damage(x);
+    return fetched != STORAGE_FAILED || t->unreadable;
 }
 
 static bool load_bases(struct archive_index *x, struct indexed_timeline *t)
@@ -178,6 +197,7 @@ static bool load_bases(struct archive_index *x, struct indexed_timeline *t)
         got = archive_index_base(x, b->record_name.text, &b->record, NULL);
         if (got == ARCHIVE_READ_DAMAGED)
             note_damage(x);
+        t->unreadable |= got == ARCHIVE_READ_DAMAGED && x->error.unreadable;
         t->n_bases += got == ARCHIVE_READ_OK;
         ok = got != ARCHIVE_READ_FAILED;
     }
@@ -241,12 +261,45 @@ static bool find_end(struct archive_index *x, struct indexed_timeline *t)
     return true;
 }
 
+/* Leaves `*ms` unchanged if the log file is bad. */
+static bool read_time(struct archive_index *x, const struct indexed_timeline *t,
+                      uint64_t sequence, uint64_t *ms)
+{
+    struct archive_log log;
+    enum archive_read got = archive_index_header(x, t, sequence, &log);
+
+    if (got == ARCHIVE_READ_OK)
+        *ms = log.time_ms;
+    return got != ARCHIVE_READ_FAILED;
+}
+
+/* After a rollback, a timeline may start at a cut from the disk snapshot, and
+ * the next may have been under way then. The one after that is new. */
+static bool find_activity(struct archive_index *x, struct indexed_timeline *t)
+{
+    t->began_ms = t->oldest_ms;
+    t->ended_ms = t->newest_ms;
+    return t == x->timelines || !t->file.start.id ||
+           read_time(x, t, t->file.start.sequence + 2, &t->began_ms);
+}
+
+static bool find_end_without_base(struct archive_index *x,
+                                  struct indexed_timeline *t)
+{
+    struct indexed_timeline log = *t;
+    bool ok = load_head(x, &log) && find_highest(x, &log) &&
+              read_time(x, t, log.highest, &log.newest_ms);
+
+    t->ended_ms = log.newest_ms;
+    return ok;
+}
+
 static bool load_timeline(struct archive_index *x, struct indexed_timeline *t)
 {
     if (!load_parent(x, t) || !load_bases(x, t))
         return false;
     if (!t->n_bases)
-        return true;
+        return !t->unreadable || find_end_without_base(x, t);
     t->oldest_ms = UINT64_MAX;
     if (t->n_inherited) {
         t->oldest_ms = t->file.parent_cut.time_ms;
@@ -257,7 +310,22 @@ static bool load_timeline(struct archive_index *x, struct indexed_timeline *t)
         t->oldest_ms = MIN_OF(t->oldest_ms, b->exact_ms);
         extend(t, b->exact, b->exact_ms);
     }
-    return load_head(x, t) && find_highest(x, t) && find_end(x, t);
+    return load_head(x, t) && find_highest(x, t) && find_end(x, t) &&
+           find_activity(x, t);
+}
+
+/* A restore needs no label, so even a failure of the storage is ignored. */
+static void load_label(struct archive_index *x)
+{
+    struct archive_label label;
+    struct buf file = {0};
+
+    x->is_archive = true;
+    if (!storage_get_range(x->storage, ARCHIVE_LABEL_NAME, 0,
+                           ARCHIVE_HEADER_BYTES, &file, &x->error) &&
+        !archive_label_decode(buf_slice(&file), &label))
+        x->keep_ms = label.keep_ms;
+    buf_release(&file);
 }
 
 static void find_abandoned(struct archive_index *x)
@@ -283,11 +351,16 @@ bool archive_index_load(struct archive_index *x, struct storage *storage)
     *x = (struct archive_index){.storage = storage};
     ok = list(x, "", &top);
     x->timelines = xcalloc(top.count + 1, sizeof *x->timelines);
+    /* It comes first, since the storage can only blame a file for an unknown
+     * error once it has read another. */
+    for (size_t i = 0; i < top.count; i++)
+        if (!top.entries[i].is_folder &&
+            !strcmp(top.entries[i].name, ARCHIVE_LABEL_NAME))
+            load_label(x);
     for (size_t i = 0; ok && i < top.count; i++) {
         const struct storage_entry *e = &top.entries[i];
         struct indexed_timeline *t = &x->timelines[x->n_timelines];
         uint32_t generation;
-        x->is_archive |= !e->is_folder && !strcmp(e->name, ARCHIVE_LABEL_NAME);
         if (!e->is_folder || !archive_parse_timeline(e->name, &generation))
             continue;
         x->is_archive = true;

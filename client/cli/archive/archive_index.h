@@ -12,7 +12,7 @@
 enum archive_read {
     ARCHIVE_READ_OK,
     ARCHIVE_READ_MISSING,
-    ARCHIVE_READ_DAMAGED, /* or written by a newer release */
+    ARCHIVE_READ_DAMAGED, /* or `unreadable`, or from a newer release */
     ARCHIVE_READ_FAILED,  /* the storage failed; the file may be intact */
 };
 
@@ -31,6 +31,11 @@ struct indexed_timeline {
      * to its ancestors, and make it restorable from its parent cut on. */
     struct indexed_base *bases;
     unsigned n_bases, n_inherited;
+    /* Its file `timeline` or a base record is `unreadable` (storage.h), so it
+     * may have more restore points than are known. */
+    bool unreadable;
+    /* Its writer was running at these two times; 0 if unknown. */
+    uint64_t began_ms, ended_ms;
     /* The rest is 0 without a base. */
     uint64_t last;    /* the log must be complete up to this cut */
     uint64_t highest; /* the last log file; uploads may leave gaps before it */
@@ -41,6 +46,7 @@ struct indexed_timeline {
 struct archive_index {
     struct storage *storage;
     bool is_archive; /* the location has a label or a timeline */
+    uint64_t keep_ms; /* the label's retention; 0 if unknown */
     struct indexed_timeline *timelines; /* oldest first */
     unsigned n_timelines;
     /* Unreadable base records, heads and last log files. */
@@ -65,6 +71,10 @@ bool archive_timeline_is_newer(const struct indexed_timeline *a,
 /* Returns the newest timeline that can be restored, or NULL. */
 const struct indexed_timeline *
 archive_index_newest(const struct archive_index *x);
+/* Returns true if two timelines of one generation of primaries both grew after
+ * their fork, as those of a cluster and of its running copy do. */
+bool archive_timelines_compete(const struct indexed_timeline *a,
+                               const struct indexed_timeline *b);
 /* Returns `t`, or the ancestor that has the log file of this cut. */
 const struct indexed_timeline *
 archive_timeline_at(const struct indexed_timeline *t, uint64_t sequence);
@@ -91,7 +101,8 @@ MUST_CHECK bool archive_index_find(struct archive_index *x,
                                    uint64_t ms, uint64_t *sequence);
 
 /* Combines the results of fetching and decoding the file `name`. Sets x->error,
- * except after STORAGE_FAILED. NOT_MET means that it is the wrong file. */
+ * except after STORAGE_FAILED, when that must be the error of the fetch.
+ * NOT_MET means that it is the wrong file. */
 enum archive_read archive_index_result(struct archive_index *x,
                                        const char *name,
                                        enum storage_result fetched,

@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "client/cli/archive/agent/calls.h"
 #include "client/cli/archive/archive_reader.h"
 #include "client/cli/backup/backup_restore.h"
 #include "client/cli/progress.h"
@@ -15,6 +16,8 @@ enum {
     TICKET_SEQUENCE_SHIFT = 30,
     TICKET_SOURCE_MASK = 0x3ffff000,
     TICKET_TEXT_MASK = 0xffe,
+    STATUS_MS = 5000,
+    USUAL_LAG_MS = 5000, /* on top of two intervals */
 };
 
 void archive_plan_release(struct archive_plan *p)
@@ -28,6 +31,68 @@ void archive_plan_release(struct archive_plan *p)
 static int report(const struct archive_plan *p)
 {
     return cli_error(p->cli, EXIT_REFUSED, "restore: %s", p->index->error.text);
+}
+
+/* ---- changes that are not archived yet ---- */
+
+#define START_AGENT                                                            \
+    "start or repair its agent (`coatcheck archive run`), wait until "         \
+    "`coatcheck status` shows a later restore point, and repeat this command"
+
+/* Returns false unless the cluster that wrote `t` answers. */
+static bool ask_source(const struct archive_plan *p,
+                       const struct indexed_timeline *t,
+                       struct archive_status *out)
+{
+    struct agent_calls calls;
+    bool answered;
+
+    if (!p->options->live ||
+        agent_calls_open(&calls, p->options->live, STATUS_MS))
+        return false;
+    answered = agent_call_status(&calls, out) == STATUS_OK &&
+               !memcmp(agent_calls_map(&calls)->cluster,
+                       t->file.primary.cluster, ID_BYTES);
+    agent_calls_close(&calls);
+    return answered;
+}
+
+/* Advises on a moment after the end of `t`. */
+static const char *advice_after(const struct archive_plan *p,
+                                const struct indexed_timeline *t)
+{
+    struct archive_status s;
+
+    if (p->options->timeline && t != archive_index_newest(p->index))
+        return "use an earlier time or another timeline";
+    if (!ask_source(p, t, &s))
+        return "if the archived cluster still runs, it may hold the later "
+               "changes: " START_AGENT "; if it is lost, use an earlier time "
+               "or `--at latest`";
+    if (p->moment.ms > s.now_ms + USUAL_LAG_MS)
+        return "it is in the future: check the date and the time zone";
+    if (!s.interval_ms || (!s.agent && s.first > t->last + 1))
+        return "archiving was stopped or has a gap, so use an earlier time or "
+               "`--at latest`";
+    return s.agent ? "the cluster holds later changes, and an agent has "
+                     "reported recently: repeat this command shortly, and "
+                     "check that the agent runs and can write"
+                   : "the cluster holds later changes: " START_AGENT;
+}
+
+static void warn_of_lag(const struct archive_plan *p)
+{
+    const struct indexed_timeline *t = p->timeline;
+    struct archive_status s;
+
+    if (t != archive_index_newest(p->index) || !ask_source(p, t, &s) ||
+        (s.agent &&
+         s.now_ms <= t->newest_ms + 2 * s.interval_ms + USUAL_LAG_MS))
+        return;
+    fprintf(p->cli->err, "coatcheck: restore: warning: the archive lags the "
+            "cluster, and lacks all changes after %s: %s\n",
+            moment_format(t->newest_ms).text,
+            s.interval_ms ? "to get them, " START_AGENT : "archiving is off");
 }
 
 /* ---- choosing ---- */
@@ -56,6 +121,8 @@ static int compare_at(const struct indexed_timeline *a,
         return archive_timeline_is_newer(a, b) ? 1 : -1;
     if (!a->file.start.id) /* its primary is unknown; `b` sorts before it */
         return 0;
+    if (archive_timelines_compete(a, b) && !started)
+        return 0;
     return started ? started
                    : archive_marker_compare(&a->file.primary, &b->file.primary);
 }
@@ -76,29 +143,32 @@ static int refuse_moment(const struct archive_plan *p, unsigned found)
 {
     const char *name = p->options->timeline;
     const struct moment_text when = moment_format(p->moment.ms);
-    uint64_t newest_ms = 0;
+    const struct indexed_timeline *last = NULL;
     bool exists = !name;
     int code;
 
-    for (unsigned i = 0; i < p->index->n_timelines; i++)
-        if (is_allowed(p, &p->index->timelines[i])) {
-            exists = true;
-            newest_ms = MAX_OF(newest_ms, p->index->timelines[i].newest_ms);
-        }
+    for (unsigned i = 0; i < p->index->n_timelines; i++) {
+        const struct indexed_timeline *t = &p->index->timelines[i];
+        if (!is_allowed(p, t))
+            continue;
+        exists = true;
+        if (t->n_bases && (!last || t->newest_ms >= last->newest_ms))
+            last = t;
+    }
     if (!exists)
         code = cli_error(p->cli, EXIT_REFUSED, "restore: the archive has no "
                          "timeline '%s'", name);
     else if (found)
         code = cli_error(p->cli, EXIT_REFUSED, "restore: %u timelines contain "
                          "%s: choose one with --timeline", found, when.text);
-    else if (!newest_ms)
+    else if (!last)
         code = cli_error(p->cli, EXIT_REFUSED, "restore: the %s has no "
-                         "complete base backup, so it has no restore point",
-                         name ? "timeline" : "archive");
-    else if (p->moment.ms > newest_ms)
+                         "complete base backup%s, so it has no restore point",
+                         name ? "timeline" : "archive",
+                         p->index->n_damage ? " that can be read" : "");
+    else if (p->moment.ms > last->newest_ms)
         code = cli_error(p->cli, EXIT_REFUSED, "restore: %s is after the last "
-                         "restore point: use an earlier time or `--at latest`",
-                         when.text);
+                         "restore point: %s", when.text, advice_after(p, last));
     else
         code = cli_error(p->cli, EXIT_REFUSED, "restore: the %s does not cover "
                          "%s", name ? "timeline" : "archive", when.text);
@@ -121,6 +191,53 @@ static void warn_of_later_changes(const struct archive_plan *p)
         fprintf(p->cli->err, "coatcheck: restore: warning: the newer timeline "
                 "%s has no complete base backup, so it is not used\n",
                 newest->name.text);
+    warn_of_lag(p);
+}
+
+/* Returns true if unreadable files may hide that `t` is the right choice. */
+static bool may_hide_moment(const struct archive_plan *p,
+                            const struct indexed_timeline *t)
+{
+    const uint64_t ms = p->moment.ms;
+    /* A child may have only the bases of its ancestors. */
+    const bool unreadable = t->unreadable || (t->parent && !t->n_inherited &&
+                                              t->parent->unreadable);
+
+    if (!unreadable || has_moment(t, ms))
+        return false;
+    if (ms == MOMENT_LATEST)
+        return archive_timeline_is_newer(t, p->timeline);
+    return t->file.start.time_ms <= ms && (!t->ended_ms || ms <= t->ended_ms) &&
+           (archive_timeline_is_newer(t, p->timeline) ||
+            archive_timelines_compete(t, p->timeline));
+}
+
+/* Refuses if another timeline than the chosen one may be meant. */
+static int check_choice(const struct archive_plan *p)
+{
+    const struct indexed_timeline *chosen = p->timeline;
+    int code = 0;
+
+    for (unsigned i = 0; !code && i < p->index->n_timelines; i++) {
+        const struct indexed_timeline *t = &p->index->timelines[i];
+        if (!is_allowed(p, t))
+            continue;
+        if (p->moment.ms == MOMENT_LATEST &&
+            archive_timelines_compete(t, chosen))
+            code = cli_error(p->cli, EXIT_REFUSED, "restore: timelines %s and "
+                             "%s both grew after their fork, so one may be "
+                             "from a copy of the cluster: see `coatcheck "
+                             "archive list`, and choose one with --timeline",
+                             t->name.text, chosen->name.text);
+        else if (may_hide_moment(p, t))
+            code = cli_error(p->cli, EXIT_REFUSED, "restore: timeline %s may "
+                             "contain this moment, but some of its files "
+                             "cannot be read: make them readable, or choose "
+                             "another with --timeline", t->name.text);
+    }
+    if (code)
+        print_windows(p);
+    return code;
 }
 
 int archive_plan_choose(struct archive_plan *p)
@@ -144,6 +261,8 @@ int archive_plan_choose(struct archive_plan *p)
     }
     if (found != 1)
         return refuse_moment(p, found);
+    if (check_choice(p))
+        return EXIT_REFUSED;
     if (latest)
         warn_of_later_changes(p);
     if (!archive_index_find(x, p->timeline, p->moment.ms, &p->sequence))

@@ -27,6 +27,10 @@ MUST_CHECK int inspect_verify(struct cli *cli, struct archive_index *x);
 MUST_CHECK int inspect_salvage(struct cli *cli, struct archive_index *x,
                                const char *timeline);
 
+/* Prints a warning for each timeline that competes with the newest. */
+void inspect_warn_of_rivals(struct cli *cli, const struct archive_index *x,
+                            const char *verb);
+
 /* Sets the fields NAME, as `--at` accepts it, and NAME_ms. */
 void inspect_set_time(json_t *object, const char *name, uint64_t ms);
 

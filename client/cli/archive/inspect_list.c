@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/cli/archive/delete_burst.h"
+#include "client/cli/archive/growth.h"
 #include "client/cli/archive/inspect.h"
 #include "client/cli/progress.h"
 
@@ -79,21 +80,128 @@ static void print_timeline(const struct indexed_timeline *t, FILE *out)
     }
 }
 
+void inspect_warn_of_rivals(struct cli *cli, const struct archive_index *x,
+                            const char *verb)
+{
+    const struct indexed_timeline *newest = archive_index_newest(x);
+
+    for (unsigned i = 0; newest && i < x->n_timelines; i++)
+        if (archive_timelines_compete(&x->timelines[i], newest))
+            fprintf(cli->err, "coatcheck: archive %s: warning: timelines %s "
+                    "and %s both grew after their fork, so `restore` needs "
+                    "--timeline; a copy of a cluster starts the later one\n",
+                    verb, x->timelines[i].name.text, newest->name.text);
+}
+
+static void print_rivals(const struct archive_index *x,
+                         const struct indexed_timeline *t, FILE *out)
+{
+    for (unsigned i = 0; i < x->n_timelines; i++) {
+        const struct indexed_timeline *other = &x->timelines[i];
+        bool forked = archive_timeline_is_newer(t, other);
+        uint64_t fork_ms = (forked ? t : other)->began_ms;
+        char span[32];
+
+        if (!archive_timelines_compete(t, other))
+            continue;
+        time_format(t->ended_ms - MIN_OF(t->ended_ms, fork_ms), span);
+        fprintf(out, "  %s timeline %s at %s, and grew for %s after that; to "
+                "choose this one: --timeline %s\n",
+                forked ? "forked from" : "was forked by", other->name.text,
+                moment_format(fork_ms).text, span, t->name.text);
+    }
+}
+
+static void set_rivals(json_t *j, const struct archive_index *x,
+                       const struct indexed_timeline *t)
+{
+    json_t *names = json_array();
+
+    for (unsigned i = 0; i < x->n_timelines; i++)
+        if (archive_timelines_compete(t, &x->timelines[i]))
+            json_array_append_new(names,
+                                  json_string(x->timelines[i].name.text));
+    if (json_array_size(names))
+        json_object_set(j, "competes_with", names);
+    json_decref(names);
+}
+
+static void print_growth(const struct archive_growth *g, uint64_t keep_ms,
+                         FILE *out)
+{
+    char total[16], log[16], bases[16], keep[32];
+
+    size_format(g->log_bytes + g->base_bytes, total);
+    size_format(g->log_bytes, log);
+    size_format(g->base_bytes, bases);
+    fprintf(out, "growth: about %s per day (%s in %" PRIu64 " log files, %s in "
+            "bases)\n", total, log, g->log_files, bases);
+    size_format(g->full_bytes, total);
+    duration_format(keep_ms, keep);
+    if (keep_ms)
+        fprintf(out, "size at full retention (%s): about %s\n", keep, total);
+    else
+        fputs("size at full retention: unknown, like the retention\n", out);
+}
+
+static void set_growth(json_t *j, const struct archive_growth *g,
+                       uint64_t keep_ms)
+{
+    json_object_set_new(j, "growth_bytes_per_day",
+                        json_u64(g->log_bytes + g->base_bytes));
+    json_object_set_new(j, "log_bytes_per_day", json_u64(g->log_bytes));
+    json_object_set_new(j, "log_files_per_day", json_u64(g->log_files));
+    if (!keep_ms)
+        return;
+    json_object_set_new(j, "keep_ms", json_u64(keep_ms));
+    json_object_set_new(j, "full_retention_bytes", json_u64(g->full_bytes));
+}
+
+/* Returns the newest timeline, or a rival that has outlived it, or NULL. */
+static const struct indexed_timeline *
+last_to_grow(const struct archive_index *x)
+{
+    const struct indexed_timeline *last = archive_index_newest(x);
+
+    for (unsigned i = 0; last && i < x->n_timelines; i++) {
+        const struct indexed_timeline *t = &x->timelines[i];
+        if (t->newest_ms > last->newest_ms &&
+            archive_timelines_compete(t, last))
+            last = t;
+    }
+    return last;
+}
+
 int inspect_timelines(struct cli *cli, struct archive_index *x)
 {
+    const struct indexed_timeline *newest = last_to_grow(x);
+    struct archive_growth growth = {0};
+
     for (unsigned i = 0; i < x->n_damage; i++)
         warn(cli, &x->damage[i]);
+    if (newest && !archive_growth_estimate(x, newest, &growth))
+        warn(cli, &x->error);
+    inspect_warn_of_rivals(cli, x, "list");
     if (cli->output == OUTPUT_JSON) {
         json_t *all = json_array();
-        for (unsigned i = 0; i < x->n_timelines; i++)
-            json_array_append_new(all, timeline_json(&x->timelines[i]));
+        for (unsigned i = 0; i < x->n_timelines; i++) {
+            json_t *j = timeline_json(&x->timelines[i]);
+            set_rivals(j, x, &x->timelines[i]);
+            if (growth.known && &x->timelines[i] == newest)
+                set_growth(j, &growth, x->keep_ms);
+            json_array_append_new(all, j);
+        }
         json_print(all, cli->out);
         return 0;
     }
     if (!x->n_timelines)
         fputs("the archive has no timeline yet\n", cli->out);
-    for (unsigned i = 0; i < x->n_timelines; i++)
+    for (unsigned i = 0; i < x->n_timelines; i++) {
         print_timeline(&x->timelines[i], cli->out);
+        print_rivals(x, &x->timelines[i], cli->out);
+    }
+    if (growth.known)
+        print_growth(&growth, x->keep_ms, cli->out);
     return 0;
 }
 

@@ -328,6 +328,10 @@ int inspect_salvage(struct cli *cli, struct archive_index *x,
         exists = true;
         if (t->n_bases && t->kept != UINT64_MAX && check_heartbeat(cli, x, t))
             code = EXIT_REFUSED;
+        if (t->unreadable)
+            code = cli_error(cli, EXIT_REFUSED, "archive salvage: the list may "
+                             "be incomplete: timeline %s has unreadable files; "
+                             "see `coatcheck archive list`", t->name.text);
         if (t->last <= t->kept)
             continue;
         found = true;

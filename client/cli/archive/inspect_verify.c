@@ -12,6 +12,9 @@
 #include "client/cli/progress.h"
 #include "client/cli/words.h"
 
+/* Cold storage may hold millions of log files, and each costs four requests. */
+enum { UNREADABLE_IN_A_ROW_MAX = 10 };
+
 struct verification {
     struct cli *cli;
     struct archive_index *index;
@@ -27,6 +30,7 @@ struct verification {
     unsigned base;           /* the one that is being read */
     uint64_t chunks;         /* of that base */
     uint64_t from_ms, to_ms; /* the open window, or 0 */
+    unsigned unreadable;     /* log files in a row */
 };
 
 /* ---- problems ---- */
@@ -162,6 +166,7 @@ static void accept_cut(struct verification *v, const struct archive_log *cut)
     }
     v->to_ms = cut->time_ms;
     v->cuts++;
+    v->unreadable = 0;
     progress_at(&v->progress, v->cuts, cut->sequence - first, t->last - first);
 }
 
@@ -194,6 +199,25 @@ static uint64_t previous_id(const struct indexed_timeline *t, uint64_t sequence)
     return sequence == t->file.start.sequence + 1 ? t->file.start.id : 0;
 }
 
+/* Returns the first cut after `bad` that an intact base needs. */
+static uint64_t skip_unreadable(struct verification *v, uint64_t bad)
+{
+    const struct indexed_timeline *t = v->timeline;
+    uint64_t next = t->last + 1;
+    char text[256];
+
+    for (unsigned i = 0; i < t->n_bases; i++)
+        if (v->usable[i] && t->bases[i].record.first > bad)
+            next = MIN_OF(next, t->bases[i].record.first);
+    snprintf(text, sizeof text, "timeline %s: the log files %" PRIu64 " to %"
+             PRIu64 " were not checked, because those before them cannot be "
+             "read", t->name.text, bad + 1, next - 1);
+    if (next > bad + 1)
+        add_problem(v, text);
+    v->unreadable = 0;
+    return next;
+}
+
 /* Reads from the cut `first` to the next bad one. Returns where to continue. */
 static uint64_t verify_run(struct verification *v, uint64_t first)
 {
@@ -211,6 +235,9 @@ static uint64_t verify_run(struct verification *v, uint64_t first)
         v->from_ms = 0;
     } else {
         note_result(v, r->result);
+        if (r->result == ARCHIVE_READ_DAMAGED && v->index->error.unreadable &&
+            ++v->unreadable == UNREADABLE_IN_A_ROW_MAX)
+            needed = skip_unreadable(v, bad);
         if (r->bad_part)
             verify_parts(v, &r->log, r->part + 1);
     }
@@ -336,6 +363,7 @@ int inspect_verify(struct cli *cli, struct archive_index *x)
     v.reached = xcalloc(x->n_timelines + 1, sizeof *v.reached);
     for (unsigned i = 0; i < x->n_timelines && !v.failed; i++)
         verify_timeline(&v, &x->timelines[i]);
+    inspect_warn_of_rivals(cli, x, "verify");
     code = conclude(&v);
     free(v.reached);
     json_decref(v.problems);

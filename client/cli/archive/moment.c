@@ -11,18 +11,26 @@
 #include <strings.h>
 #include <time.h>
 
+#include "client/cli/archive/zone.h"
+
 enum { MINUTE_S = 60, HOUR_S = 3600, DAY_S = 86400 };
 
 static const char DIGITS[] = "0123456789";
+static const char *const WEEKDAYS[] = {
+    "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday",
+    "Saturday", NULL};
+static const char *const MONTHS[] = {
+    "January", "February", "March", "April", "May", "June", "July", "August",
+    "September", "October", "November", "December", NULL};
 
 /* A date and time of day as it was typed. */
 struct typed_time {
-    bool has_date, has_offset;
-    /* Wall time of the day's start; without a date, relative to today's. */
-    int64_t day;
+    bool has_year, has_offset, yesterday;
+    int64_t year, month, day; /* the month is 0 without a date */
+    int weekday;              /* 1 for Sunday; 0 if there is none */
     int64_t seconds, offset;
     unsigned ms;
-    const char *zone; /* an abbreviation, or empty */
+    char zone[64]; /* a name, an abbreviation, or empty */
 };
 
 /* ---- tokens: each advances `*p` if it succeeds ---- */
@@ -51,6 +59,18 @@ static bool take_word(const char **p, const char *word)
     *p += size;
     skip_spaces(p);
     return true;
+}
+
+/* Takes one of `names`, or its first three letters. Returns its position,
+ * counted from 1, or 0. */
+static int take_name(const char **p, const char *const *names)
+{
+    for (int i = 0; names[i]; i++) {
+        const char start[] = {names[i][0], names[i][1], names[i][2], 0};
+        if (take_word(p, names[i]) || take_word(p, start))
+            return i + 1;
+    }
+    return 0;
 }
 
 static bool take_digits(const char **p, size_t min, size_t max, int64_t *out)
@@ -136,28 +156,48 @@ static bool parse_unix(const char *p, uint64_t *ms)
 
 /* ---- dates and times of day ---- */
 
+static void take_year(const char **p, struct typed_time *t)
+{
+    skip_spaces(p);
+    if (t->month && !t->has_year && strspn(*p, DIGITS) == 4)
+        t->has_year = take_digits(p, 4, 4, &t->year);
+    skip_spaces(p);
+}
+
+/* Takes "Jan 31" or "31 Jan", and a year if one follows. */
+static bool take_named_date(const char **p, struct typed_time *t)
+{
+    const char *at = *p;
+    int month = take_name(&at, MONTHS);
+
+    if (!take_digits(&at, 1, 2, &t->day) || !take_char(&at, " ,"))
+        return false;
+    t->month = month ? month : take_name(&at, MONTHS);
+    if (!t->month)
+        return false;
+    take_year(&at, t);
+    *p = at;
+    return true;
+}
+
 static bool parse_day(const char **p, struct typed_time *t)
 {
-    int64_t year, month, day;
-    struct tm date;
-
-    if (take_word(p, "yesterday")) {
-        t->day = -DAY_S;
+    t->yesterday = take_word(p, "yesterday");
+    if (t->yesterday || take_word(p, "today"))
         return true;
-    }
-    if (take_word(p, "today") || !take_digits(p, 4, 4, &year))
+    t->weekday = take_name(p, WEEKDAYS);
+    if (t->weekday && take_char(p, ","))
+        skip_spaces(p);
+    if (take_named_date(p, t))
         return true;
+    t->has_year = take_digits(p, 4, 4, &t->year);
+    if (!t->has_year)
+        return !t->weekday;
     (void)take_char(p, "-/");
-    if (!take_digits(p, 1, 2, &month))
+    if (!take_digits(p, 1, 2, &t->month) || !t->month)
         return false;
     (void)take_char(p, "-/");
-    if (!take_digits(p, 1, 2, &day) || !take_char(p, "Tt "))
-        return false;
-    date = (struct tm){.tm_year = (int)year - 1900, .tm_mon = (int)month - 1,
-                       .tm_mday = (int)day};
-    t->day = timegm(&date);
-    t->has_date = true;
-    return date.tm_mon == month - 1; /* timegm() normalizes February 30 */
+    return take_digits(p, 1, 2, &t->day) && take_char(p, "Tt ");
 }
 
 static bool parse_time_of_day(const char **p, struct typed_time *t)
@@ -187,11 +227,13 @@ static bool parse_time_of_day(const char **p, struct typed_time *t)
     return hour < 24 && minute < 60 && second < 60;
 }
 
+/* Also takes the year that `date` prints last. */
 static bool parse_zone(const char *p, struct typed_time *t)
 {
     bool utc =
         take_word(&p, "Z") || take_word(&p, "UTC") || take_word(&p, "GMT");
     int64_t sign = *p == '-' ? -1 : 1, hours = 0, minutes = 0;
+    size_t n = 0;
 
     t->has_offset = utc;
     if (take_char(&p, "+-")) {
@@ -203,12 +245,17 @@ static bool parse_zone(const char *p, struct typed_time *t)
         skip_spaces(&p);
     }
     t->offset = sign * (hours * HOUR_S + minutes * MINUTE_S);
-    t->zone = p;
+    if (!utc && isalpha((uint8_t)*p))
+        while (isalpha((uint8_t)p[n]) ||
+               (!t->has_offset && p[n] && strchr("/_+-0123456789", p[n])))
+            n++;
     /* An abbreviation after an offset is ignored, but "pm" must not be. */
-    while (!utc && isalpha((uint8_t)*p))
-        p++;
-    return !*p && (p == t->zone || p - t->zone > 2) && hours < 24 &&
-           minutes < 60;
+    if (n >= sizeof t->zone || (t->has_offset && n && n <= 2))
+        return false;
+    memcpy(t->zone, p, n);
+    p += n;
+    take_year(&p, t);
+    return !*p && hours < 24 && minutes < 60;
 }
 
 static PRINTF(2, 3) bool fail(struct moment *m, const char *format, ...)
@@ -219,6 +266,13 @@ static PRINTF(2, 3) bool fail(struct moment *m, const char *format, ...)
     vsnprintf(m->why, sizeof m->why, format, ap);
     va_end(ap);
     return false;
+}
+
+static bool fail_form(struct moment *m, const char *text)
+{
+    return fail(m, "'%.60s' is not a time: use a form such as 14:03, "
+                "'yesterday 14:03', '10m ago', 2027-01-31T14:03:00Z, the "
+                "output of `LC_ALL=C date`, a Unix time or latest", text);
 }
 
 static struct tm local_time(int64_t seconds)
@@ -255,27 +309,93 @@ static bool resolve_local(const char *text, const struct typed_time *t,
         return fail(out, "'%.60s' is not the local time zone at that time: use "
                     "UTC or an offset such as +01:00", t->zone);
     if (!n)
-        return fail(out, "'%.60s' does not exist in the local time zone "
+        return fail(out, "'%.60s' does not exist in its time zone "
                     "because the clocks were set forward", text);
     out->ms = found[0];
     return true;
 }
 
+/* Finds the wall time at which the typed day began. Without a year, that is the
+ * last such day up to tomorrow, which it may be in the zone of a log. */
+static bool find_day(const char *text, const struct typed_time *t,
+                     time_t wall_now, int64_t *day, struct moment *out)
+{
+    const time_t tomorrow = wall_now + DAY_S;
+    struct tm date;
+    int year;
+
+    *day = wall_now - wall_now % DAY_S - (t->yesterday ? DAY_S : 0);
+    if (!t->month)
+        return true;
+    gmtime_r(&tomorrow, &date);
+    year = t->has_year ? (int)t->year - 1900 : date.tm_year;
+    do {
+        date = (struct tm){.tm_year = year--, .tm_mon = (int)t->month - 1,
+                           .tm_mday = (int)t->day};
+        *day = timegm(&date);
+    } while (!t->has_year && *day > tomorrow);
+    if (date.tm_mon != t->month - 1) /* timegm() normalizes February 30 */
+        return fail_form(out, text);
+    return !t->weekday || t->weekday == date.tm_wday + 1 ||
+           fail(out, "'%.60s' has the wrong weekday: in %d, that date is a %s",
+                text, date.tm_year + 1900, WEEKDAYS[date.tm_wday]);
+}
+
 static bool resolve(const char *text, const struct typed_time *t, int64_t now,
                     struct moment *out)
 {
-    int64_t wall = t->day + t->seconds;
+    int64_t wall;
 
-    if (!t->has_date) {
-        now += t->has_offset ? t->offset : local_time(now).tm_gmtoff;
-        wall += now - now % DAY_S;
-    }
+    now += t->has_offset ? t->offset : local_time(now).tm_gmtoff;
+    if (!find_day(text, t, now, &wall, out))
+        return false;
+    wall += t->seconds;
     if (wall < DAY_S)
         return fail(out, "'%.60s' is too long ago", text);
     if (!t->has_offset)
         return resolve_local(text, t, wall, out);
     out->ms = (uint64_t)(wall - t->offset) * 1000 + t->ms;
     return true;
+}
+
+/* Returns true if the local zone has used this abbreviation within a year. */
+static bool is_local(const char *abbreviation, int64_t now)
+{
+    for (int64_t days = 0; days <= 360; days += 30)
+        if (!strcasecmp(abbreviation, local_time(now - days * DAY_S).tm_zone))
+            return true;
+    return false;
+}
+
+static bool resolve_in_zone(const char *text, struct typed_time *t, int64_t now,
+                            struct moment *out)
+{
+    const struct zone_abbreviation *known = zone_abbreviation(t->zone);
+    const char *unknown = zone_unknown_local();
+    char *before;
+    bool ok;
+
+    if (t->has_offset || (!unknown && (!*t->zone || is_local(t->zone, now))))
+        return resolve(text, t, now, out);
+    if (known && known->choices)
+        return fail(out, "'%s' is ambiguous, and is not the local time zone: "
+                    "use an offset, or a name such as %s", t->zone,
+                    known->choices);
+    if (known) {
+        t->has_offset = true;
+        t->offset = (int64_t)known->minutes * MINUTE_S;
+        return resolve(text, t, now, out);
+    }
+    if (!*t->zone || !zone_exists(t->zone))
+        return fail(out, "'%.60s'%s is not a known time zone: use UTC, an "
+                    "offset such as +01:00, or a name such as Europe/Berlin, "
+                    "which needs the package tzdata",
+                    *t->zone ? t->zone : unknown, *t->zone ? "" : " in $TZ");
+    before = zone_enter(t->zone);
+    t->zone[0] = 0;
+    ok = resolve(text, t, now, out);
+    zone_leave(before);
+    return ok;
 }
 
 bool moment_parse(const char *text, uint64_t now_ms, struct moment *out)
@@ -293,11 +413,9 @@ bool moment_parse(const char *text, uint64_t now_ms, struct moment *out)
     if (parse_unix(p, &out->ms))
         return true;
     if (!parse_day(&p, &t) || !parse_time_of_day(&p, &t) || !parse_zone(p, &t))
-        return fail(out, "'%.60s' is not a time: use a form such as 14:03, "
-                    "'yesterday 14:03', '10m ago', 2027-01-31T14:03:00Z, a "
-                    "Unix time or latest", text);
-    out->relative = !t.has_date;
-    return resolve(text, &t, (int64_t)(now_ms / 1000), out);
+        return fail_form(out, text);
+    out->relative = !t.has_year;
+    return resolve_in_zone(text, &t, (int64_t)(now_ms / 1000), out);
 }
 
 struct moment_text moment_format(uint64_t ms)

@@ -116,8 +116,8 @@ static const struct argp argp = {
     "instead. This needs coatcheckd on this machine, and space for two copies "
     "of the keyspace in $TMPDIR (default: /var/tmp).\v"
     "TIME can be 14:03, 'yesterday 14:03', '10m ago', '2027-01-31 14:02:59', "
-    "2027-01-31T13:02:59Z, a Unix time or latest. Without a zone, it is local "
-    "time.\n\n"
+    "2027-01-31T13:02:59Z, '14:03 Europe/Berlin', a time as date or journalctl "
+    "prints it, a Unix time or latest. Without a zone, it is local time.\n\n"
     "All files that are needed are verified first. If one is missing or "
     "damaged, it is named and nothing is restored. Run the same command again "
     "to continue an interrupted restore; it keeps the moment that it chose.",
@@ -248,6 +248,7 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
         return cli_error(cli, EXIT_USAGE, "restore: -k does not apply: a "
                          "backup contains all keyspaces; use --only and "
                          "--into to restore one");
+    a.source.live = a.into ? cli : NULL;
     if (a.into)
         return restore_keyspace(cli, &a);
     code = restore_run(cli, &a.source, &result);

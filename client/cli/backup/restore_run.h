@@ -25,6 +25,7 @@ struct restore_options {
     int (*on_origin)(const struct restore_origin *origin, void *user);
     void *user;
     bool skip_unlisted;
+    struct cli *live; /* a cluster that may be the archive's source, or NULL */
 };
 
 struct restore_result {

@@ -170,12 +170,25 @@ static void start_transfers(struct following *f)
     }
 }
 
+/* The follower can do without the label, and without earlier timelines. */
+static bool is_dispensable(const struct following *f, const char *name)
+{
+    const char *own = follower_status(f->follower)->state.position.timeline;
+
+    return !strcmp(name, ARCHIVE_LABEL_NAME) ||
+           (strstr(name, "/timeline") &&
+            strncmp(name, own, strcspn(own, "-")) < 0);
+}
+
 static void end_transfer(struct following *f, unsigned ticket)
 {
     struct download *d = &f->transfers[ticket];
     struct buf *bytes = &d->transfer.bytes;
+    bool dispensable = is_dispensable(f, d->transfer.name);
     enum storage_result rv = storage_wait(&d->transfer);
 
+    if (rv == STORAGE_FAILED && d->transfer.error.unreadable && dispensable)
+        rv = STORAGE_MISSING;
     for (size_t i = 0; i < d->list.count; i++)
         buf_append(bytes, d->list.entries[i].name,
                    strlen(d->list.entries[i].name) + 1);

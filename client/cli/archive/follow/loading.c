@@ -33,6 +33,7 @@ struct loading {
     struct follow_trouble trouble;
     char error[STANDBY_TEXT_BYTES]; /* the first one that the restore printed */
     struct archive_label label;
+    bool has_label; /* false if it is unreadable */
     struct archive_index index;
     struct archive_plan plan;
 };
@@ -80,8 +81,9 @@ static bool read_label(struct loading *l)
     enum status decoded = archive_label_decode(buf_slice(&file), &l->label);
 
     buf_release(&file);
+    l->has_label = rv == STORAGE_OK;
     if (rv == STORAGE_FAILED)
-        return storage_failed(l, &at->error);
+        return at->error.unreadable || storage_failed(l, &at->error);
     if (rv == STORAGE_MISSING)
         return follow_fail(&l->trouble, STANDBY_TROUBLE_WAITING, "%.100s has "
                            "no archive yet: the primary needs `archive start` "
@@ -99,6 +101,20 @@ static bool restore_failed(struct loading *l, enum standby_trouble kind)
     return read_label(l) && follow_fail(&l->trouble, kind, "%s", l->error);
 }
 
+/* A standby follows the newest timeline. If another of the same cluster has
+ * outlived it, that is probably from a copy, and lacks the primary's data. */
+static bool check_rivals(struct loading *l, const struct indexed_timeline *t)
+{
+    for (const struct indexed_timeline *o = l->index.timelines; o < t; o++)
+        if (archive_timelines_compete(o, t) && o->ended_ms > t->ended_ms &&
+            !archive_marker_compare(&o->file.primary, &t->file.primary))
+            return follow_fail(&l->trouble, STANDBY_TROUBLE_WAITING, "timeline "
+                               "%s has outlived %s, which may be from a copy "
+                               "of the primary: if so, move that folder away",
+                               o->name.text, t->name.text);
+    return true;
+}
+
 /* Chooses the first cut of the newest base, unless that is a dead end. */
 static bool choose_cut(struct loading *l)
 {
@@ -108,12 +124,17 @@ static bool choose_cut(struct loading *l)
     struct archive_lineage lineage = {0};
     enum storage_result rv = STORAGE_OK;
 
+    if (t && !check_rivals(l, t))
+        return false;
     if (t) {
         const struct archive_base *b = &t->bases[t->n_bases - 1].record;
         const struct archive_point cut = {b->exact, b->exact_id, b->exact_ms};
 
         l->plan.sequence = b->exact;
         l->plan.timeline = t = archive_timeline_at(t, b->exact);
+        /* Earlier timelines are not read again: they may be unreadable. */
+        for (const struct indexed_timeline *o = l->index.timelines; o < t; o++)
+            lineage_add_timeline(&lineage, o->name.text, &o->file);
         rv = location_read_lineage(at, &lineage);
         action = lineage_next(&lineage, l->status->cluster, t->name.text, cut)
                      .action;
@@ -124,6 +145,20 @@ static bool choose_cut(struct loading *l)
     return action == LINEAGE_APPLY || action == LINEAGE_JUMP ||
            follow_fail(&l->trouble, STANDBY_TROUBLE_WAITING, "the archive has "
                        "no base of the primary's current timeline yet");
+}
+
+/* A timeline also names the cluster that began the archive. */
+static bool replace_label(struct loading *l)
+{
+    const struct archive_timeline *file = &l->plan.timeline->file;
+
+    memcpy(l->label.cluster,
+           file->primary.generation ? file->lineage : file->primary.cluster,
+           ID_BYTES);
+    return file->start.id ||
+           follow_fail(&l->trouble, STANDBY_TROUBLE_DAMAGE, "neither the "
+                       "archive's label nor %s/timeline can be read",
+                       l->plan.timeline->name.text);
 }
 
 static bool open_standby(struct loading *l)
@@ -173,6 +208,8 @@ static bool load(struct loading *l)
     if (ticket && archive_plan_recall(p, ticket))
         return restore_failed(l, STANDBY_TROUBLE_GAP);
     if (!ticket && !choose_cut(l))
+        return false;
+    if (!l->has_label && !replace_label(l))
         return false;
     log_info("load_started", "timeline=%s cut=%" PRIu64 " resumed=%s",
              p->timeline->name.text, p->sequence, ticket ? "yes" : "no");

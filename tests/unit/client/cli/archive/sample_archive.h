@@ -64,6 +64,24 @@ static inline void sample_child(uint32_t generation, uint64_t cut)
     sample_put(archive_name_in(sample.timeline.text, "timeline"), &file);
 }
 
+/* Says that the current timeline starts at `cut`, and has no parent. */
+static inline void sample_start(uint64_t cut)
+{
+    const struct archive_timeline own = {
+        .start = {cut, sample.ids + cut, SAMPLE_TIME(cut)}};
+    struct buf file = {0};
+
+    archive_timeline_encode(&own, &file);
+    sample_put(archive_name_in(sample.timeline.text, "timeline"), &file);
+}
+
+/* Replaces a file by a link to itself, which even root cannot read. */
+static inline void sample_unreadable(struct archive_name name)
+{
+    unlink(sample_path(name));
+    assert_int_equal(symlink(basename(name.text), sample_path(name)), 0);
+}
+
 static inline void sample_item(struct buf *out, const char *key, uint64_t cut,
                                const char *value)
 {

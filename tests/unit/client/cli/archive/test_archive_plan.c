@@ -46,12 +46,13 @@ static void a_time_must_be_in_one_window(void **state UNUSED)
     two_bases();
     must_refuse("1700000002", 0, "from 2023-11-14 22:13:23.000 UTC to");
     must_refuse("1700000021", 0, "--at latest");
+    must_say(printed, "start or repair its agent");
     sample_timeline(2);
     sample_cuts(15, 19);
     assert_int_equal(make_plan("latest", NULL, 0), 20);
     must_say(printed, "newer timeline");
     sample_base(15);
-    assert_int_equal(make_plan("latest", NULL, 0), 19);
+    must_refuse("latest", 0, "--timeline");
     assert_int_equal(make_plan("latest", "000001-00000000", 0), 20);
     assert_int_equal(make_plan("1700000016", NULL, 0), 16);
     must_refuse("1700000018", 0, "--timeline");
@@ -164,12 +165,74 @@ static void a_child_of_another_cut_is_refused(void **state UNUSED)
     must_refuse("latest", 0, "021 does not belong");
 }
 
+/* Breaks if a copy of the cluster becomes `latest`, or if a rollback needs
+ * --timeline because it starts at an old cut. */
+static void latest_is_not_guessed_if_two_timelines_grew(void **state UNUSED)
+{
+    sample_start(0);
+    two_bases();
+    sample_timeline(2);
+    sample_start(19);
+    sample_cuts(20, 30);
+    sample_base(26);
+    assert_int_equal(make_plan("latest", NULL, 0), 30);
+    sample_timeline(1);
+    sample_cuts(21, 24);
+    must_refuse("latest", 0, "both grew");
+    sample_cuts(25, 40);
+    must_refuse("1700000029", 0, "--timeline");
+    assert_int_equal(make_plan("1700000035", NULL, 0), 35);
+    assert_int_equal(make_plan("latest", "1", 0), 40);
+    sample_unreadable(archive_base_record_name(sample.timeline.text, 1, 0));
+    sample_unreadable(archive_base_record_name(sample.timeline.text, 10, 0));
+    must_refuse("latest", 0, "both grew");
+    must_refuse("1700000029", 0, "cannot be read");
+    sample_timeline(3);
+    sample_start(41);
+    sample_cuts(42, 45);
+    sample_base(42);
+    assert_int_equal(make_plan("latest", NULL, 0), 45);
+}
+
+static void only_needed_files_must_be_readable(void **state UNUSED)
+{
+    two_bases();
+    sample_unreadable(archive_name_in(sample.timeline.text, "timeline"));
+    sample_unreadable(archive_name_in(sample.timeline.text, "head"));
+    sample_unreadable(archive_base_record_name(sample.timeline.text, 1, 0));
+    sample_unreadable(archive_log_name(sample.timeline.text, 5));
+    assert_int_equal(make_plan("latest", NULL, 0), 20);
+    sample_unreadable(archive_log_name(sample.timeline.text, 20));
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:39.000 UTC'");
+    assert_int_equal(make_plan("1700000015", NULL, 0), 15);
+}
+
+/* Breaks if a file that is unreadable for a while yields an older state. */
+static void an_unreadable_timeline_is_not_passed_over(void **state UNUSED)
+{
+    two_bases();
+    sample_child(2, 15);
+    sample_cuts(16, 25);
+    sample_unreadable(archive_name_in(sample.timeline.text, "timeline"));
+    must_refuse("latest", 0, "cannot be read");
+    must_refuse("1700000018", 0, "cannot be read");
+    unlink(sample_path(archive_name_in(sample.timeline.text, "timeline")));
+    sample_start(21);
+    sample_unreadable(archive_base_record_name(sample.timeline.text, 22, 0));
+    must_refuse("latest", 0, "cannot be read");
+    assert_int_equal(make_plan("1700000018", NULL, 0), 18);
+    assert_int_equal(make_plan("latest", "1", 0), 20);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_time_must_be_in_one_window),
+        TEST(latest_is_not_guessed_if_two_timelines_grew),
+        TEST(only_needed_files_must_be_readable),
+        TEST(an_unreadable_timeline_is_not_passed_over),
         TEST(a_child_is_restored_without_a_base),
         TEST(the_new_primary_has_precedence),
         TEST(a_child_of_another_cut_is_refused),

@@ -1,5 +1,6 @@
 /* test_inspect.c - `archive list` and `archive verify`. */
 #include "client/cli/archive/delete_burst.h"
+#include "client/cli/archive/growth.h"
 #include "client/cli/archive/inspect.h"
 #include "tests/unit/client/cli/archive/sample_archive.h"
 
@@ -98,6 +99,57 @@ static void list_shows_the_cuts_near_a_time(void **state UNUSED)
              "no restore point near");
 }
 
+static void verify_continues_after_unreadable_files(void **state UNUSED)
+{
+    sample_cuts(21, 35);
+    sample_base(30);
+    for (unsigned cut = 5; cut < 25; cut++)
+        sample_unreadable(archive_log_name(sample.timeline.text, cut));
+    must_verify(EXIT_REFUSED, "log files 15 to 29 were not checked");
+    must_say(printed, "from " AT "52.000 UTC to " AT "55.000");
+}
+
+static void list_helps_to_choose_a_timeline(void **state UNUSED)
+{
+    sample_timeline(2);
+    sample_start(10);
+    sample_cuts(11, 14);
+    sample_base(11);
+    must_end(inspect_timelines(begin(), &sample.index), 0,
+             "8 s after that; to choose this one: --timeline 000001-");
+    must_say(printed, "2 s after that; to choose this one: --timeline 000002-");
+    must_verify(0, "both grew");
+}
+
+/* A cut has 3 files, and takes a second. The bases are 9 seconds apart. */
+static void list_estimates_the_growth(void **state UNUSED)
+{
+    static const char zeros[1000];
+    struct archive_index *x = &sample.index;
+    const char *timeline = sample.timeline.text;
+    struct archive_growth g;
+    struct buf file = {0};
+
+    must_end(inspect_timelines(begin(), x), 0, "retention: unknown");
+    archive_label_encode(&(struct archive_label){.keep_ms = 81000}, &file);
+    sample_put((struct archive_name){ARCHIVE_LABEL_NAME}, &file);
+    must_end(inspect_timelines(begin(), x), 0, "in 259200 log files");
+    cli.output = OUTPUT_JSON;
+    must_end(inspect_timelines(begin(), x), 0, "full_retention_bytes");
+    cli = (struct cli){0};
+    for (unsigned cut = 1; cut <= 20; cut++) {
+        file_put(sample_log_path(cut), slice_of(zeros, 800));
+        for (unsigned part = 0; part < 2; part++)
+            file_put(sample_path(archive_part_name(timeline, cut, part)),
+                     slice_of(zeros, 100));
+    }
+    x->timelines->bases[1].record.bytes = 5000;
+    assert_true(archive_growth_estimate(x, x->timelines, &g));
+    assert_int_equal(g.log_bytes, 86400 * 1000);
+    assert_int_equal(g.base_bytes, 9600 * 5000);
+    assert_int_equal(g.full_bytes, 11 * 5000 + 90 * 1000);
+}
+
 /* Each digit is the square root of the deletes in one second. */
 static void must_find(const char *digits, size_t first, size_t end)
 {
@@ -171,6 +223,9 @@ int main(void)
         TEST(salvage_lists_lost_keys),
         TEST(a_base_needs_its_files_and_its_log),
         TEST(concurrent_pruning_is_not_damage),
+        TEST(verify_continues_after_unreadable_files),
+        TEST(list_helps_to_choose_a_timeline),
+        TEST(list_estimates_the_growth),
         TEST(list_shows_the_cuts_near_a_time),
         cmocka_unit_test(a_burst_includes_its_first_deletes),
     };
