@@ -30,6 +30,8 @@ struct follower_spool {
     /* Appends the file to `out`. Returns false if there is none. */
     bool (*get)(void *user, const char *name, struct buf *out);
     void (*clear)(void *user);
+    /* Makes all files durable. Returns NULL, or why it could not. */
+    const char *(*sync)(void *user);
     void *user;
 };
 

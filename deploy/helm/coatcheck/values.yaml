@@ -123,6 +123,14 @@ archive:
   existingClaim: ""
   size: 50Gi
   className: ""
+  # The volume on which a standby's agent keeps the log file in progress.
+  spool:
+    # true, false (an emptyDir), or auto: see "Run a standby" in the guide.
+    persistent: auto
+    existingClaim: ""
+    size: 10Gi
+    # Empty: storage.className.
+    className: ""
 
 rclone:
   # A secret whose key `rclone.conf` defines the remotes.

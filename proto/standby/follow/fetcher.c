@@ -286,6 +286,8 @@ static bool on_added(struct fetcher *f, instant now)
         f->wake_at = instant_add(now, MS(OVERVIEW_MAX_MS));
         return false;
     }
+    if (r->resuming && at_end) /* it has begun: finish it even if this fails */
+        r->spool->sync(r->spool->user);
     if (r->resuming)
         return !at_end || enter(f, FETCHER_READY);
     if (log_run_files(r) == 1)
@@ -313,6 +315,19 @@ static bool gather(struct fetcher *f, instant now)
     return rv == LOG_RUN_FAILED && retry_later(f, now);
 }
 
+/* A failed sync may have dropped the data, so the files are saved again. */
+static bool sync_run(struct fetcher *f, instant now)
+{
+    const char *why = f->run.spool->sync(f->run.spool->user);
+
+    if (!why)
+        return enter(f, FETCHER_READY);
+    follow_fail(&f->trouble, STANDBY_TROUBLE_UNREACHABLE, "%s", why);
+    fetcher_start(f, now);
+    f->wake_at = instant_add(now, MS(RUN_MS));
+    return false;
+}
+
 /* See lineage.h for why the markers are listed after the downloads. */
 static bool confirm(struct fetcher *f, instant now)
 {
@@ -336,7 +351,7 @@ static bool confirm(struct fetcher *f, instant now)
     }
     f->overview_at =
         instant_add(now, MS(MIN_OF(overdue_ms, (uint64_t)OVERVIEW_MAX_MS)));
-    return enter(f, FETCHER_READY);
+    return sync_run(f, now);
 }
 
 void fetcher_advance(struct fetcher *f, instant now)

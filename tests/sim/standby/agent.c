@@ -53,6 +53,11 @@ static bool spool_get(void *spool, const char *name, struct buf *out)
     return true;
 }
 
+static const char *spool_sync(void *spool UNUSED)
+{
+    return NULL;
+}
+
 static void spool_clear(void *spool)
 {
     mem_table_release(spool);
@@ -64,7 +69,7 @@ static void start_following(struct standby_agent *a)
     const struct follower_options options = {
         .agent = a->id, .poll = MS(40),
         .page_bytes = (size_t)512 << world_below(a->g->w, 6),
-        .spool = {spool_put, spool_get, spool_clear, &a->spool}};
+        .spool = {spool_put, spool_get, spool_clear, spool_sync, &a->spool}};
 
     a->map = map_copy(a->g->map);
     a->follower = follower_new(a->map, &options);

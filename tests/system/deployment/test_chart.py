@@ -53,6 +53,7 @@ REJECTED = {
     "auth.existingSecret=a,auth.enabled=false": "require auth.enabled",
     "archive.enabled=true,archive.remote=a:b": "rclone.existingSecret",
     "archive.keep=14": "keep",
+    "archive.spool.persistent=maybe": "persistent",
     "restore.at=14:03": "require restore.claim",
     "restore.standby=true": "requires archive.enabled",
     "restore.standby=true,restore.at=latest": "excludes",
@@ -137,6 +138,45 @@ def the_chart_is_accepted_and_bad_values_are_named():
         expect(re.search(r'COATCHECKD_REDIS_MODE\s+value: "standalone"', said),
                "the nodes do not get settings.redis-mode")
         check_alerts(k)
+
+
+@test(full=True)
+def the_spool_gets_a_claim_unless_that_might_stay_pending():
+    """Breaks if a standby loses its spool with its pod, or if a primary's agent
+    waits for a volume that nothing provides."""
+    def spool(values=""):
+        """Returns the chart's claim, "" for another, or None for none."""
+        said = k.run("helm", "template", "coatcheck", CHART, IMAGE, "--set",
+                     f"{STANDBY},{values}", "--dry-run=server", "--show-only",
+                     "templates/archive.yaml")
+        return (None if "spool, emptyDir" in said
+                else said.partition("kind: PersistentVolumeClaim")[2])
+
+    def create_claim(name):
+        k.api(f"{CORE}/persistentvolumeclaims", {
+            "metadata": {
+                "name": name,
+                "labels": {"app.kubernetes.io/managed-by": "Helm"},
+                "annotations": {"meta.helm.sh/release-name": "coatcheck",
+                                "meta.helm.sh/release-namespace": "default"}},
+            "spec": {"accessModes": ["ReadWriteOnce"],
+                     "resources": {"requests": {"storage": "1Gi"}}}})
+
+    provisioner = "volume.kubernetes.io/storage-provisioner"
+    with Kubernetes() as k:
+        expect(spool("archive.spool.persistent=true"), "on request")
+        expect(spool("archive.spool.existingClaim=a") == "", "the user's")
+        expect('"slow"' in spool("archive.spool.className=slow"), "its class")
+        expect('"fast"' in spool("restore.standby=true,storage.className=fast"),
+               "a new standby uses its nodes' class")
+        create_claim("data-coatcheck-0")
+        expect(spool() is None, "the nodes' volumes were made by hand")
+        k.run("kubectl", "annotate", "pvc", "--all", f"{provisioner}=a")
+        expect(spool("archive.spool=null"), "an upgrade with old values")
+        expect(spool("archive.spool.persistent=false") is None, "turned off")
+        k.run("kubectl", "annotate", "pvc", "--all", f"{provisioner}-")
+        create_claim("coatcheck-spool")
+        expect(spool(), "a standby keeps its claim")
 
 
 class Release:

@@ -41,6 +41,22 @@ spec:
 {{- end }}
 {{- end }}
 
+{{/* The claim for the agent's spool, or nothing. Unless the values ask for one, it must be known
+that a claim gets a volume, because a pending claim would stop a primary's archiving. */}}
+{{- define "coatcheck.spoolClaim" -}}
+{{- $spool := .Values.archive.spool | default dict }}
+{{- $name := include "coatcheck.name" . }}
+{{- $wanted := or $spool.existingClaim $spool.className .Values.restore.standby }}
+{{- if kindIs "bool" $spool.persistent }}
+{{- $wanted = $spool.persistent }}
+{{- else if and (not $wanted) (or .Values.archive.remote .Values.archive.existingClaim) }}
+{{- $own := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $name "-spool") }}
+{{- $node := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print "data-" $name "-0") }}
+{{- $wanted = or $own (dig "metadata" "annotations" "volume.kubernetes.io/storage-provisioner" "" $node) }}
+{{- end }}
+{{- if $wanted }}{{ $spool.existingClaim | default (print $name "-spool") }}{{ end }}
+{{- end }}
+
 {{/* Not empty if the cluster is formed from a backup or an archive. */}}
 {{- define "coatcheck.restoring" -}}
 {{ or .Values.restore.claim .Values.restore.remote .Values.restore.standby "" }}

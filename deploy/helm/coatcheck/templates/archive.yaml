@@ -1,5 +1,6 @@
 {{- if (.Values.archive).enabled }}
 {{- $name := print (include "coatcheck.name" .) "-archive" }}
+{{- $spoolClaim := include "coatcheck.spoolClaim" . }}
 {{- $pod := include "coatcheck.jobPod" . | fromYaml }}
 {{- $selector := merge (dict "app.kubernetes.io/component" "archive") (include "coatcheck.releaseSelector" . | fromYaml) -}}
 apiVersion: apps/v1
@@ -19,7 +20,11 @@ spec:
       affinity: {{ toJson $pod.spec.affinity }}
       {{- include "coatcheck.pod" . | nindent 6 }}
         {{- include "coatcheck.storageVolume" (list . .Values.archive.remote (.Values.archive.existingClaim | default $name)) | nindent 8 }}
+        {{- if $spoolClaim }}
+        - {name: spool, persistentVolumeClaim: {claimName: {{ quote $spoolClaim }}}}
+        {{- else }}
         - {name: spool, emptyDir: {}}
+        {{- end }}
       containers:
         - name: archive
           command:
@@ -46,4 +51,8 @@ spec:
             # On a standby, the agent downloads files here.
             - {name: TMPDIR, value: /var/lib/coatcheck}
 {{- include "coatcheck.storageClaim" (list . .Values.archive $name) }}
+{{- if $spoolClaim }}
+{{- $spool := merge (dict) (.Values.archive.spool | default dict) (dict "size" "10Gi" "className" .Values.storage.className) }}
+{{- include "coatcheck.storageClaim" (list . $spool $spoolClaim) }}
+{{- end }}
 {{- end }}

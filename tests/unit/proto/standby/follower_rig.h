@@ -39,7 +39,8 @@ struct agent {
 static struct {
     instant now;
     struct folder archive;
-    bool unreachable, silent, spool_full;
+    bool unreachable, silent, spool_full, sync_fails;
+    unsigned syncs;
     unsigned transfers[FOLLOWER_CREATE + 1], runs, requests;
     unsigned timeline, last, written; /* the primary's */
     struct standby_status status;
@@ -96,6 +97,12 @@ static void clear(void *folder)
 {
     for (struct folder *f = folder; f->count;)
         buf_release(&f->files[--f->count]);
+}
+
+static const char *sync_all(void *folder UNUSED)
+{
+    w.syncs++;
+    return w.sync_fails ? "cannot sync" : NULL;
 }
 
 static void list(const char *folder, struct buf *out)
@@ -271,7 +278,8 @@ static void restart_agent(unsigned number)
                                      .role.epoch = 1};
     struct agent *a = &w.agents[number];
     const struct follower_options options = {
-        1 + number, MS(100), 50 + 50 * number, {put, get, clear, &a->spool}};
+        1 + number, MS(100), 50 + 50 * number,
+        {put, get, clear, sync_all, &a->spool}};
 
     for (unsigned i = 0; i < SLOT_COUNT; i++)
         map.owner[i] = 1 + i % 2;

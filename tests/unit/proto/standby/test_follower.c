@@ -108,6 +108,20 @@ static void no_file_begins_without_a_local_copy(void **unused UNUSED)
     must_recover();
 }
 
+static void a_run_begins_after_one_sync(void **unused UNUSED)
+{
+    w.syncs = w.runs = 0;
+    ship(100);
+    w.sync_fails = true;
+    must_stop(BASE, STANDBY_TROUBLE_UNREACHABLE, "cannot sync");
+    assert_int_equal(w.runs, 0);
+    w.sync_fails = false;
+    w.syncs = 0;
+    must_recover();
+    assert_int_equal(w.syncs, w.runs);
+    assert_in_range(w.syncs, 1, 5);
+}
+
 static void storage_that_hangs_is_reported(void **unused UNUSED)
 {
     w.silent = true;
@@ -283,6 +297,7 @@ int main(void)
         TEST(a_spare_finishes_the_file_of_a_paused_agent),
         TEST(a_group_that_refuses_pages_is_named),
         TEST(no_file_begins_without_a_local_copy),
+        TEST(a_run_begins_after_one_sync),
         TEST(storage_that_hangs_is_reported),
         TEST(a_bad_file_stops_it_until_repaired),
         TEST(a_file_with_a_bad_part_is_not_begun),
