@@ -35,7 +35,7 @@ add_library(coat_proto STATIC
   standby/follower.c standby/follow/fetcher.c standby/follow/log_run.c
   standby/follow/overview.c standby/follow/page_sender.c
   standby/follow/probes.c standby/follow/transfers.c
-  standby/replay.c standby/replay_split.c
+  standby/replay.c standby/replay_split.c standby/replay_torn.c
   archive/archive_file.c archive/archive_name.c archive/lineage.c
   base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c

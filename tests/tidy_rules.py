@@ -260,6 +260,8 @@ TESTED_BY = {
     "node/core/move/move_source.c": "mover",
     "node/core/move/move_transport.c": "mover",
     "node/core/standby/replay_requests.c": "open_reads",
+    "node/machine/standby/torn_read.c": "replay_page",
+    "proto/standby/replay_torn.c": "replay_page",
     "proto/standby/replay.c": "replay_split",
     "node/core/request/blocked_queues.c": "blocked",
     "node/core/request/routes.c": "requests",

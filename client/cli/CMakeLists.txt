@@ -51,7 +51,7 @@ add_library(coat_cli STATIC
   rescue/grants.c rescue/rescue.c rescue/staging.c rescue/target.c
   rescue/temp_node.c rescue/workspace.c rescue/write_back.c
   standby/cmd_standby.c standby/role_change.c standby/role_link.c
-  standby/role_report.c
+  standby/role_report.c standby/torn.c
   storage/directory.c storage/rclone.c storage/rclone_http.c storage/remote.c
   storage/storage.c)
 target_link_libraries(coat_cli PUBLIC coat_secret coat_view)

@@ -17,7 +17,7 @@ add_library(coat_machine STATIC
   history/event_log.c history/event_row.c
   history/cut_log.c standby/catalog.c standby/role_log.c
   history/image_read.c history/trim.c
-  standby/replay_page.c standby/replay_state.c
+  standby/replay_page.c standby/replay_state.c standby/torn_read.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
   move/move_next.c
   flat_record.c ops/machine_assemble.c

@@ -69,7 +69,8 @@ enum archive_kind {
      * nonzero `to` closes the group instead: the archive has a later marker
      * than the primary with the role epoch `to` - 1. */
     ARCHIVE_RENEW,
-    ARCHIVE_KIND_LAST = ARCHIVE_RENEW,
+    ARCHIVE_TORN, /* to a data group; see proto/standby/replay_torn.h */
+    ARCHIVE_KIND_LAST = ARCHIVE_TORN,
 };
 
 struct archive_request {

@@ -1,6 +1,7 @@
 /* replay.c - see replay.h. */
 #include "proto/standby/replay.h"
 
+#include "proto/backup/copy_item.h"
 #include "proto/backup/restore.h"
 
 static int order(uint64_t a, uint64_t b)
@@ -72,4 +73,20 @@ enum status replay_span_decode(struct slice bytes, struct replay_span *out)
                    replay_position_compare(out->from, out->to) >= 0
                ? STATUS_CORRUPT
                : STATUS_OK;
+}
+
+void replay_request_encode(uint32_t group, uint64_t version,
+                           const struct replay_span *span, struct slice items,
+                           struct buf *out)
+{
+    const struct restore_request head = {
+        .what = RESTORE_CHANGES, .group = group, .version = version};
+    struct buf key = {0};
+
+    replay_span_encode(span, &key);
+    restore_request_encode(&head, out);
+    copy_item_append(&(struct copy_item){COPY_HERE, REPLAY_NO_SLOT,
+                                         buf_slice(&key), slice_str("")}, out);
+    buf_append(out, items.data, items.size);
+    buf_release(&key);
 }

@@ -57,4 +57,9 @@ void replay_span_encode(const struct replay_span *s, struct buf *out);
 MUST_CHECK enum status replay_span_decode(struct slice bytes,
                                           struct replay_span *out);
 
+/* Appends the request for a page. `version` is the primary's highest. */
+void replay_request_encode(uint32_t group, uint64_t version,
+                           const struct replay_span *span, struct slice items,
+                           struct buf *out);
+
 #endif

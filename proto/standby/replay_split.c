@@ -54,19 +54,12 @@ static void emit(struct replay_split *s, unsigned target, size_t size,
 {
     struct replay_target *t = &s->targets[target];
     const struct replay_span span = {s->epoch, t->from, to, open_slot};
-    const struct restore_request head = {
-        .what = RESTORE_CHANGES, .group = t->group, .version = s->version};
-    struct buf request = {0}, key = {0}, rest = {0};
+    struct buf request = {0}, rest = {0};
 
-    replay_span_encode(&span, &key);
-    restore_request_encode(&head, &request);
-    copy_item_append(&(struct copy_item){COPY_HERE, REPLAY_NO_SLOT,
-                                         buf_slice(&key), slice_str("")},
-                     &request);
-    buf_append(&request, t->items.data, size);
+    replay_request_encode(t->group, s->version, &span,
+                          slice_of(t->items.data, size), &request);
     if (size < t->items.size)
         buf_append(&rest, t->items.data + size, t->items.size - size);
-    buf_release(&key);
     buf_release(&t->items);
     t->items = rest;
     t->from = to;

@@ -7,6 +7,7 @@
 #include "node/machine/history/image_read.h"
 
 #include "node/machine/history/image_row.h"
+#include "node/machine/standby/torn_read.h"
 #include "node/machine/state/sessions.h"
 #include "proto/archive/archive.h"
 #include "proto/archive/images.h"
@@ -209,6 +210,8 @@ enum status image_read(const struct copy_source *view,
     struct archive_seal seal;
     enum status st;
 
+    if (request->kind == ARCHIVE_TORN)
+        return torn_read(view, request->at, out);
     if (request->kind == ARCHIVE_IMAGES)
         return read_page(view, request, out);
     st = read_seal(view, request->to, request->to, &seal);

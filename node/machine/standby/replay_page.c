@@ -7,6 +7,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/state/tree_owner.h"
 #include "proto/slot.h"
+#include "proto/standby/replay_torn.h"
 
 /* Expired cached replies that any page may drop. A standby has few entries, so
  * the usual number per entry would not keep up. */
@@ -192,6 +193,41 @@ static void bury_orphans(struct replaying *x)
     }
 }
 
+/* ---- what is torn if no further page arrives ---- */
+
+static void start_tracking(const struct replaying *x)
+{
+    struct machine *m = x->d->m;
+
+    if (x->span.open_slot + 1 == m->open_slot.now)
+        return;
+    m->replay.torn = (struct torn_trees){0};
+    if (x->span.open_slot != REPLAY_NO_SLOT &&
+        x->d->s->entry.level >= LEVEL_OF_TORN_TREES)
+        m->replay.torn.version = UINT64_MAX;
+}
+
+/* Call before the item is applied. */
+static void track(const struct replaying *x, const struct copy_item *i)
+{
+    struct torn_trees *torn = &x->d->m->replay.torn;
+    struct machine_step *s = x->d->s;
+    uint64_t tree;
+
+    if (!torn->version || i->mark != x->span.open_slot)
+        return;
+    if (copy_item_is_tree(i)) {
+        torn->keyspace = keyspace_of(i);
+        torn->tree = get_be64(i->key.data + LAYOUT_DATA_PREFIX_BYTES);
+    }
+    if (!version_of(i) || tree_named_by(i->value, &tree) != STATUS_OK || !tree)
+        return;
+    /* A new deadline alone keeps the version, which may be very old. */
+    if (tree != tree_in(s, row_of(s, i)) ||
+        version_of(i) != machine_row_state(s, row_of(s, i)).version)
+        *torn = (struct torn_trees){MIN_OF(torn->version, version_of(i))};
+}
+
 /* ---- applying ---- */
 
 static void apply_key(struct replaying *x, const struct copy_item *i)
@@ -238,6 +274,7 @@ static void apply_item(struct replaying *x, const struct copy_item *i)
     if (keyspaces_is_purged(&d->m->keyspaces, keyspace_of(i)))
         return;
     break_lock(d, i);
+    track(x, i);
     if (copy_item_is_data(i))
         apply_key(x, i);
     else
@@ -288,7 +325,8 @@ enum status replay_page_apply(struct doing *d, struct slice page)
     if ((m->gate.mode != GATE_STANDBY ||
          x.span.epoch < m->replay.first_epoch) && !PLANTED(LATE_PAGE_APPLIED))
         return STATUS_NOT_MET;
-    if (replay_position_compare(x.span.to, m->replay.position) <= 0) {
+    if (replay_position_compare(x.span.to, m->replay.position) <= 0 &&
+        !replay_is_abandoned(m->replay.position)) {
         if (!PLANTED(PAGE_REAPPLIED))
             return STATUS_OK;
         x.span.from = x.span.to = m->replay.position;
@@ -297,6 +335,7 @@ enum status replay_page_apply(struct doing *d, struct slice page)
         !owns_all(&x))
         return STATUS_NOT_MET;
     x.version = x.items.head.version;
+    start_tracking(&x);
     for (struct copy_reader in = x.items; copy_next(&in, &i);)
         apply_item(&x, &i);
     if (x.orphans.size)

@@ -8,6 +8,7 @@
  *     tracking, blocked reads and WATCH
  *   - buries the trees that no key refers to any more
  *   - ends the rounds that have locked a slot that it changes
+ *   - notes which trees of an open slot may be torn
  *   - raises the group's versions above those of its records
  *
  * Pure and deterministic. */

@@ -3,29 +3,47 @@
 
 #include "node/store/layout.h"
 
-enum { RECORD_FORMAT = 1 };
+enum { RECORD_FORMAT = 1, RECORD_FORMAT_TORN };
+
+struct slice replay_state_key(void)
+{
+    static const uint8_t key[] = {LAYOUT_HISTORY, HISTORY_KEPT, HISTORY_REPLAY};
+
+    return slice_of(key, sizeof key);
+}
 
 void replay_state_store(const struct replay_state *state, struct write_set *set)
 {
-    static const uint8_t key[] = {LAYOUT_HISTORY, HISTORY_KEPT, HISTORY_REPLAY};
     struct buf record = {0};
 
-    buf_u8(&record, RECORD_FORMAT);
+    buf_u8(&record, state->torn.version ? RECORD_FORMAT_TORN : RECORD_FORMAT);
     buf_u64(&record, state->first_epoch);
     buf_u64(&record, state->stream_version);
     replay_position_encode(state->position, &record);
-    write_set_put(set, slice_of(key, sizeof key), buf_slice(&record));
+    if (state->torn.version) {
+        buf_u64(&record, state->torn.version);
+        buf_u32(&record, state->torn.keyspace);
+        buf_u64(&record, state->torn.tree);
+    }
+    write_set_put(set, replay_state_key(), buf_slice(&record));
     buf_release(&record);
 }
 
 enum status replay_state_load(struct replay_state *state, struct slice record)
 {
     struct reader in = reader_of(record);
+    const uint8_t format = reader_u8(&in);
 
-    if (reader_u8(&in) != RECORD_FORMAT && !in.failed)
+    if (format != RECORD_FORMAT && format != RECORD_FORMAT_TORN && !in.failed)
         return STATUS_WRONG_VERSION;
     state->first_epoch = reader_u64(&in);
     state->stream_version = reader_u64(&in);
     state->position = replay_position_read(&in);
+    state->torn = (struct torn_trees){0};
+    if (format == RECORD_FORMAT_TORN) {
+        state->torn.version = reader_u64(&in);
+        state->torn.keyspace = reader_u32(&in);
+        state->torn.tree = reader_u64(&in);
+    }
     return in.failed || reader_left(&in) ? STATUS_CORRUPT : STATUS_OK;
 }

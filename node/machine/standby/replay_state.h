@@ -4,7 +4,8 @@
  * two cuts, and its trees may be torn. Nothing may read an open slot. It is
  * stored in the slot table's record, so that workers find it in their view.
  *
- *   '~Kp'  u8 format | u64 first epoch | u64 stream version | position
+ *   '~Kp'  u8 format | u64 first epoch | u64 stream version | position |
+ *          in format 2 (level 8): the fields of torn_trees
  *
  * Little-endian. Pure. Needs feature level 7. */
 #ifndef NODE_MACHINE_STANDBY_REPLAY_STATE_H
@@ -13,6 +14,15 @@
 #include "node/store/write_set.h"
 #include "proto/standby/replay.h"
 
+/* Which trees of the open slot may be torn. A cut's records precede its trees,
+ * which arrive in the order of keyspace and ID. A zeroed struct covers all
+ * trees, and stays so if the slot was opened below level 8. */
+struct torn_trees {
+    uint64_t version; /* keys below it are intact; UINT64_MAX: all are */
+    uint32_t keyspace;
+    uint64_t tree; /* those before this one are complete */
+};
+
 /* A zeroed struct is the state of a group without the record. */
 struct replay_state {
     struct replay_position position;
@@ -20,8 +30,10 @@ struct replay_state {
     /* This group's version when it last imported a Redis stream. Records keep
      * the primary's versions, which may be lower. */
     uint64_t stream_version;
+    struct torn_trees torn;
 };
 
+struct slice replay_state_key(void);
 void replay_state_store(const struct replay_state *state,
                         struct write_set *set);
 /* Fails with CORRUPT or WRONG_VERSION. */

@@ -6,10 +6,12 @@
 #include "node/machine/state/reclaim.h"
 #include "proto/archive/images.h"
 #include "proto/backup/restore.h"
+#include "proto/base/crc.h"
 #include "proto/base/rng.h"
 #include "proto/op/keyed_session.h"
 #include "proto/op/keyspace.h"
 #include "proto/standby/replay_split.h"
+#include "proto/standby/replay_torn.h"
 
 enum { WHOLE = 1 << 22, PAGES_MAX = 1024 };
 
@@ -521,6 +523,137 @@ static void a_span_is_not_read_as_a_key(void **state UNUSED)
     buf_release(&span);
 }
 
+/* ---- abandoning a file ---- */
+
+/* Seals, deletes and closes, with restarts. Returns the keys' last letters. */
+static const char *abandon(void)
+{
+    static char letters[16];
+    const struct archive_request request = {.kind = ARCHIVE_TORN};
+    unsigned n = 0;
+
+    for (unsigned step = 0; step < 3; step++) {
+        struct table_walk walk = {.t = &standby->r.store};
+        const struct copy_source store = table_source(&walk);
+        struct buf reply = {0}, page = {0};
+        struct replay_span span;
+        struct replay_torn t;
+        struct copy_item i;
+
+        side_restart(standby);
+        assert_int_equal(image_read(&store, &request, &reply), STATUS_OK);
+        assert_int_equal(replay_torn_decode(buf_slice(&reply), &t), STATUS_OK);
+        span = replay_torn_span(&t, epoch);
+        if (step == 0)
+            t.deletions.size = 0;
+        if (step == 2)
+            span.open_slot = REPLAY_NO_SLOT;
+        for (struct reader in = reader_of(t.deletions); reader_left(&in);) {
+            assert_int_equal(copy_item_read(&in, &i), STATUS_OK);
+            letters[n++] = (char)i.key.data[i.key.size - 1];
+        }
+        replay_request_encode(1, 0, &span, t.deletions, &page);
+        on_page(NULL, 0, page);
+        assert_int_equal(send_page(standby, page_count - 1), STATUS_OK);
+        for (unsigned late = 0; late < page_count; late++)
+            assert_int_equal(send_page(standby, late), STATUS_NOT_MET);
+        buf_release(&reply);
+    }
+    letters[n] = 0;
+    return letters;
+}
+
+/* Returns a checksum of the DUMP of one of write_randomly()'s keys. */
+static uint32_t dump_of(struct side *g, unsigned key)
+{
+    char line[32];
+    struct slice dump;
+
+    snprintf(line, sizeof line, "dump {%c}%u", "ab"[key / 4], key % 4);
+    says(g, line);
+    assert_int_equal(g->r.results[0].status, STATUS_OK);
+    dump = rig_value(&g->r, 0);
+    return crc32c(0, dump.data, dump.size);
+}
+
+/* The clock stands still, so that nothing expires. */
+static void write_and_dump(struct rng *rng, unsigned writes, uint32_t dumps[8])
+{
+    for (; writes--; now--)
+        write_randomly(rng);
+    for (unsigned key = 0; key < 8; key++, now--)
+        dumps[key] = dump_of(primary, key);
+}
+
+static void an_abandoned_file_leaves_whole_values(void **state)
+{
+    for (unsigned seed = 0; seed < 150; seed++) {
+        uint32_t absent[8], old[8], new[8];
+        const char *deleted;
+        struct rng rng;
+
+        rng_init(&rng, seed);
+        write_and_dump(&rng, 0, absent);
+        write_and_dump(&rng, 25, old);
+        follow(WHOLE);
+        write_and_dump(&rng, 15, new);
+        archive(1);
+        for (uint64_t i = 0, n = rng_next(&rng) % page_count; i < n; i++)
+            assert_int_equal(send_page(standby, (unsigned)i), STATUS_OK);
+        deleted = abandon();
+        switch_roles();
+        while (!reclaim(primary, "z") || !reclaim(primary, "w"))
+            continue;
+        for (unsigned key = 0; key < 8; key++) {
+            const uint32_t got = dump_of(primary, key);
+
+            assert_true(got == old[key] || got == new[key] ||
+                        (got == *absent && strchr(deleted, "0123"[key % 4])));
+        }
+        says(primary, "del {a}0 {a}1 {a}2 {a}3");
+        says(primary, "del {b}0 {b}1 {b}2 {b}3");
+        while (!reclaim(primary, "z"))
+            continue;
+        assert_int_equal(rig_rows(&primary->r, LAYOUT_PAGE), 0);
+        assert_int_equal(keyspaces_find(&primary->r.m.keyspaces, 0)->bytes, 0);
+        teardown(state);
+        setup(state);
+    }
+}
+
+/* 1 is complete, 2 is torn, 3 has only a new deadline, and 4 is unchanged. */
+static void tear_the_second_list(void)
+{
+    rig_many(&primary->r, "rpush {a}1", 50, 200);
+    rig_many(&primary->r, "rpush {a}2", 50, 200);
+    rig_many(&primary->r, "rpush {a}3", 50, 200);
+    rig_many(&primary->r, "rpush {a}4", 50, 200);
+    follow(WHOLE);
+    says(primary, "rpush {a}1 x");
+    says(primary, "expire {a}3 1000");
+    rig_many(&primary->r, "rpush {a}2", 500, 200);
+    archive(1);
+    for (unsigned i = 0; i < page_count / 2; i++)
+        assert_int_equal(send_page(standby, i), STATUS_OK);
+}
+
+static void only_incomplete_trees_are_deleted(void **state UNUSED)
+{
+    tear_the_second_list();
+    assert_string_equal(abandon(), "2");
+    assert_true(standby->r.m.blind); /* the audit frees its pages */
+    assert_string_equal(abandon(), "");
+}
+
+static void a_slot_opened_at_level_7_loses_all_trees(void **state UNUSED)
+{
+    standby->r.level = 7;
+    tear_the_second_list();
+    standby->r.level = FEATURE_LEVEL;
+    assert_int_equal(send_page(standby, page_count / 2), STATUS_OK);
+    assert_string_equal(abandon(), "1234");
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -540,6 +673,9 @@ int main(void)
         TEST(a_fence_keeps_one_row_in_the_index),
         TEST(a_page_lists_the_keys_that_it_changes),
         TEST(a_span_is_not_read_as_a_key),
+        TEST(an_abandoned_file_leaves_whole_values),
+        TEST(only_incomplete_trees_are_deleted),
+        TEST(a_slot_opened_at_level_7_loses_all_trees),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
