@@ -16,8 +16,6 @@
 
 #include "proto/standby/replay.h"
 
-enum { LEVEL_OF_TORN_TREES = 8 };
-
 static inline bool replay_is_abandoned(struct replay_position p)
 {
     return p.generation == UINT32_MAX;

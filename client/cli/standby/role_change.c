@@ -8,6 +8,7 @@
 #include "client/cli/archive/moment.h"
 #include "client/cli/report.h"
 #include "client/cli/standby/role_report.h"
+#include "client/cli/standby/torn.h"
 #include "client/cli/words.h"
 #include "proto/standby/diagnosis.h"
 #include "proto/standby/promotion.h"
@@ -31,6 +32,8 @@ struct change {
     uint64_t step_ms, phase_ms; /* when they began; monotonic */
     bool shown;                 /* the step was printed */
     uint64_t paused_ms;         /* when this command stopped writes, or 0 */
+    bool repaired;
+    json_t *torn; /* the report of --accept-torn, or NULL */
 };
 
 /* ---- signals ---- */
@@ -98,10 +101,10 @@ static int succeed(const struct change *c, const char *result)
     char text[512];
 
     if (c->cli->output == OUTPUT_JSON) {
-        json_print(json_pack("{ss so so so}", "result", result, "pause_ms",
+        json_print(json_pack("{ss so so so sO*}", "result", result, "pause_ms",
                              c->paused_ms ? json_u64(pause_ms) : json_null(),
                              "from", role_report_json(c->from_status), "to",
-                             role_report_json(c->to_status)),
+                             role_report_json(c->to_status), "torn", c->torn),
                    c->cli->out);
         return EXIT_DONE;
     }
@@ -340,6 +343,27 @@ static int stop_promotion(struct change *c, struct promotion *p, bool sent)
     return refused ? fail(c, EXIT_REFUSED, "refused: ") : give_up(c);
 }
 
+/* Shows what --accept-torn would delete, and deletes it once confirmed. */
+static int repair(struct change *c, bool confirmed)
+{
+    const bool due = c->step.action == ROLE_REPAIR ||
+                     (!confirmed && c->step.request.kind == STANDBY_ABANDON);
+    struct cli cli = *c->cli;
+    int code;
+
+    if (!due || c->repaired)
+        return EXIT_DONE;
+    if (!confirmed && !c->options->dry_run && cli.output == OUTPUT_JSON &&
+        cli.in_is_terminal) { /* the user must see it before the question */
+        cli.output = OUTPUT_TABLE;
+        cli.out = cli.err;
+    }
+    code = torn_repair(&cli, c->to, !confirmed, &interrupts, &c->torn);
+    c->repaired = confirmed;
+    c->phase_ms = meta_request_now();
+    return code;
+}
+
 static int run_promotion(struct change *c)
 {
     const struct role_options *o = c->options;
@@ -356,6 +380,7 @@ static int run_promotion(struct change *c)
 
     for (;;) {
         const uint64_t sequence = state->position.cut.sequence;
+        int code;
 
         c->to_status = role_link_read(c->to);
         take_step(c, promotion_next(&p, c->to_status));
@@ -375,6 +400,9 @@ static int run_promotion(struct change *c)
             c->phase_ms = meta_request_now();
         if (interrupts || has_waited(c, o->wait_ms))
             return stop_promotion(c, &p, sent);
+        code = repair(c, confirmed);
+        if (code)
+            return code;
         if (c->step.action == ROLE_WAIT || confirmed) {
             sent |= c->step.action != ROLE_WAIT;
             perform(c);
@@ -405,6 +433,7 @@ static int run(struct change *c, int (*steps)(struct change *c))
     catch_signals(before);
     code = steps(c);
     restore_signals(before);
+    json_decref(c->torn);
     return code;
 }
 

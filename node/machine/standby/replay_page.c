@@ -6,6 +6,7 @@
 
 #include "node/machine/machine_state.h"
 #include "node/machine/state/tree_owner.h"
+#include "proto/levels.h"
 #include "proto/slot.h"
 #include "proto/standby/replay_torn.h"
 
@@ -203,7 +204,7 @@ static void start_tracking(const struct replaying *x)
         return;
     m->replay.torn = (struct torn_trees){0};
     if (x->span.open_slot != REPLAY_NO_SLOT &&
-        x->d->s->entry.level >= LEVEL_OF_TORN_TREES)
+        x->d->s->entry.level >= LEVEL_OF_ROLE_RECOVERY)
         m->replay.torn.version = UINT64_MAX;
 }
 

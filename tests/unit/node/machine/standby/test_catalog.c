@@ -105,6 +105,30 @@ static void many_drops_take_several_attempts(void **state UNUSED)
     assert_null(named(&west, names[COUNT - 1]));
 }
 
+/* Would break: a partly applied catalog blocks the last resort, or the drops
+ * that it began. */
+static void a_partial_catalog_can_be_abandoned(void **state UNUSED)
+{
+    char names[KEYSPACE_DROPPING_MAX + 1][16];
+
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        snprintf(names[i], sizeof names[i], "k%u", i);
+        KEYSPACE(names[i], CREATE);
+    }
+    open_west();
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        KEYSPACE(names[i], DROP);
+        purge(&east, i + 1);
+    }
+    assert_int_equal(follow(catalog_of(&east)), STATUS_BUSY);
+    OK(ASK(&west, ABANDON));
+    OK(ASK(&west, FORCE_TORN));
+    assert_false(state_of(&west)->catalog_pending);
+    purge(&west, 1);
+    assert_non_null(named(&west, names[KEYSPACE_DROPPING_MAX]));
+    OK(map_check(west.m.map, NULL));
+}
+
 /* Would break: a protected standby opens up, or a user's retries and logins
  * are taken for those of another user with that name. */
 static void the_primarys_users_replace_the_standbys(void **state UNUSED)
@@ -164,6 +188,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(keyspaces_keep_their_ids),
         TEST(many_drops_take_several_attempts),
+        TEST(a_partial_catalog_can_be_abandoned),
         TEST(the_primarys_users_replace_the_standbys),
         TEST(a_standby_keeps_its_join_tokens),
         TEST(a_bad_catalog_changes_nothing),
