@@ -53,7 +53,7 @@ add_library(coat_cli STATIC
   standby/cmd_standby.c standby/role_change.c standby/role_link.c
   standby/role_report.c standby/torn.c
   storage/directory.c storage/rclone.c storage/rclone_http.c storage/remote.c
-  storage/storage.c)
+  storage/storage.c storage/space.c)
 target_link_libraries(coat_cli PUBLIC coat_secret coat_view)
 target_link_libraries(coat_cli PUBLIC coat_client PkgConfig::SMARTCOLS
   PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::ZLIB m)

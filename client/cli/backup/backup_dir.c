@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "client/cli/storage/backend.h"
+#include "client/cli/storage/space.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
 
@@ -36,6 +37,7 @@ static PRINTF(2, 3) bool fail(struct backup_dir *d, const char *fmt, ...)
 
 static bool fail_at(struct backup_dir *d, const char *doing, const char *name)
 {
+    space_note_errno(errno);
     return fail(d, "cannot %s %s%s%s: %s", doing, d->path, name ? "/" : "",
                 name ? name : "", strerror(errno));
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/storage/backend.h"
+#include "client/cli/storage/space.h"
 
 enum { OPEN_FOLDER = O_RDONLY | O_DIRECTORY | O_CLOEXEC, WALK_FDS = 8 };
 
@@ -21,6 +22,7 @@ static enum storage_result finish(bool good, int fd,
         close(fd);
     if (good)
         return STORAGE_OK;
+    space_note_errno(cause);
     storage_fail(error, "%s", strerror(cause));
     return cause == ENOENT ? STORAGE_MISSING : STORAGE_FAILED;
 }

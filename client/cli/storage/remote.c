@@ -13,6 +13,7 @@
 #include "client/cli/parse.h"
 #include "client/cli/storage/backend.h"
 #include "client/cli/storage/rclone_http.h"
+#include "client/cli/storage/space.h"
 
 enum {
     TIMEOUT_MS = 60000,
@@ -240,6 +241,8 @@ static enum storage_result remote_put(struct storage *s, const char *name,
                         error);
         if (result == STORAGE_OK && s->needs_rename)
             result = move(s, temporary, name, error);
+        if (result == STORAGE_FAILED)
+            space_note_remote(error->text);
     } while (retry_next(&retry, s, result));
 out:
     if (fd >= 0)

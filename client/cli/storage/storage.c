@@ -320,6 +320,12 @@ static void *run_transfer(void *transfer)
         s.flags |= t->put_flags;
         t->result = storage_put(&s, t->name, buf_slice(&t->bytes), &t->error);
         buf_release(&t->bytes);
+    } else if (t->is_peek) {
+        struct storage s = *t->storage;
+
+        s.flags |= STORAGE_NO_RETRIES;
+        t->result = storage_get_range(&s, t->name, 0, t->size_max, &t->bytes,
+                                      &t->error);
     } else if (t->list) {
         t->result = storage_list(t->storage, t->name, t->list, &t->error);
     } else {
@@ -361,6 +367,14 @@ void storage_start_get(struct storage_transfer *t, struct storage *s,
                        const char *name, size_t size_max)
 {
     *t = (struct storage_transfer){.storage = s, .size_max = size_max};
+    start_transfer(t, name);
+}
+
+void storage_start_peek(struct storage_transfer *t, struct storage *s,
+                        const char *name, size_t size)
+{
+    *t = (struct storage_transfer){.storage = s, .size_max = size,
+                                   .is_peek = true};
     start_transfer(t, name);
 }
 

@@ -120,7 +120,7 @@ struct storage_transfer {
     size_t size_max;
     struct storage_list *list;
     unsigned put_flags; /* added to those of the storage */
-    bool is_put, has_thread;
+    bool is_put, is_peek, has_thread;
     _Atomic bool done;
     enum storage_result result;
     pthread_t thread;
@@ -131,6 +131,9 @@ void storage_start_put(struct storage_transfer *t, struct storage *s,
                        const char *name, struct buf *bytes);
 void storage_start_get(struct storage_transfer *t, struct storage *s,
                        const char *name, size_t size_max);
+/* Like a get, but one attempt to read at most the first `size` bytes. */
+void storage_start_peek(struct storage_transfer *t, struct storage *s,
+                        const char *name, size_t size);
 /* Tests write access with one attempt to put a small file. */
 void storage_start_probe(struct storage_transfer *t, struct storage *s,
                          const char *name);
