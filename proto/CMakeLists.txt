@@ -31,7 +31,7 @@ add_library(coat_proto STATIC
   auth/denials.c
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
   backup/restore_split.c
-  archive/images.c archive/shipper.c
+  archive/images.c archive/notice.c archive/shipper.c
   standby/follower.c standby/follow/fetcher.c standby/follow/log_run.c
   standby/follow/overview.c standby/follow/page_sender.c
   standby/follow/probes.c standby/follow/transfers.c

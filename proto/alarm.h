@@ -100,6 +100,21 @@
     X(ARCHIVE_GAP, archive_gap, critical,                                      \
       "changes were discarded before they were archived",                      \
       "run the agent, which takes a new base; check history-mib and disks")    \
+    X(ARCHIVE_MISPLACED, archive_misplaced, warning,                           \
+      "an agent waits, because its location lacks this cluster's archive",     \
+      "mount the disk or correct the location; see that agent's log")          \
+    X(ARCHIVE_CONTESTED, archive_contested, warning,                           \
+      "this cluster and a copy of it use the same archive",                    \
+      "stop the copy's agent, then see docs/reference/alarms.md")              \
+    X(ARCHIVE_BASE_FAILING, archive_base_failing, warning,                     \
+      "the agent cannot take a base, so restores get longer",                  \
+      "see the agent's log, and check its storage")                            \
+    X(ARCHIVE_PRUNE_FAILING, archive_prune_failing, warning,                   \
+      "the agent cannot delete what has expired, so the archive grows",        \
+      "see the agent's log, and check its right to delete")                    \
+    X(ARCHIVE_KEEP_PENDING, archive_keep_pending, warning,                     \
+      "a shorter retention will delete restore points within a day",           \
+      "see `coatcheck archive list`; to cancel, run with the old --keep")      \
     X(STREAM_SHORTENED, stream_shortened, warning,                             \
       "a change stream has lost changes within its retention",                 \
       "raise history-mib on all nodes, free disk space, or shorten --stream")  \

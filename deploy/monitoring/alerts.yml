@@ -208,6 +208,41 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: changes were discarded before they were archived"
           description: "run the agent, which takes a new base; check history-mib and disks"
+      - alert: CoatcheckArchiveMisplaced
+        expr: coatcheck_alarm{alarm="archive_misplaced"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: an agent waits, because its location lacks this cluster's archive"
+          description: "mount the disk or correct the location; see that agent's log"
+      - alert: CoatcheckArchiveContested
+        expr: coatcheck_alarm{alarm="archive_contested"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this cluster and a copy of it use the same archive"
+          description: "stop the copy's agent, then see docs/reference/alarms.md"
+      - alert: CoatcheckArchiveBaseFailing
+        expr: coatcheck_alarm{alarm="archive_base_failing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the agent cannot take a base, so restores get longer"
+          description: "see the agent's log, and check its storage"
+      - alert: CoatcheckArchivePruneFailing
+        expr: coatcheck_alarm{alarm="archive_prune_failing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the agent cannot delete what has expired, so the archive grows"
+          description: "see the agent's log, and check its right to delete"
+      - alert: CoatcheckArchiveKeepPending
+        expr: coatcheck_alarm{alarm="archive_keep_pending"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a shorter retention will delete restore points within a day"
+          description: "see `coatcheck archive list`; to cancel, run with the old --keep"
       - alert: CoatcheckStreamShortened
         expr: coatcheck_alarm{alarm="stream_shortened"} == 1
         for: 5m
@@ -252,7 +287,7 @@ groups:
           description: "send applications to the new primary; salvage, then recreate this one"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

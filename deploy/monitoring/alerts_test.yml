@@ -35,6 +35,11 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="data_disputed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="zone_risk"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="archive_misplaced"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="archive_contested"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="archive_base_failing"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="archive_prune_failing"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="archive_keep_pending"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="archive_behind"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="archive_gap"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="stream_shortened"}', values: '1+0x65 0+0x5'}
@@ -84,6 +89,11 @@ tests:
           - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckDataDisputed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckZoneRisk", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckArchiveMisplaced", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckArchiveContested", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckArchiveBaseFailing", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckArchivePruneFailing", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckArchiveKeepPending", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckArchiveBehind", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckArchiveGap", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckStreamShortened", instance="bad"}', value: 1}

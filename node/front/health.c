@@ -156,6 +156,30 @@ static void check_locks(const struct shard_vitals *s, struct health *h)
              k->keyspace, k->age_ms / 1000, k->coordinator, more);
 }
 
+static void check_agents(const struct archive_vitals *v, struct health *h)
+{
+    static const struct {
+        enum alarm alarm;
+        const char *text;
+    } kinds[AGENT_CONDITIONS] = {
+        [AGENT_MISPLACED] = {ALARM_ARCHIVE_MISPLACED,
+                             "finds no archive, or only a stale copy"},
+        [AGENT_CONTESTED] = {ALARM_ARCHIVE_CONTESTED,
+                             "finds a timeline of a copy of this cluster"},
+        [AGENT_BASE_FAILING] = {ALARM_ARCHIVE_BASE_FAILING,
+                                "fails to take a base"},
+        [AGENT_PRUNE_FAILING] = {ALARM_ARCHIVE_PRUNE_FAILING,
+                                 "fails to delete what has expired"},
+        [AGENT_KEEP_PENDING] = {ALARM_ARCHIVE_KEEP_PENDING,
+                                "will shorten the retention"},
+    };
+
+    for (unsigned i = 0; i < AGENT_CONDITIONS; i++)
+        if (v->hosts[i][0])
+            set_text(h->alarms[kinds[i].alarm], "the agent on %s %s",
+                     v->hosts[i], kinds[i].text);
+}
+
 static void check_history(const struct history_vitals *v, struct health *h)
 {
     const struct shortened_stream *s = &v->shortened;
@@ -164,6 +188,7 @@ static void check_history(const struct history_vitals *v, struct health *h)
         set_text(h->alarms[ALARM_ARCHIVE_BEHIND],
                  "the last %" PRIu64 " s cannot be restored: %s",
                  v->archive.lag_ms / 1000, v->archive.blocker);
+    check_agents(&v->archive, h);
     if (v->standby.detail[0])
         set_text(h->alarms[v->standby.alarm], "%s", v->standby.detail);
     report_groups(h->alarms[ALARM_ARCHIVE_GAP],

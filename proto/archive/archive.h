@@ -21,6 +21,7 @@
 
 enum {
     LEVEL_OF_ARCHIVE = 7,
+    LEVEL_OF_AGENT_ALARMS = 8,
     ARCHIVE_INTERVAL_MIN_MS = 50,
     ARCHIVE_INTERVAL_MAX_MS = 3600000,
     ARCHIVE_FENCE_OFF = 1,
@@ -44,7 +45,9 @@ enum archive_kind {
     /* Turns it off and forgets all cuts, the progress and the lease. Sequence
      * numbers continue after the next START. */
     ARCHIVE_STOP,
-    ARCHIVE_STATUS, /* returns an archive_status */
+    /* Returns an archive_status. From LEVEL_OF_AGENT_ALARMS on, `at` may have
+     * an agent's notice (notice.h). */
+    ARCHIVE_STATUS,
     /* Returns about ARCHIVE_PAGE_BYTES (or `bytes`) of consecutive cuts from
      * `sequence` + 1 on, or none if there are none yet. COMPACTED: that cut is
      * no longer listed. NOT_FOUND: archiving is off. */

@@ -6,6 +6,7 @@
 
 #include "proto/archive/archive_file.h"
 #include "proto/archive/images.h"
+#include "proto/archive/notice.h"
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
@@ -135,6 +136,7 @@ static void archive_messages(struct slice in)
     struct buf b = {0};
 
     standby_messages(in);
+    notice_board_post(&(struct notice_board){0}, in, (instant){0});
     if (archive_request_decode(in, &request) == STATUS_OK)
         archive_request_encode(&request, &b);
     must_start_with(in, &b);

@@ -94,6 +94,10 @@ static enum status read_value(struct shard *s, const struct replica *r,
         return cut_log_page(&r->machine, &request, out);
     if (!role_driver_status(s, &status))
         return STATUS_NOT_LEADER;
+    if (request.kind == ARCHIVE_STATUS && request.at.size &&
+        status.level >= LEVEL_OF_AGENT_ALARMS &&
+        !notice_board_post(&s->jobs->agent_notices, request.at, s->now))
+        return STATUS_INVALID;
     if (request.kind == ARCHIVE_STANDBY)
         standby_status_encode(&status, out);
     else

@@ -4,6 +4,7 @@
 #define NODE_CORE_HISTORY_ARCHIVE_REQUESTS_H
 
 #include "node/core/event.h"
+#include "proto/archive/notice.h"
 
 struct read;
 struct replica;

@@ -113,12 +113,24 @@ static void add_streams(const struct shard *s, const struct replica *r,
     }
 }
 
+static void add_notices(const struct shard *s, struct archive_vitals *v)
+{
+    const struct notice_board *board = &s->jobs->agent_notices;
+
+    v->base_ms = board->base_ms;
+    for (enum agent_condition c = 0; c < AGENT_CONDITIONS; c++)
+        snprintf(v->hosts[c], sizeof v->hosts[c], "%s",
+                 notice_board_host(board, c, s->now));
+}
+
 void history_vitals_add(const struct shard *s, struct history_vitals *sum)
 {
     struct archive_status status;
 
-    if (s->map->archive_interval_ms && cut_driver_status(s, &status))
+    if (s->map->archive_interval_ms && cut_driver_status(s, &status)) {
         sum->archive = archive_vitals_of(&status);
+        add_notices(s, &sum->archive);
+    }
     if (s->map->role.kind != CLUSTER_PRIMARY) /* no cuts are due */
         sum->archive.blocker[0] = 0;
     add_standby(s, &sum->standby);

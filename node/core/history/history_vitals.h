@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "proto/alarm.h"
+#include "proto/archive/notice.h"
 #include "proto/limits.h"
 #include "proto/map/map_role.h"
 
@@ -19,6 +20,9 @@ struct archive_vitals {
     uint64_t oldest_ms, newest_ms; /* the restorable window; 0: none */
     uint64_t valid_cuts, void_cuts;
     char blocker[112];             /* why the lag is too high, or "" */
+    uint64_t base_ms;              /* of the newest base; 0: unknown */
+    /* For each condition, the host of an agent that is in it, or "". */
+    char hosts[AGENT_CONDITIONS][NOTICE_HOST_BYTES];
 };
 
 struct standby_vitals {

@@ -46,6 +46,7 @@ struct jobs {
     struct startup_wait startup;
     uint64_t meta_epoch; /* of the meta leader's map, when last seen */
     struct archive_replies archive_replies;
+    struct notice_board agent_notices;
     struct slowdown slowdown;
     struct log_pacing pacing;
     struct fitness_state *fitness;

@@ -2,7 +2,7 @@
 coat_unit_tests(
   alarm given_up identity slot slot_set
   archive/archive_file archive/shipper archive/lineage
-  archive/archive
+  archive/archive archive/notice
   standby/follower standby/replay_split
   auth/access auth/login auth/rights auth/rights_required
   auth/command_rules auth/denials

@@ -16,6 +16,10 @@ static void write_archive(struct exposition *x, const struct archive_vitals *a)
         expose_us(x, LABELS("point", "oldest"), a->oldest_ms * 1000);
         expose_us(x, LABELS("point", "newest"), a->newest_ms * 1000);
     }
+    expose_begin(x, "coatcheck_archive_base_timestamp_seconds", "gauge",
+                 "Time of the archive's newest base.");
+    if (a->base_ms)
+        expose_us(x, NULL, a->base_ms * 1000);
     expose_begin(x, "coatcheck_archive_cuts_total", "counter",
                  "Attempts to create a restore point.");
     if (a->interval_ms) {

@@ -269,11 +269,32 @@ static void a_hung_disk_fails_both_probes_but_a_slow_one_neither(void **state)
                         "it has slow disk syncs (20 ms; other nodes: 0.5 ms)");
 }
 
+static void each_condition_of_an_agent_has_an_alarm(void **state UNUSED)
+{
+    be_well();
+    v.shards.history.archive.hosts[AGENT_MISPLACED][0] = 'h';
+    must_raise(ALARM_ARCHIVE_MISPLACED,
+               "the agent on h finds no archive, or only a stale copy");
+    v.shards.history.archive.hosts[AGENT_CONTESTED][0] = 'h';
+    must_raise(ALARM_ARCHIVE_CONTESTED,
+               "the agent on h finds a timeline of a copy of this cluster");
+    v.shards.history.archive.hosts[AGENT_BASE_FAILING][0] = 'h';
+    must_raise(ALARM_ARCHIVE_BASE_FAILING,
+               "the agent on h fails to take a base");
+    v.shards.history.archive.hosts[AGENT_PRUNE_FAILING][0] = 'h';
+    must_raise(ALARM_ARCHIVE_PRUNE_FAILING,
+               "the agent on h fails to delete what has expired");
+    v.shards.history.archive.hosts[AGENT_KEEP_PENDING][0] = 'h';
+    must_raise(ALARM_ARCHIVE_KEEP_PENDING,
+               "the agent on h will shorten the retention");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_hung_disk_fails_both_probes_but_a_slow_one_neither),
         cmocka_unit_test(alarms_of_the_cluster_name_what_is_wrong),
+        cmocka_unit_test(each_condition_of_an_agent_has_an_alarm),
         cmocka_unit_test(versions_are_mixed_by_a_node_or_by_the_map),
         cmocka_unit_test(alarms_of_the_machine_leave_the_node_ready),
         cmocka_unit_test(alarms_of_security_come_in_time),
