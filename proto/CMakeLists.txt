@@ -32,6 +32,7 @@ add_library(coat_proto STATIC
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
   backup/restore_split.c
   archive/images.c archive/notice.c archive/shipper.c
+  archive/site.c archive/retention.c archive/rivals.c
   standby/follower.c standby/follow/fetcher.c standby/follow/log_run.c
   standby/follow/overview.c standby/follow/page_sender.c
   standby/follow/probes.c standby/follow/transfers.c

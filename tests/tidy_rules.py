@@ -225,6 +225,7 @@ UNTESTED["node/front/limits/limiter.c"] = \
 UNTESTED |= {f"client/cli/archive/{name}.c":
              "see tests/system/history/test_archive_agent.py"
              for name in ("agent/agent", "agent/calls",
+                          "agent/contest", "agent/upkeep",
                           "agent/maintenance", "agent/shipping",
                           "agent/trouble")}
 UNTESTED |= {f"client/cli/archive/follow/{name}.c":

@@ -12,6 +12,7 @@ add_library(coat_cli STATIC
   admin/current_map.c admin/meta_request.c admin/plan.c
   admin/slot_locks.c admin/survey.c admin/wait_options.c admin/waiting.c
   archive/cmd_archive.c archive/agent/agent.c archive/agent/calls.c
+  archive/agent/contest.c archive/agent/upkeep.c archive/agent/upload_guard.c
   archive/agent/location.c archive/agent/maintenance.c archive/agent/prune.c
   archive/agent/primary.c archive/agent/shipping.c archive/agent/trouble.c
   archive/follow/following.c archive/follow/loading.c archive/follow/spool.c

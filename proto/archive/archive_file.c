@@ -24,7 +24,7 @@ struct header {
 };
 _Static_assert(sizeof(struct header) == ARCHIVE_HEADER_BYTES, "no padding");
 /* These are stored as they are in memory. */
-_Static_assert(sizeof(struct archive_label) == 24, "format");
+_Static_assert(sizeof(struct archive_label) == 40, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
 _Static_assert(sizeof(struct archive_timeline) == 104, "format");
 _Static_assert(sizeof(struct archive_base) == 72, "format");
@@ -270,4 +270,17 @@ enum status archive_part_decode(struct slice file, const struct archive_log *l,
         fields.part != part)
         return STATUS_CORRUPT;
     return check_items(items);
+}
+
+uint64_t archive_file_cut_id(struct slice file)
+{
+    struct part_fields part = {0};
+    struct archive_log log;
+    struct header h;
+
+    if (archive_log_decode_header(file, &log) == STATUS_OK)
+        return log.id;
+    if (decode_header(file, KIND_PART, &h) == STATUS_OK)
+        memcpy(&part, h.fields, sizeof part);
+    return part.id;
 }

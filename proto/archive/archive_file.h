@@ -19,8 +19,9 @@
  * its `first` to N. Log files are uploaded concurrently, so the log ends at the
  * first missing file. That is damage if the file is not after `head`, or if
  * there is a file at least ARCHIVE_UPLOADS_MAX after it. `head` lags by some
- * seconds, and may be missing. Files before the oldest base's `first` may have
- * been pruned. A log file is written after its leading parts.
+ * seconds, or minutes if nothing changes, and may be missing. Files before the
+ * oldest base's `first` may have been pruned. A log file is written after its
+ * leading parts.
  *
  *   file    header | body (raw deflate, or empty)
  *   header  "ccarchiv" | u32 crc32c of the rest of the header | u32 level |
@@ -104,6 +105,9 @@ bool archive_parse_announcement(const char *entry, uint8_t cluster[ID_BYTES],
 struct archive_label {
     uint8_t cluster[ID_BYTES]; /* the one that began the archive */
     uint64_t keep_ms; /* 0: unknown, so nothing expires */
+    /* A shorter retention, and when it replaces `keep_ms`; or zeros. Release
+     * 0.2.0 ignores both. */
+    uint64_t pending_ms, due_ms;
 };
 void archive_label_encode(const struct archive_label *l, struct buf *out);
 MUST_CHECK enum status archive_label_decode(struct slice file,
@@ -184,5 +188,9 @@ void archive_part_encode(const struct archive_log *l, uint64_t part,
 MUST_CHECK enum status archive_part_decode(struct slice file,
                                            const struct archive_log *l,
                                            uint64_t part, struct buf *items);
+
+/* Returns the ID of the cut of a log file or part, or 0 if it is neither. Needs
+ * only the file's first ARCHIVE_HEADER_BYTES. */
+uint64_t archive_file_cut_id(struct slice file);
 
 #endif

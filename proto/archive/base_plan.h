@@ -15,7 +15,8 @@ enum {
     BASE_PLAN_FILE_BYTES = 16 << 10,
 };
 
-/* `log_bytes` is the size of the `log_files` since the newest base. */
+/* `log_bytes` is the size of the `log_files` since the newest base. Files
+ * without changes do not count. */
 static inline bool base_plan_is_due(const struct archive_base *newest,
                                     uint64_t now_ms, uint64_t every_ms,
                                     uint64_t log_files, uint64_t log_bytes)

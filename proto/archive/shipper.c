@@ -242,7 +242,8 @@ static void take_cuts(struct shipper *s, instant now, struct slice value)
     buf_append(&s->cuts, value.data, value.size);
     s->unread = reader_of(buf_slice(&s->cuts));
     if (!s->previous_groups.size) {
-        if (!read_cut(s) || s->cut.id != s->previous.id) {
+        if (!read_cut(s) || s->cut.id != s->previous.id ||
+            s->cut.sequence != s->previous.sequence) {
             set_broken(s, NULL, rolled_back);
             return;
         }
@@ -425,6 +426,27 @@ static enum merged merge(struct shipper *s)
 
 /* ---- files ---- */
 
+/* The cluster discards what is reported as durable. So each later cut that was
+ * handed out must be in the ring, in order, and the first file is unstored. */
+static void check_uploads(const struct shipper *s)
+{
+    uint64_t sequence = s->durable.sequence;
+    size_t bytes = 0;
+
+    assert(s->upload_count <= ARCHIVE_UPLOADS_MAX);
+    for (unsigned i = 0; i < s->upload_count; i++) {
+        const struct upload *u =
+            &s->uploads[(s->upload_first + i) % ARCHIVE_UPLOADS_MAX];
+
+        assert(i || !u->stored);
+        assert(!u->cut.sequence || u->cut.sequence == sequence + 1);
+        sequence += u->cut.sequence != 0;
+        bytes += u->stored ? 0 : u->size;
+    }
+    assert(sequence == s->previous.sequence);
+    assert(bytes == s->upload_bytes);
+}
+
 bool shipper_next_file(struct shipper *s, struct shipper_file *file)
 {
     struct upload upload = {0};
@@ -438,6 +460,8 @@ bool shipper_next_file(struct shipper *s, struct shipper_file *file)
         return false;
     if (merged == MERGED_ALL && s->log.parts && s->upload_count)
         return false; /* a log file vouches for its parts */
+    assert(!s->broken[0]);
+    assert(s->log.previous_id == s->previous.id);
     file->bytes = (struct buf){0};
     if (merged == MERGED_PART) {
         uint64_t part = s->log.parts++;
@@ -457,6 +481,7 @@ bool shipper_next_file(struct shipper *s, struct shipper_file *file)
     file->ticket = (s->upload_first + s->upload_count++) % ARCHIVE_UPLOADS_MAX;
     s->uploads[file->ticket] = upload;
     s->upload_bytes += upload.size;
+    check_uploads(s);
     return true;
 }
 
@@ -471,6 +496,7 @@ void shipper_stored(struct shipper *s, unsigned ticket)
         s->upload_first = (s->upload_first + 1) % ARCHIVE_UPLOADS_MAX;
         s->upload_count--;
     }
+    check_uploads(s);
 }
 
 struct archive_point shipper_durable(const struct shipper *s)

@@ -39,7 +39,7 @@ void shipper_reply(struct shipper *s, instant now, unsigned ticket,
 void shipper_group_removed(struct shipper *s, unsigned ticket);
 
 struct shipper_file {
-    unsigned ticket; /* below ARCHIVE_UPLOADS_MAX */
+    unsigned ticket; /* counts up, modulo ARCHIVE_UPLOADS_MAX */
     struct archive_name name;
     struct buf bytes; /* the caller releases them */
 };

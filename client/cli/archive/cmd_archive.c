@@ -9,6 +9,9 @@
 enum {
     KEY_EVERY = 300,
     KEY_KEEP,
+    KEY_KEEP_NOW,
+    KEY_NEW_ARCHIVE,
+    KEY_EVEN_IF_ALIVE,
     KEY_BASE_EVERY,
     KEY_RATE,
     KEY_AROUND,
@@ -131,7 +134,10 @@ static int run(struct cli *cli, const struct archive_args *a)
 {
     struct agent_options options = {
         .location = a->location, .keep_ms = a->keep_ms,
-        .base_every_ms = a->base_every_ms, .rate = a->rate};
+        .base_every_ms = a->base_every_ms, .rate = a->rate,
+        .keep_now = a->given & OPTION_BIT(KEY_KEEP_NOW),
+        .new_archive = a->given & OPTION_BIT(KEY_NEW_ARCHIVE),
+        .even_if_alive = a->given & OPTION_BIT(KEY_EVEN_IF_ALIVE)};
 
     return agent_run(cli, &options);
 }
@@ -168,7 +174,9 @@ static const struct verb verbs[] = {
          OPTION_BIT(KEY_STARTUP_WAIT)},
     {"stop", stop, false, 0},
     {"run", run, true,
-     OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE)},
+     OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE) |
+         OPTION_BIT(KEY_KEEP_NOW) | OPTION_BIT(KEY_NEW_ARCHIVE) |
+         OPTION_BIT(KEY_EVEN_IF_ALIVE)},
     {"list", inspect, true, OPTION_BIT(KEY_AROUND) | OPTION_BIT(KEY_SPAN)},
     {"verify", inspect, true, 0},
     {"salvage", inspect, true, OPTION_BIT(KEY_TIMELINE)},
@@ -189,7 +197,16 @@ static const struct argp_option options[] = {
      "while there is a standby (default: as before, or auto)", 0},
     {"keep", KEY_KEEP, "TIME", 0,
      "run: Keep every restore point for at least this long (default: as "
-     "before, or 14d for a new archive)", 0},
+     "before, or 14d for a new archive). A shorter time applies after a day, "
+     "or as far as needed if the storage is full", 0},
+    {"keep-now", KEY_KEEP_NOW, NULL, 0,
+     "run: Apply a shorter --keep without waiting for a day", 0},
+    {"new-archive", KEY_NEW_ARCHIVE, NULL, 0,
+     "run: Accept a location that lacks the cluster's archive or its latest "
+     "files. Standbys must then be loaded again", 0},
+    {"even-if-alive", KEY_EVEN_IF_ALIVE, NULL, 0,
+     "run: Start a timeline even if a copy of this cluster may still write to "
+     "the archive", 0},
     {"base-every", KEY_BASE_EVERY, "TIME", 0,
      "run: Take a full backup at least this often (default: 1d, or --keep if "
      "that is shorter)", 0},
@@ -236,6 +253,8 @@ static void check(const struct archive_args *a, struct argp_state *state)
                        a->verb->name);
     if (a->given == OPTION_BIT(KEY_SPAN))
         argp_error(state, "--span requires --around");
+    if (a->given & OPTION_BIT(KEY_KEEP_NOW) && !a->keep_ms)
+        argp_error(state, "--keep-now requires --keep");
     a->cli->offline = a->verb->run == inspect;
 }
 
@@ -291,6 +310,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_KEEP:
         take_period("--keep", arg, &a->keep_ms, state);
         break;
+    case KEY_KEEP_NOW:
+    case KEY_NEW_ARCHIVE:
+    case KEY_EVEN_IF_ALIVE:
+        break;
     case KEY_BASE_EVERY:
         take_period("--base-every", arg, &a->base_every_ms, state);
         break;
@@ -337,7 +360,8 @@ static const struct argp argp = {
     "forced promotion left behind. These three need no cluster.\v"
     "The agent runs until it is stopped, retries during outages, and can be "
     "killed at any moment. A second agent waits as a spare. LOCATION must be "
-    "empty or this cluster's archive. On a standby, the agent applies the "
+    "this cluster's archive, or empty if it has none yet. "
+    "On a standby, the agent applies the "
     "primary's archive instead, and keeps the file in progress in $TMPDIR "
     "(default: /var/tmp).",
     cli_common, NULL, NULL};

@@ -21,6 +21,30 @@ static void warn(struct cli *cli, const struct storage_error *e)
     fprintf(cli->err, "coatcheck: archive list: warning: %s\n", e->text);
 }
 
+/* `archive verify` reports an unreadable label. */
+static void warn_of_pending_retention(struct cli *cli, struct archive_index *x)
+{
+    struct archive_label label;
+    struct storage_error note;
+    struct buf file = {0};
+    char keep[32];
+
+    if (!storage_get_range(x->storage, ARCHIVE_LABEL_NAME, 0,
+                           ARCHIVE_HEADER_BYTES, &file, &note) &&
+        !archive_label_decode(buf_slice(&file), &label) && label.pending_ms) {
+        char old[32] = "unknown";
+
+        if (label.keep_ms)
+            duration_format(label.keep_ms, old);
+        duration_format(label.pending_ms, keep);
+        snprintf(note.text, sizeof note.text, "the retention falls from %s to "
+                 "%s at %s; to cancel, run the agent with the old --keep", old,
+                 keep, moment_format(label.due_ms).text);
+        warn(cli, &note);
+    }
+    buf_release(&file);
+}
+
 /* ---- timelines ---- */
 
 static json_t *timeline_json(const struct indexed_timeline *t)
@@ -182,6 +206,7 @@ int inspect_timelines(struct cli *cli, struct archive_index *x)
     if (newest && !archive_growth_estimate(x, newest, &growth))
         warn(cli, &x->error);
     inspect_warn_of_rivals(cli, x, "list");
+    warn_of_pending_retention(cli, x);
     if (cli->output == OUTPUT_JSON) {
         json_t *all = json_array();
         for (unsigned i = 0; i < x->n_timelines; i++) {

@@ -115,7 +115,10 @@ backup:
 archive:
   enabled: false
   # How far back a restore can go. Empty: as before, or 14d for a new archive.
+  # A shorter time applies after a day.
   keep: ""
+  # Any of --keep-now, --new-archive and --even-if-alive. Remove them after use.
+  overrides: []
   # The time between restore points, if not the default of `archive start`.
   every: ""
   # As for `backup`.

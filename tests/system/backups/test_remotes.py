@@ -158,6 +158,7 @@ def an_archive_on_s3_catches_up_after_an_outage():
     """Breaks if the agent takes an outage for a missing file, or gives up."""
     def wait_shipped():
         def head_time():
+            c.set("tick", b"1")  # `head` is rarely written without changes
             rclone("copy", "vault:a", agent.path, "--include=head",
                    "--include=timeline", "--include=*.ok", "--ignore-times",
                    check=False)

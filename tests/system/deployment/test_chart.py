@@ -19,7 +19,8 @@ STANDBY = ("archive.enabled=true,archive.existingClaim=coatcheck-archive,"
 ACCEPTED = (
     f"{STANDBY},restore.standby=true",
     "replicas=3",
-    "archive.enabled=true,archive.className=slow,archive.every=5s",
+    "archive.enabled=true,archive.className=slow,archive.every=5s,"
+    "archive.keep=1d,archive.overrides={--keep-now,--new-archive}",
     "rclone.existingSecret=r,archive.enabled=true,archive.remote=vault:a,"
     "backup.enabled=true,backup.remote=vault:b,restore.remote=vault:old,"
     "restore.at=2027-01-01 14:02:59",
@@ -52,6 +53,7 @@ REJECTED = {
     "tls.existingSecret=a,auth.enabled=false": "TLS requires auth.enabled",
     "auth.existingSecret=a,auth.enabled=false": "require auth.enabled",
     "archive.enabled=true,archive.remote=a:b": "rclone.existingSecret",
+    "archive.overrides={--force}": "overrides",
     "archive.keep=14": "keep",
     "archive.spool.persistent=maybe": "persistent",
     "restore.at=14:03": "require restore.claim",

@@ -182,9 +182,14 @@ def lost_files_are_followed_by_a_new_base():
             agent.wait_said("base_finished")
             os.remove(agent.files("*/base-*/manifest")[0])
             agent.wait_said("base_finished", 2)
+            agent.process.send_signal(signal.SIGSTOP)
             shutil.rmtree(agent.path, ignore_errors=True)
-            agent.wait_said("timeline_created", 2)
-        agent.check_restore()
+            agent.process.send_signal(signal.SIGCONT)
+            agent.wait_said("archive_missing")
+            agent.stop()
+        shutil.rmtree(agent.path)
+        with Agent(c, "--new-archive") as again:
+            again.check_restore()
 
 
 @test(full=True)
@@ -198,6 +203,7 @@ def a_missing_archive_and_a_lone_base_get_warnings():
         done = target.cli("restore", agent.files("*/base-*/")[0])
         expect(not done.code and "half a transaction" in done.err, done.err)
         os.rename(agent.path, agent.path + ".unmounted")
+        agent.command.append("--new-archive")
         agent.start()
         agent.wait_said("warn archive_replaced")
 
@@ -276,6 +282,7 @@ def foreign_locations_and_bad_options_are_refused():
         refuses(other, 4, "another cluster", "run", agent.path)
         refuses(c, 4, "not an archive", "run", c.folder)
         refuses(c, 2, "such as 12h", "run", agent.path, "--keep", "86400")
+        refuses(c, 2, "requires --keep", "run", agent.path, "--keep-now")
         refuses(c, 2, "does not apply", "start", "--keep", "1d")
         agent.start()
         agent.wait_shipped()
@@ -308,7 +315,7 @@ def the_archive_remembers_its_retention():
             agent.wait_restorable()
         with Agent(c) as agent:
             agent.wait_shipped()
-        with Agent(c, "--keep", "1s") as agent:
+        with Agent(c, "--keep", "1s", "--keep-now") as agent:
             agent.wait_said("keep_changed from=90d to=1s")
         with Agent(c, name="last") as agent:
             agent.wait_said("pruned", 3)
@@ -318,11 +325,12 @@ def the_archive_remembers_its_retention():
 
 @test(full=True)
 def a_spare_takes_over_from_an_agent_that_cannot_upload():
-    """Breaks if the lease stays, or a second location goes unnoticed."""
+    """Breaks if the lease stays."""
     with archiving() as c, Agent(c) as first:
         first.wait_restorable()
-        with Agent(c, name="spare", path=c.folder + "/other") as spare:
-            spare.wait_said("other_location")
+        with Agent(c, "--new-archive", name="spare",
+                   path=c.folder + "/other") as spare:
+            spare.wait_said("standing_by")
             folder = first.files("*/log/*")[0]
             for cut in range(1000):  # a file cannot replace a folder
                 with contextlib.suppress(FileExistsError):

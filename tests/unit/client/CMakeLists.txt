@@ -72,7 +72,7 @@ coat_unit_tests(
   cli/archive/archive_index cli/archive/archive_plan cli/archive/archive_reader
   cli/archive/inspect cli/archive/moment
   cli/archive/agent/location cli/archive/agent/prune
-  cli/storage/space
+  cli/archive/agent/upload_guard cli/storage/space
   cli/backup/backup_chain cli/backup/backup_dir cli/backup/backup_series
   cli/backup/backup_chunks cli/storage/storage
   WITH ${root}/tests/unit/node/shell/scratch.c

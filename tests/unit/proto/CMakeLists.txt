@@ -2,7 +2,8 @@
 coat_unit_tests(
   alarm given_up identity slot slot_set
   archive/archive_file archive/shipper archive/lineage
-  archive/archive archive/notice
+  archive/archive archive/notice archive/site archive/retention
+  archive/rivals
   standby/follower standby/replay_split
   auth/access auth/login auth/rights auth/rights_required
   auth/command_rules auth/denials

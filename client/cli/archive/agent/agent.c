@@ -17,6 +17,7 @@
 
 #include "client/cli/archive/follow/follow.h"
 #include "client/session.h"
+#include "client/stream/flow.h"
 #include "proto/base/log.h"
 
 enum {
@@ -180,6 +181,49 @@ void agent_offer_lease(struct agent *a)
         agent_report(a, (struct archive_point){0});
 }
 
+bool agent_owns_archive(struct agent *a)
+{
+    struct archive_lineage markers = {0};
+
+    if (a->deposed || location_read_markers(&a->location, &markers))
+        return false;
+    a->deposed = lineage_deposes(&markers, &a->origin.primary);
+    return !a->deposed && agent_has_lease(a);
+}
+
+/* ---- alarms ---- */
+
+void agent_set_condition(struct agent *a, enum agent_condition c, bool on)
+{
+    if (on)
+        a->shared->conditions |= 1U << c;
+    else
+        a->shared->conditions &= ~(1U << c);
+}
+
+void agent_send_notice(struct agent *a)
+{
+    const struct cluster_map *map = agent_calls_map(&a->calls);
+    struct agent_notice n = {a->id, a->shared->base_ms, a->shared->conditions};
+    struct buf bytes = {0};
+
+    if (n.conditions == a->notice.conditions &&
+        !instant_reached(agent_now(), a->notice_at))
+        return;
+    if (map && map->level >= LEVEL_OF_AGENT_ALARMS) {
+        gethostname(n.host, sizeof n.host - 1);
+        notice_encode(&n, &bytes);
+        agent_call(&a->calls, &(struct archive_request){
+                                  .kind = ARCHIVE_STATUS,
+                                  .at = buf_slice(&bytes)});
+        buf_release(&bytes);
+    } else { /* nothing else would tell it of an upgrade */
+        map_fetch_want(session_client(a->calls.session));
+    }
+    a->notice = n;
+    a->notice_at = instant_add(agent_now(), MS(NOTICE_REPEAT_MS));
+}
+
 /* ---- the main loop ---- */
 
 static int reconnect(struct agent *a)
@@ -233,6 +277,20 @@ static void watch_anyway(struct agent *a)
         a->watch = marker_watch_new(a->cli, a->options.location);
 }
 
+static int cannot_open(struct agent *a)
+{
+    return cli_error(a->cli, EXIT_REFUSED, "archive run: %s",
+                     a->location.error.text);
+}
+
+/* A directory that an archived cluster cannot open may be mounted later. */
+static bool awaits_disk(struct agent *a)
+{
+    return !strchr(a->options.location, ':') && !a->options.new_archive &&
+           agent_call_status(&a->calls, &a->status) == STATUS_OK &&
+           a->status.archived;
+}
+
 /* Updates `status`, and does what its role needs for as long as possible.
  * Returns an exit code, or 0 to be called again. */
 static int attempt(struct agent *a, struct standby_status *status,
@@ -251,7 +309,8 @@ static int attempt(struct agent *a, struct standby_status *status,
         choose_id(a, status->cluster);
     if (status->role.kind != CLUSTER_STANDBY)
         return agent_primary_attempt(a, checked);
-    return serve_standby(a, status);
+    a->shared->conditions = 0;
+    return a->location.storage ? serve_standby(a, status) : cannot_open(a);
 }
 
 static int run(struct agent *a)
@@ -277,6 +336,9 @@ static int run(struct agent *a)
     if (a->calls.session &&
         (agent_has_lease(a) || status.role.kind != CLUSTER_PRIMARY))
         free_lease(a);
+    a->shared->conditions = 0;
+    if (a->calls.session && a->notice.conditions)
+        agent_send_notice(a);
     return code;
 }
 
@@ -290,11 +352,12 @@ int agent_run(struct cli *cli, const struct agent_options *options)
     if (code)
         return code;
     l->storage = storage_open(options->location, STORAGE_CREATE, &l->error);
-    if (!l->storage) {
+    if (!l->storage && !awaits_disk(&a)) {
         agent_calls_close(&a.calls);
-        return cli_error(cli, EXIT_REFUSED, "archive run: %s", l->error.text);
+        return cannot_open(&a);
     }
-    storage_warn(l->storage, "archive run", cli->err);
+    if (l->storage)
+        storage_warn(l->storage, "archive run", cli->err);
     a.shared = mmap(NULL, sizeof *a.shared, PROT_READ | PROT_WRITE,
                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (a.shared == MAP_FAILED)
@@ -307,6 +370,7 @@ int agent_run(struct cli *cli, const struct agent_options *options)
     marker_watch_free(a.watch);
     if (a.lock_fd >= 0)
         close(a.lock_fd);
+    rivals_release(&a.rivals);
     munmap(a.shared, sizeof *a.shared);
     storage_close(l->storage);
     agent_calls_close(&a.calls);

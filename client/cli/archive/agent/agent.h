@@ -18,11 +18,15 @@
 #include "client/cli/archive/agent/location.h"
 #include "client/cli/archive/agent/marker_watch.h"
 #include "client/cli/archive/agent/trouble.h"
+#include "proto/archive/notice.h"
+#include "proto/archive/site.h"
 
 struct agent_options {
     const char *location;
     uint64_t keep_ms, base_every_ms; /* 0: not given */
     uint64_t rate; /* of bases, in bytes per second; 0: no limit */
+    bool keep_now;
+    bool new_archive, even_if_alive; /* cleared once the agent has shipped */
 };
 
 /* Runs until SIGTERM or SIGINT, or until the location turns out to be foreign.
@@ -37,8 +41,13 @@ struct agent_shared {
     _Atomic uint64_t lease_end_ms; /* by agent_now() */
     _Atomic uint64_t shipped;      /* the log is durable up to here; 0: none */
     _Atomic bool timeline_exists;
+    /* When an upload last found the storage full; 0 after any progress. */
+    _Atomic uint64_t full_at_ms;
     /* Written by the child: the first restorable time, or 0. */
     _Atomic uint64_t oldest_ms;
+    /* Written by both, for the notice. */
+    _Atomic uint64_t base_ms;
+    _Atomic uint32_t conditions;
 };
 
 struct agent {
@@ -61,8 +70,13 @@ struct agent {
     struct marker_watch *watch;
     uint64_t dead_end_id;       /* a cut after which shipping broke */
     char fork_reason[512];
-    instant compare_at; /* see stand_by() */
-    bool is_elsewhere;
+    struct rivals rivals;
+    uint64_t own_end_id; /* a timeline that ends with this cut is no rival's */
+    bool overtaken;      /* an upload has met another history */
+    enum site site;
+    instant compare_at; /* when a spare looks at its location again */
+    struct agent_notice notice; /* the last one sent */
+    instant notice_at;
     instant offered_at; /* see offer_lease() */
     duration patience;
 };
@@ -82,9 +96,26 @@ void agent_resign(struct agent *a);
 void agent_vacate_lease(struct agent *a);
 /* Likewise, but takes it back unless another agent has had it meanwhile. */
 void agent_offer_lease(struct agent *a);
+/* Asks the archive, because a primary that has just returned may not have been
+ * deposed yet. Also checks the lease. */
+bool agent_owns_archive(struct agent *a);
+
+void agent_set_condition(struct agent *a, enum agent_condition c, bool on);
+/* Tells the cluster the conditions, if they have changed or are due again. */
+void agent_send_notice(struct agent *a);
+
+/* Updates a->rivals, and fails like location_survey(). */
+MUST_CHECK enum storage_result agent_survey(struct agent *a);
+/* Takes the results of location_find_tail(). Replaces them if the cluster
+ * continues an earlier timeline. Returns false if the cluster fails. */
+MUST_CHECK bool agent_find_own_tail(struct agent *a, struct location_tail *tail,
+                                    enum storage_result *found);
+/* Follows that. Returns false, and logs why, if a new timeline must wait. */
+MUST_CHECK bool agent_may_fork(struct agent *a,
+                               const struct location_tail *tail);
 
 /* Ships for as long as possible. Returns an exit code, or 0 to be called again.
- * `*checked` tells whether the location was ever found to be ours. */
+ * `*checked` tells whether the location could be read last time. */
 int agent_primary_attempt(struct agent *a, bool *checked);
 
 /* Ships until the agent stops, the lease or the timeline ends, or the child

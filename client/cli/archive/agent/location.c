@@ -1,6 +1,10 @@
 /* location.c - see location.h. */
 #include "client/cli/archive/agent/location.h"
 
+#include <stdlib.h>
+
+#include "client/cli/archive/agent/trouble.h"
+
 static enum storage_result missing(struct location *l, const char *name,
                                    const char *why)
 {
@@ -188,25 +192,22 @@ static enum location_claim check_timeline(struct location *l,
 }
 
 enum storage_result location_put_label(struct location *l,
-                                       const uint8_t cluster[ID_BYTES],
-                                       uint64_t keep_ms)
+                                       const struct archive_label *label)
 {
-    struct archive_label label = {.keep_ms = keep_ms};
     struct buf file = {0};
     enum storage_result rv;
 
-    memcpy(label.cluster, cluster, ID_BYTES);
-    archive_label_encode(&label, &file);
+    archive_label_encode(label, &file);
     rv = storage_put(l->storage, ARCHIVE_LABEL_NAME, buf_slice(&file),
                      &l->error);
     buf_release(&file);
     if (!rv)
-        l->keep_ms = keep_ms;
+        l->label = *label;
     return rv;
 }
 
-/* Labels a location that is empty or has our timelines. */
-static enum location_claim write_label(struct location *l,
+/* Prepares the label of a location that is empty or has our timelines. */
+static enum location_claim draft_label(struct location *l,
                                        const struct storage_list *top,
                                        const uint8_t *cluster)
 {
@@ -231,10 +232,9 @@ static enum location_claim write_label(struct location *l,
         return LOCATION_FOREIGN;
     }
     /* A lost label may have had any retention. */
-    if (claim == LOCATION_OURS &&
-        location_put_label(l, cluster, has_timeline ? 0 : keep_ms))
-        claim = LOCATION_FAILED;
-    return claim;
+    l->label = (struct archive_label){.keep_ms = has_timeline ? 0 : keep_ms};
+    memcpy(l->label.cluster, cluster, ID_BYTES);
+    return claim == LOCATION_OURS ? LOCATION_UNLABELED : claim;
 }
 
 static enum storage_result read_label(struct location *l,
@@ -264,8 +264,8 @@ bool location_has_label(struct location *l, const uint8_t cluster[ID_BYTES])
            compare_owner(l, label.cluster, cluster) == LOCATION_OURS;
 }
 
-enum location_claim location_claim(struct location *l,
-                                   const uint8_t cluster[ID_BYTES])
+enum location_claim location_inspect(struct location *l,
+                                     const uint8_t cluster[ID_BYTES])
 {
     enum location_claim claim = LOCATION_FAILED;
     struct archive_label label;
@@ -277,12 +277,22 @@ enum location_claim location_claim(struct location *l,
     rv = read_label(l, &top, &label);
     if (rv == STORAGE_OK) {
         claim = compare_owner(l, label.cluster, cluster);
-        l->keep_ms = label.keep_ms;
+        l->label = label;
     } else if (rv == STORAGE_MISSING) {
-        claim = write_label(l, &top, cluster);
+        claim = draft_label(l, &top, cluster);
     }
     storage_list_release(&top);
     return claim;
+}
+
+enum location_claim location_claim(struct location *l,
+                                   const uint8_t cluster[ID_BYTES])
+{
+    enum location_claim claim = location_inspect(l, cluster);
+
+    if (claim != LOCATION_UNLABELED)
+        return claim;
+    return location_put_label(l, &l->label) ? LOCATION_FAILED : LOCATION_OURS;
 }
 
 /* ---- the log ---- */
@@ -290,7 +300,7 @@ enum location_claim location_claim(struct location *l,
 /* Advances `*next` to the first missing log file, or to `last` + 1. */
 static enum storage_result walk_log(struct location *l, const char *timeline,
                                     uint64_t *next, uint64_t last,
-                                    uint64_t *bytes)
+                                    struct log_size *size)
 {
     while (*next <= last) {
         struct archive_name folder = archive_folder_name(timeline, *next);
@@ -305,7 +315,10 @@ static enum storage_result walk_log(struct location *l, const char *timeline,
             if ((!is_log && !archive_parse_part(name, &sequence, &part)) ||
                 sequence < from || sequence > last)
                 continue;
-            *bytes += list.entries[i].size;
+            if (list.entries[i].size > ARCHIVE_HEADER_BYTES) {
+                size->files++;
+                size->bytes += list.entries[i].size;
+            }
             *next += is_log && sequence == *next;
         }
         storage_list_release(&list);
@@ -317,15 +330,15 @@ static enum storage_result walk_log(struct location *l, const char *timeline,
 
 enum storage_result location_measure_log(struct location *l,
                                          const char *timeline, uint64_t first,
-                                         uint64_t last, uint64_t *bytes)
+                                         uint64_t last, struct log_size *size)
 {
-    uint64_t sum = 0;
+    struct log_size sum = *size;
 
     if (walk_log(l, timeline, &first, last, &sum))
         return STORAGE_FAILED;
     if (first <= last)
         return missing(l, archive_log_name(timeline, first).text, "is missing");
-    *bytes += sum;
+    *size = sum;
     return STORAGE_OK;
 }
 
@@ -415,17 +428,25 @@ enum storage_result location_find_tail(struct location *l,
                                        const struct archive_timeline *own,
                                        struct location_tail *out)
 {
-    const char *timeline = out->timeline.text;
-    uint64_t last = 0, next, bytes = 0;
-    struct archive_name folder;
-    struct archive_base base;
     enum storage_result rv;
 
     *out = (struct location_tail){0};
     rv = find_timeline(l, own, out);
+    return rv ? rv : location_read_tail(l, out);
+}
+
+enum storage_result location_read_tail(struct location *l,
+                                       struct location_tail *out)
+{
+    const char *timeline = out->timeline.text;
+    struct log_size size = {0};
+    struct archive_name folder;
+    struct archive_base base;
+    uint64_t last, next;
+    enum storage_result rv = find_last(l, timeline, &last);
+
     out->last = out->file.start;
-    if (!rv)
-        rv = find_last(l, timeline, &last);
+    out->has_base = false;
     out->start = out->complete = out->last.sequence;
     if (rv || last <= out->complete)
         return rv;
@@ -438,8 +459,74 @@ enum storage_result location_find_tail(struct location *l,
     out->has_base = !rv;
     if (!rv && base.first > next && base.first <= last)
         next = base.first;
-    if (rv == STORAGE_FAILED || walk_log(l, timeline, &next, last, &bytes))
+    if (rv == STORAGE_FAILED || walk_log(l, timeline, &next, last, &size))
         return STORAGE_FAILED;
     out->complete = next - 1;
     return location_read_cut(l, timeline, last, &out->last);
+}
+
+/* ---- all timelines ---- */
+
+enum storage_result location_read_end(struct location *l,
+                                      struct timeline_end *end)
+{
+    const char *name = end->name.text;
+    enum storage_result rv = STORAGE_OK;
+    uint64_t last;
+
+    if (find_last(l, name, &last))
+        return STORAGE_FAILED;
+    if (!end->file.start.id)
+        rv = location_read_timeline(l, name, &end->file);
+    last = MAX_OF(last, end->file.start.sequence);
+    if (!end->since.ms || last != end->last.sequence) {
+        end->changes += end->since.ms && last > end->last.sequence;
+        end->since = agent_now();
+        end->last = (struct archive_point){0};
+    }
+    if (last == end->file.start.sequence)
+        end->last = end->file.start;
+    else if (!end->last.id && rv != STORAGE_FAILED)
+        rv = location_read_cut(l, name, last, &end->last);
+    end->last.sequence = last;
+    return rv == STORAGE_FAILED ? STORAGE_MISSING : STORAGE_OK;
+}
+
+enum storage_result location_survey(struct location *l,
+                                    const struct archive_timeline *own,
+                                    struct rivals *rivals)
+{
+    const instant began = agent_now();
+    struct storage_list top;
+    enum storage_result rv = storage_list(l->storage, "", &top, &l->error);
+    struct timeline_end *ends = xcalloc(top.count + 1, sizeof *ends);
+    unsigned count = 0;
+    uint32_t generation;
+
+    for (size_t i = 0; rv != STORAGE_FAILED && i < top.count; i++) {
+        const char *name = top.entries[i].name;
+        const struct timeline_end *known = rivals_find(rivals, name);
+        struct timeline_end *e = &ends[count];
+        enum storage_result got;
+
+        if (!top.entries[i].is_folder ||
+            !archive_parse_timeline(name, &generation))
+            continue;
+        if (known)
+            *e = *known;
+        snprintf(e->name.text, sizeof e->name.text, "%s", name);
+        got = location_read_end(l, e);
+        rv = got ? got : rv;
+        e->own = strcmp(name, own->parent) > 0 &&
+                 (!e->file.start.id || is_own(&e->file.primary, &own->primary));
+        count++;
+    }
+    storage_list_release(&top);
+    free(rv == STORAGE_FAILED ? ends : rivals->ends);
+    if (rv != STORAGE_FAILED) {
+        rivals->ends = ends;
+        rivals->count = count;
+        rivals->now = began;
+    }
+    return rv;
 }

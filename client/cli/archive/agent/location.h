@@ -8,13 +8,13 @@
 
 #include "client/cli/storage/storage.h"
 #include "proto/archive/lineage.h"
+#include "proto/archive/rivals.h"
 
 struct location {
     struct storage *storage;
     struct storage_error error;
-    /* The retention in the label, as of the last claim. A new archive gets this
-     * one, or else the default. */
-    uint64_t keep_ms;
+    struct archive_label label; /* as of the last claim */
+    uint64_t keep_ms;           /* for a new archive; 0: the default */
 };
 
 enum { LOCATION_KEEP_DEFAULT_MS = 14 * 86400000 };
@@ -26,17 +26,19 @@ enum location_claim {
     LOCATION_OURS,
     LOCATION_FOREIGN, /* another cluster's archive, or other files */
     LOCATION_FAILED,
+    LOCATION_UNLABELED, /* empty, or ours without a label */
 };
 /* Checks that the location is the archive that `cluster` began (map_lineage()).
  * Labels it if it is empty or has lost its label. */
 enum location_claim location_claim(struct location *l,
                                    const uint8_t cluster[ID_BYTES]);
-/* Like location_claim(), but changes nothing. */
+/* Like location_claim(), but these change nothing. */
+enum location_claim location_inspect(struct location *l,
+                                     const uint8_t cluster[ID_BYTES]);
 bool location_has_label(struct location *l, const uint8_t cluster[ID_BYTES]);
 /* Replaces the label. The location must be ours. */
 MUST_CHECK enum storage_result
-location_put_label(struct location *l, const uint8_t cluster[ID_BYTES],
-                   uint64_t keep_ms);
+location_put_label(struct location *l, const struct archive_label *label);
 
 /* Adds the markers to `archive_lineage`, with one listing. */
 MUST_CHECK enum storage_result
@@ -63,6 +65,17 @@ struct location_tail {
 MUST_CHECK enum storage_result
 location_find_tail(struct location *l, const struct archive_timeline *own,
                    struct location_tail *out);
+/* Fills in the rest of `out` from its `timeline` and `file`. */
+MUST_CHECK enum storage_result location_read_tail(struct location *l,
+                                                  struct location_tail *out);
+/* Updates `end`, which has at least its name. Fails only if a listing does.
+ * With STORAGE_MISSING, the storage failed to deliver a header. */
+MUST_CHECK enum storage_result location_read_end(struct location *l,
+                                                 struct timeline_end *end);
+/* Likewise for all timelines. `own` is as for location_find_tail(). */
+MUST_CHECK enum storage_result
+location_survey(struct location *l, const struct archive_timeline *own,
+                struct rivals *rivals);
 /* Starts the child timeline `own`. Rival agents choose the same name. */
 MUST_CHECK enum storage_result
 location_put_child(struct location *l, const struct archive_timeline *own,
@@ -87,10 +100,15 @@ MUST_CHECK enum storage_result
 location_newest_base(struct location *l, const char *timeline,
                      struct archive_name *folder, struct archive_base *out,
                      struct buf *catalog);
-/* Adds the size of the log from `first` to `last` to `*bytes`, unless one of
- * its files is missing. */
+
+/* Of the log files and parts that have changes. */
+struct log_size {
+    uint64_t files, bytes;
+};
+/* Adds the log from `first` to `last` to `*size`, unless one of its files is
+ * missing. */
 MUST_CHECK enum storage_result
 location_measure_log(struct location *l, const char *timeline, uint64_t first,
-                     uint64_t last, uint64_t *bytes);
+                     uint64_t last, struct log_size *size);
 
 #endif

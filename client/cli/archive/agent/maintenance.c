@@ -4,16 +4,14 @@
  * can end it at any point. It exits if the timeline has disappeared. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "client/cli/archive/agent/agent.h"
-#include "client/cli/archive/agent/prune.h"
+#include "client/cli/archive/agent/upkeep.h"
 #include "client/cli/backup/backup_dir.h"
 #include "client/cli/backup/backup_proof.h"
 #include "client/cli/backup/backup_session.h"
 #include "client/cli/backup/cmd_backup.h"
-#include "client/cli/report.h"
+#include "client/cli/storage/space.h"
 #include "client/session.h"
 #include "proto/archive/base_plan.h"
 #include "proto/base/log.h"
@@ -22,29 +20,27 @@ enum {
     CALL_MS = 30000,
     CHECK_MS = 5000,
     CHECK_REMOTE_MS = 60000,
+    ROUND_REMOTE_MS = 1800000,
     TICK_MS = 50,
     BASE_EVERY_MS = 86400000,
     PROOF_ATTEMPTS = 3,
     BASE_RETRY_MIN_MS = 1000,
     BASE_RETRY_MAX_MS = 600000,
-    VERIFY_RETRY_MS = 3600000,
 };
 
 struct maintenance {
     struct agent *agent; /* with this process's own session and storage */
-    struct prune prune;
-    struct trouble trouble, prune_trouble, keep_trouble;
+    struct upkeep upkeep;
+    struct trouble trouble;
     /* The log since the newest base, `base`, before the cut `measured`. */
     struct archive_name base;
-    uint64_t measured, log_bytes;
+    uint64_t measured;
+    struct log_size log;
     bool damaged;       /* that base or its log lacks a file */
     uint64_t intact_ms; /* the first restorable time after the last damage */
     instant base_retry_at;
     duration base_backoff;
-    /* The latest verification of an anchor. */
-    struct archive_name anchor;
-    instant verify_at;
-    bool anchor_is_intact;
+    instant round_at; /* see await_round() */
 };
 
 static void pause_briefly(struct agent *a)
@@ -52,56 +48,14 @@ static void pause_briefly(struct agent *a)
     session_sleep(a->calls.session, TICK_MS);
 }
 
-/* Asks the archive, because a primary that has just returned may not have been
- * deposed yet. */
-static bool owns_archive(struct agent *a)
+/* A pending retention does not count. */
+static uint64_t base_every_ms(const struct maintenance *m)
 {
-    struct archive_lineage markers = {0};
+    const uint64_t keep_ms = m->upkeep.label.keep_ms;
 
-    if (a->deposed || location_read_markers(&a->location, &markers))
-        return false;
-    a->deposed = lineage_deposes(&markers, &a->origin.primary);
-    return !a->deposed && agent_has_lease(a);
-}
-
-/* ---- retention ---- */
-
-/* Returns UINT64_MAX if it is unknown. The option applies even if it cannot be
- * saved, so that it can make room on a full storage. */
-static uint64_t keep_ms(const struct agent *a)
-{
-    if (a->options.keep_ms)
-        return a->options.keep_ms;
-    return a->location.keep_ms ? a->location.keep_ms : UINT64_MAX;
-}
-
-static uint64_t base_every_ms(const struct agent *a)
-{
-    if (a->options.base_every_ms)
-        return a->options.base_every_ms;
-    return MIN_OF(keep_ms(a), (uint64_t)BASE_EVERY_MS);
-}
-
-static void save_retention(struct maintenance *m)
-{
-    struct agent *a = m->agent;
-    struct location *l = &a->location;
-    char from[32] = "unknown", to[32];
-
-    if (keep_ms(a) == l->keep_ms || !owns_archive(a))
-        return;
-    if (l->keep_ms)
-        duration_format(l->keep_ms, from);
-    if (!a->options.keep_ms) {
-        trouble_report(&m->keep_trouble, "keep_unknown", "the archive lost its "
-                       "label; nothing expires until you run with --keep");
-    } else if (location_put_label(l, a->origin.lineage, a->options.keep_ms)) {
-        trouble_report(&m->keep_trouble, "storage_failed", l->error.text);
-    } else {
-        trouble_clear(&m->keep_trouble);
-        duration_format(l->keep_ms, to);
-        log_warn("keep_changed", "from=%s to=%s", from, to);
-    }
+    if (m->agent->options.base_every_ms)
+        return m->agent->options.base_every_ms;
+    return keep_ms && keep_ms < BASE_EVERY_MS ? keep_ms : BASE_EVERY_MS;
 }
 
 /* ---- bases ---- */
@@ -158,9 +112,10 @@ static bool cluster_has_marks(struct agent *a, struct archive_name name)
 
 /* Writes the record once the log has passed the backup. Returns an error
  * message or NULL. */
-static const char *publish(struct agent *a, struct archive_base *base,
+static const char *publish(struct maintenance *m, struct archive_base *base,
                            uint32_t tag, struct slice catalog)
 {
+    struct agent *a = m->agent;
     struct location *l = &a->location;
     struct archive_name name =
         archive_base_record_name(a->timeline.text, base->first, tag);
@@ -171,6 +126,10 @@ static const char *publish(struct agent *a, struct archive_base *base,
 
     /* If shipping has stopped, the storage may be full and need pruning. */
     for (uint64_t seen = 0, seen_ms = 0; seen < base->exact; pause_briefly(a)) {
+        if (m->upkeep.label.pending_ms && upkeep_log_lacks_room(&m->upkeep)) {
+            m->upkeep.base_lacked_room = true;
+            return "the storage is full";
+        }
         if (seen != a->shared->shipped)
             seen_ms = agent_now().ms;
         else if (agent_now().ms - seen_ms > patience_ms)
@@ -182,7 +141,7 @@ static const char *publish(struct agent *a, struct archive_base *base,
     if (!cluster_has_marks(
             a, archive_base_name(a->timeline.text, base->first, tag)))
         return "a group was rolled back or refused writes during the backup";
-    if (!owns_archive(a))
+    if (!agent_owns_archive(a))
         return "the lease has ended, or another cluster may own the archive";
     base->exact_id = exact.id;
     base->exact_ms = exact.time_ms;
@@ -211,7 +170,7 @@ static const char *take_base(struct maintenance *m, const char *reason)
     name = archive_base_name(a->timeline.text, base.first, tag);
     log_info("base_started", "base=%s why=\"%s\"", name.text, reason);
     if (write_backup(a, name.text, &base))
-        error = publish(a, &base, tag, buf_slice(&catalog));
+        error = publish(m, &base, tag, buf_slice(&catalog));
     buf_release(&catalog);
     if (error)
         return error;
@@ -241,7 +200,7 @@ static enum storage_result check_base(struct maintenance *m,
     if (strcmp(name.text, m->base.text) != 0) {
         m->base = name;
         m->measured = base->first;
-        m->log_bytes = 0;
+        m->log = (struct log_size){0};
     }
     name = archive_name_in(m->base.text, "manifest");
     rv = storage_get_range(l->storage, name.text, 0, 1, &byte, &l->error);
@@ -250,7 +209,7 @@ static enum storage_result check_base(struct maintenance *m,
         rv = location_read_cut(l, a->timeline.text, base->first, &first);
     if (!rv)
         rv = location_measure_log(l, a->timeline.text, m->measured, shipped,
-                                  &m->log_bytes);
+                                  &m->log);
     if (!rv)
         m->measured = MAX_OF(m->measured, shipped + 1);
     if (rv != STORAGE_FAILED)
@@ -264,28 +223,40 @@ static bool maintain_base(struct maintenance *m)
     struct agent *a = m->agent;
     struct archive_base base;
     enum storage_result rv = check_base(m, &base);
+    const unsigned refusals = space_refusals();
     const char *error;
 
     if (rv == STORAGE_FAILED) {
+        if (m->trouble.event)
+            agent_set_condition(a, AGENT_BASE_FAILING, true);
         trouble_report(&m->trouble, "check_failed", a->location.error.text);
         return false;
     }
     trouble_clear(&m->trouble);
-    if (rv && (m->damaged || !m->prune.inherits))
+    if (!rv)
+        a->shared->base_ms = base.exact_ms;
+    if (rv && (m->damaged || !m->upkeep.prune.inherits))
         a->shared->oldest_ms = 0;
     else
-        a->shared->oldest_ms = MAX_OF(m->prune.oldest_ms, m->intact_ms);
+        a->shared->oldest_ms = MAX_OF(m->upkeep.prune.oldest_ms, m->intact_ms);
     if (!instant_reached(agent_now(), m->base_retry_at))
         return false;
-    if (!rv &&
-        !base_plan_is_due(&base, a->status.now_ms, base_every_ms(a),
-                          m->measured - base.first, m->log_bytes))
+    if (!rv && !base_plan_is_due(&base, a->status.now_ms, base_every_ms(m),
+                                 m->log.files, m->log.bytes)) {
+        duration left = MS(base.exact_ms + base_every_ms(m) - a->status.now_ms);
+
+        m->round_at = instant_min(m->round_at, instant_add(agent_now(), left));
+        agent_set_condition(a, AGENT_BASE_FAILING, false);
         return false;
+    }
     error = take_base(m, rv ? a->location.error.text : "the last base is old");
+    if (!error || m->base_backoff.ms) /* one failure may be an election */
+        agent_set_condition(a, AGENT_BASE_FAILING, error);
     if (!error) {
         m->base_backoff = MS(0);
         return true;
     }
+    m->upkeep.base_lacked_room |= space_refusals() != refusals;
     m->base_backoff.ms = MIN_OF(2 * m->base_backoff.ms + BASE_RETRY_MIN_MS,
                                 (uint64_t)BASE_RETRY_MAX_MS);
     m->base_retry_at = instant_add(agent_now(), m->base_backoff);
@@ -294,86 +265,80 @@ static bool maintain_base(struct maintenance *m)
     return true;
 }
 
-/* ---- pruning ---- */
-
-static bool has_lease(struct prune *p)
-{
-    return owns_archive(CONTAINER_OF(p, struct maintenance, prune)->agent);
-}
-
-/* Remembers the result, because a failed pruning asks again and again. */
-static bool verify(struct prune *p, const char *base)
-{
-    struct maintenance *m = CONTAINER_OF(p, struct maintenance, prune);
-    char *path;
-
-    if (!strcmp(base, m->anchor.text) &&
-        !instant_reached(agent_now(), m->verify_at))
-        return m->anchor_is_intact;
-    path = storage_path(m->agent->location.storage, base);
-    m->anchor_is_intact = !backup_verify(m->agent->cli, path);
-    free(path);
-    snprintf(m->anchor.text, sizeof m->anchor.text, "%s", base);
-    m->verify_at = instant_add(agent_now(), MS(VERIFY_RETRY_MS));
-    if (!m->anchor_is_intact)
-        log_warn("base_unreadable", "base=%s note=\"older ones stay\"", base);
-    return m->anchor_is_intact;
-}
-
-static void prune(struct maintenance *m)
-{
-    struct agent *a = m->agent;
-    /* One clock that is ahead must not empty the archive. */
-    uint64_t now_ms = MIN_OF(a->status.now_ms, (uint64_t)time(NULL) * 1000);
-
-    m->prune.cutoff_ms = now_ms - MIN_OF(now_ms, keep_ms(a));
-    if (prune_run(&m->prune))
-        trouble_clear(&m->prune_trouble);
-    else
-        trouble_report(&m->prune_trouble, "prune_failed",
-                       a->location.error.text);
-}
-
 /* ---- the loop ---- */
 
-static bool timeline_is_lost(struct agent *a)
+/* Reads the label. LOCATION_FOREIGN: the timeline is lost. */
+static enum location_claim check_location(struct agent *a)
 {
     struct location *l = &a->location;
     struct archive_timeline file;
+    enum storage_result rv = STORAGE_OK;
 
-    if (a->shared->timeline_exists &&
-        location_read_timeline(l, a->timeline.text, &file) == STORAGE_MISSING)
-        return true;
-    return location_claim(l, a->origin.lineage) == LOCATION_FOREIGN;
+    if (a->shared->timeline_exists)
+        rv = location_read_timeline(l, a->timeline.text, &file);
+    if (rv == STORAGE_MISSING)
+        return LOCATION_FOREIGN;
+    return rv ? LOCATION_FAILED : location_claim(l, a->origin.lineage);
+}
+
+/* Returns true if one listing shows the timeline and its newest base. */
+static bool seems_intact(struct maintenance *m)
+{
+    struct location *l = &m->agent->location;
+    char record[sizeof m->base.text + 4];
+    struct storage_list list;
+    bool intact;
+
+    snprintf(record, sizeof record, "%s.ok", basename(m->base.text));
+    intact =
+        !storage_list(l->storage, m->agent->timeline.text, &list, &l->error) &&
+        storage_list_has(&list, "timeline") && storage_list_has(&list, record);
+    storage_list_release(&list);
+    return intact;
+}
+
+/* A round takes dozens of requests, which a remote bills. If it has `settled`
+ * everything, only seems_intact() runs until m->round_at. */
+static void await_round(struct maintenance *m, bool had_log, bool settled)
+{
+    struct agent *a = m->agent;
+    const bool remote = storage_is_remote(a->location.storage);
+    const uint64_t check_ms = remote ? CHECK_REMOTE_MS : CHECK_MS;
+    const duration period = MS(MIN_OF(check_ms, base_every_ms(m) / 2));
+    const bool lacked_room = upkeep_log_lacks_room(&m->upkeep);
+
+    if (!instant_reached(agent_now(), m->base_retry_at))
+        m->round_at = instant_min(m->round_at, m->base_retry_at);
+    do {
+        instant next = instant_add(agent_now(), period);
+
+        for (; !instant_reached(agent_now(), next); pause_briefly(a))
+            if (instant_reached(agent_now(), m->round_at) ||
+                (!had_log && a->shared->shipped) ||
+                (!lacked_room && upkeep_log_lacks_room(&m->upkeep)))
+                return;
+    } while (remote && settled && !lacked_room && seems_intact(m));
 }
 
 static void maintain(struct agent *a)
 {
-    struct maintenance m = {
-        .agent = a,
-        .prune = {.location = &a->location, .timeline = a->timeline.text,
-                  .has_lease = has_lease, .verify = verify}};
-    uint64_t period_ms =
-        storage_is_remote(a->location.storage) ? CHECK_REMOTE_MS : CHECK_MS;
+    struct maintenance m = {.agent = a};
+    enum location_claim claim;
 
-    period_ms = MIN_OF(period_ms, base_every_ms(a) / 2);
-    while (!timeline_is_lost(a)) {
-        bool had_log = a->shared->shipped;
-        instant next;
+    upkeep_init(&m.upkeep, a);
+    while ((claim = check_location(a)) != LOCATION_FOREIGN) {
+        bool had_log = a->shared->shipped, settled = false;
 
+        m.round_at = instant_add(agent_now(), MS(ROUND_REMOTE_MS));
         if (!a->deposed &&
             agent_call_status(&a->calls, &a->status) == STATUS_OK) {
-            save_retention(&m);
-            prune(&m);
+            upkeep_run(&m.upkeep);
             if (had_log && !a->deposed && maintain_base(&m))
                 continue;
+            settled = claim == LOCATION_OURS && !m.upkeep.unsettled &&
+                      !m.trouble.event && !m.base_backoff.ms;
         }
-        next = instant_add(agent_now(), MS(period_ms));
-        if (!instant_reached(agent_now(), m.base_retry_at))
-            next = instant_min(next, m.base_retry_at);
-        while (!instant_reached(agent_now(), next) &&
-               (had_log || !a->shared->shipped))
-            pause_briefly(a);
+        await_round(&m, had_log, settled);
     }
     log_warn("timeline_lost", "why=\"%s\"", a->location.error.text);
 }

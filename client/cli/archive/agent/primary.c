@@ -5,7 +5,11 @@
 #include "client/cli/archive/agent/agent.h"
 #include "proto/base/log.h"
 
-enum { COMPARE_MS = 60000 };
+enum {
+    COMPARE_MS = 5000,
+    COMPARE_REMOTE_MS = 600000,
+    PAUSE_MS = 3000,
+};
 
 static bool waits(struct agent *a, const char *event, const char *why)
 {
@@ -24,38 +28,98 @@ static bool storage_failed(struct agent *a)
     return waits(a, "storage_failed", a->location.error.text);
 }
 
-/* Warns if the other agent's files do not arrive in this location. */
-static bool stand_by(struct agent *a)
+static bool is_remote(const struct agent *a)
+{
+    return a->location.storage && storage_is_remote(a->location.storage);
+}
+
+/* Before looking at the location again. Each request to a remote is billed. */
+static bool slow_down(struct agent *a)
+{
+    if (is_remote(a))
+        agent_sleep(a, MS(PAUSE_MS));
+    return false;
+}
+
+static bool is_misplaced(const struct agent *a)
+{
+    return a->site == SITE_MISSING || a->site == SITE_STALE;
+}
+
+static bool lease_is_free(const struct agent *a)
+{
+    return a->status.interval_ms &&
+           (!a->status.agent || a->status.agent == a->id);
+}
+
+/* Forgets what only the holder of the lease can know. */
+static void step_back(struct agent *a)
 {
     marker_watch_allow_renewals(a->watch, false);
-    if (a->status.newest_ms && instant_reached(agent_now(), a->compare_at)) {
-        struct location_tail tail;
-        enum storage_result rv =
-            location_find_tail(&a->location, &a->origin, &tail);
+    rivals_release(&a->rivals);
+    a->shared->base_ms = 0;
+    a->shared->conditions = 0;
+    agent_set_condition(a, AGENT_MISPLACED, is_misplaced(a));
+}
 
-        a->is_elsewhere = rv == STORAGE_MISSING ||
-                          (!rv && tail.last.time_ms < a->status.newest_ms);
-        a->compare_at = instant_add(agent_now(), MS(COMPARE_MS));
-    }
-    if (a->is_elsewhere)
+static bool stand_by(struct agent *a)
+{
+    step_back(a);
+    a->shared->lease_end_ms = 0;
+    if (!a->status.interval_ms)
+        return waits(a, "archiving_off", "run `coatcheck archive start`");
+    a->own_end_id = 0;
+    if (is_misplaced(a))
         return waits(a, "other_location", "another agent has the lease, and "
                      "its files do not arrive here; a cluster has one archive, "
                      "so give all agents the same location");
     return waits(a, "standing_by", "another agent has the lease");
 }
 
+static bool wait_for_archive(struct agent *a)
+{
+    const bool stale = a->site == SITE_STALE;
+    char why[400];
+
+    step_back(a);
+    agent_resign(a);
+    snprintf(why, sizeof why, "the location %s, so changes wait in the "
+             "cluster; mount its disk or correct it; to go on here with a gap, "
+             "%srun the agent once with --new-archive",
+             stale ? "lacks the latest files of this cluster's archive"
+                   : "does not have this cluster's archive",
+             a->status.fence_ms && !stale
+                 ? "run `coatcheck archive start --fence off`, and "
+                 : "");
+    waits(a, stale ? "archive_stale" : "archive_missing", why);
+    return slow_down(a);
+}
+
 static bool take_lease(struct agent *a)
 {
-    const struct archive_status *s = &a->status;
-    enum status rv = STATUS_NOT_MET;
+    const struct archive_status before = a->status;
+    enum status rv;
 
-    if (!s->interval_ms)
-        return waits(a, "archiving_off", "run `coatcheck archive start`");
-    if (!s->agent || s->agent == a->id)
-        rv = agent_report(a, (struct archive_point){0});
+    if (!lease_is_free(a))
+        return stand_by(a);
+    if (is_misplaced(a))
+        return wait_for_archive(a);
+    if (a->site == SITE_LAST_RESORT && !agent_has_lease(a)) {
+        agent_vacate_lease(a);
+        agent_sleep(a, MS(PAUSE_MS));
+    }
+    if (agent_is_stopping())
+        return false;
+    rv = agent_report(a, (struct archive_point){0});
     if (rv == STATUS_NOT_MET)
         return stand_by(a);
-    return rv == STATUS_OK || cluster_failed(a);
+    if (rv != STATUS_OK || agent_call_status(&a->calls, &a->status))
+        return cluster_failed(a);
+    /* Look again if the archive has gone on since the location was read, or if
+     * a->origin may lack the first cut. */
+    return a->status.archived == before.archived &&
+           a->status.started_ms == before.started_ms &&
+           !a->status.last_ms == !before.last_ms;
 }
 
 /* ---- timelines ---- */
@@ -80,6 +144,8 @@ static enum status resume(struct agent *a, const struct location_tail *tail)
 
     if (rv == STATUS_OK && a->start.id != tail->last.id)
         rv = STATUS_COMPACTED;
+    if (rv == STATUS_OK && !a->overtaken)
+        a->own_end_id = tail->last.id;
     if (rv == STATUS_OK)
         rv = start_at(a, MIN_OF(reported, tail->complete));
     if (rv == STATUS_OK && a->start.id == a->dead_end_id)
@@ -120,6 +186,8 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
     if (a->origin.start.id && !tail->file.start.id &&
         a->status.archived <= a->origin.start.sequence)
         found = create_child(a, tail);
+    if (found != STORAGE_FAILED && !agent_find_own_tail(a, tail, &found))
+        return cluster_failed(a);
     if (found == STORAGE_FAILED)
         return storage_failed(a);
     if (found == STORAGE_OK)
@@ -127,6 +195,8 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
     if (rv == STATUS_COMPACTED && a->deposed)
         return waits(a, "salvage_incomplete", "this deposed cluster's timeline "
                      "cannot continue; copy its data with `coatcheck dump`");
+    if (rv == STATUS_COMPACTED && !agent_may_fork(a, tail))
+        return slow_down(a);
     a->timeline = tail->timeline;
     a->shared->timeline_exists = rv == STATUS_OK;
     a->shared->shipped = a->shared->oldest_ms = 0;
@@ -137,8 +207,7 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
 
         if (!tail->generation && a->status.newest_ms)
             log_warn("archive_replaced", "why=\"the cluster was archived "
-                     "before, but this location is empty: if its disk is not "
-                     "mounted, mount it and restart the agent\"");
+                     "before, but this location is empty\"");
         archive_parse_timeline(a->origin.parent, &parent);
         a->timeline = archive_timeline_name(
             MAX_OF(tail->generation, parent) + 1, (uint32_t)agent_random());
@@ -161,8 +230,11 @@ static enum storage_result find_tail(struct agent *a,
         storage_open(a->options.location, STORAGE_CREATE, &l->error);
     enum storage_result rv;
 
-    if (!fresh)
+    if (!fresh) {
+        agent_set_condition(a, AGENT_MISPLACED,
+                            !is_remote(a) && a->status.archived);
         return STORAGE_FAILED;
+    }
     storage_close(l->storage);
     l->storage = fresh;
     rv = location_find_tail(l, &a->origin, tail);
@@ -172,16 +244,66 @@ static enum storage_result find_tail(struct agent *a,
 }
 
 /* With a fence, a fresh archive would hide the markers of the real one. */
-static bool may_claim(struct agent *a, const struct location_tail *tail)
+static bool fence_forbids(const struct agent *a,
+                          const struct location_tail *tail)
 {
-    if (tail->generation || !a->status.fence_ms ||
-        (!a->status.newest_ms && !a->origin.primary.generation))
+    return !tail->generation && a->status.fence_ms &&
+           (a->status.newest_ms || a->origin.primary.generation);
+}
+
+/* Reads only as much as it takes. Returns false if the storage fails. */
+static bool gather_facts(struct agent *a, const struct standby_status *s,
+                         struct site_facts *f)
+{
+    struct timeline_end parent = {0};
+
+    if (site_judge(s, f) != SITE_FITS && a->origin.parent[0]) {
+        memcpy(parent.name.text, a->origin.parent, sizeof a->origin.parent);
+        if (location_read_end(&a->location, &parent) == STORAGE_FAILED)
+            return false;
+        f->parent_last = parent.last.sequence;
+    }
+    if (site_judge(s, f) == SITE_FITS)
         return true;
-    marker_watch_allow_renewals(a->watch, false);
-    agent_resign(a);
-    return waits(a, "archive_missing", "the location has no timeline, so the "
-                 "fence is not renewed; to begin a new archive, run `coatcheck "
-                 "archive start --fence off`");
+    if (agent_survey(a) == STORAGE_FAILED)
+        return false;
+    for (unsigned i = 0; i < a->rivals.count; i++) {
+        const struct timeline_end *e = &a->rivals.ends[i];
+
+        f->last = MAX_OF(f->last, e->own ? e->last.sequence : 0);
+        f->last_ms = MAX_OF(f->last_ms, e->own ? e->last.time_ms : 0);
+    }
+    return true;
+}
+
+/* Sets a->site, unless the location is foreign or fails. */
+static enum location_claim inspect(struct agent *a,
+                                   const struct standby_status *s,
+                                   const struct location_tail *tail)
+{
+    const enum location_claim claim =
+        fence_forbids(a, tail)
+            ? LOCATION_UNLABELED
+            : location_inspect(&a->location, a->origin.lineage);
+    struct site_facts facts = {
+        .is_archive = claim == LOCATION_OURS || tail->file.start.id,
+        .has_timeline = tail->generation,
+        .last = tail->last.sequence, .last_ms = tail->last.time_ms};
+
+    if (claim == LOCATION_FOREIGN || claim == LOCATION_FAILED)
+        return claim;
+    if (fence_forbids(a, tail))
+        a->site = SITE_MISSING;
+    else if (a->options.new_archive)
+        a->site = SITE_FITS;
+    else if (gather_facts(a, s, &facts))
+        a->site = site_judge(s, &facts);
+    else
+        return LOCATION_FAILED;
+    agent_set_condition(a, AGENT_MISPLACED, is_misplaced(a));
+    a->compare_at = instant_add(
+        agent_now(), MS(is_remote(a) ? COMPARE_REMOTE_MS : COMPARE_MS));
+    return claim;
 }
 
 /* The caller starts over, with the new generation. */
@@ -242,7 +364,7 @@ int agent_primary_attempt(struct agent *a, bool *checked)
     enum location_claim claimed = LOCATION_FAILED;
     struct location_tail tail = {0};
     enum storage_result found;
-    bool leased;
+    bool leased = false;
 
     if (rv != STATUS_OK)
         cluster_failed(a);
@@ -252,13 +374,19 @@ int agent_primary_attempt(struct agent *a, bool *checked)
         a->watch = marker_watch_new(a->cli, a->options.location);
     if (!a->watch)
         return EXIT_USAGE;
-    leased = take_lease(a);
-    if (!leased && *checked)
-        return 0;
+    agent_send_notice(a);
+    if (!lease_is_free(a) && *checked) {
+        stand_by(a);
+        if (!instant_reached(agent_now(), a->compare_at))
+            return 0;
+    }
     found = find_tail(a, &tail);
-    if (found != STORAGE_FAILED && !may_claim(a, &tail))
-        return 0;
     if (found != STORAGE_FAILED)
+        claimed = inspect(a, &status, &tail);
+    *checked = claimed == LOCATION_OURS || claimed == LOCATION_UNLABELED;
+    if (*checked)
+        leased = take_lease(a);
+    if (leased && claimed == LOCATION_UNLABELED)
         claimed = location_claim(&a->location, a->origin.lineage);
     if (claimed == LOCATION_FOREIGN)
         return cli_error(a->cli, EXIT_REFUSED, "archive run: %s: %s; choose an "
@@ -266,9 +394,9 @@ int agent_primary_attempt(struct agent *a, bool *checked)
                          a->location.error.text);
     if (claimed == LOCATION_FAILED)
         storage_failed(a);
-    if (claimed == LOCATION_FAILED || !check_markers(a, &status))
+    if (claimed != LOCATION_OURS || is_misplaced(a) ||
+        !check_markers(a, &status))
         return 0;
-    *checked = true;
     marker_watch_allow_renewals(a->watch, leased);
     if (leased && choose_timeline(a, &tail, found))
         agent_ship(a);

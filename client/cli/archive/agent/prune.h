@@ -22,13 +22,20 @@ struct prune {
     bool (*has_lease)(struct prune *p);
     /* Returns true if the backup in this folder is intact. */
     bool (*verify)(struct prune *p, const char *base);
+    /* Returns true if nothing of this earlier timeline may be deleted. */
+    bool (*protects)(struct prune *p, const char *timeline);
     /* Results: the first restorable time of the current timeline and its
      * ancestors, or 0; and whether that is an ancestor's. */
     uint64_t oldest_ms;
     bool inherits;
+    bool deleted, expired; /* any folder; a finished base or a timeline */
+    uint64_t next_ms; /* of the first base after the cutoff, or UINT64_MAX */
 };
 
 /* The caller must not be writing a base. Returns false if the storage fails. */
 MUST_CHECK bool prune_run(struct prune *p);
+/* Follows a run. Advances the cutoff until something has expired, but not
+ * beyond `limit_ms`. */
+MUST_CHECK bool prune_oldest(struct prune *p, uint64_t limit_ms);
 
 #endif

@@ -4,8 +4,11 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <sys/wait.h>
+#include <time.h>
 
 #include "client/cli/archive/agent/agent.h"
+#include "client/cli/archive/agent/upload_guard.h"
+#include "client/cli/storage/space.h"
 #include "client/session.h"
 #include "client/stream/flow.h"
 #include "proto/archive/shipper.h"
@@ -17,6 +20,9 @@ enum {
     REPORT_MAX_MS = 2000, /* between renewals of the lease */
     HEAD_MS = 1000,
     HEAD_REMOTE_MS = 10000, /* each upload is billed */
+    HEAD_IDLE_MS = 120000,  /* on a remote, if the files have no changes */
+    LATE_MS = 15000,
+    GUARD_MS = 15000,
     UPLOAD_RETRY_MS = 1000,
     STALL_MS = 5000,
     PATIENCE_MIN_MS = 15000,
@@ -37,6 +43,9 @@ struct upload {
     struct buf bytes;
     instant since, retry_at;
     struct storage_transfer transfer;
+    /* Only for log files and parts; repeated for each attempt. */
+    enum { GUARD_WANTED, GUARD_READING, GUARD_PASSED } guard_state;
+    struct upload_guard guard;
 };
 
 struct shipping {
@@ -47,6 +56,11 @@ struct shipping {
     struct call calls[SHIPPER_REQUESTS_MAX];
     struct upload files[ARCHIVE_UPLOADS_MAX], timeline, head;
     unsigned pending; /* of `files` */
+    unsigned newest;  /* the ticket of the latest file */
+    unsigned space_refusals;
+    instant guard_until;
+    uint64_t changed_sequence; /* the latest cut that has changes */
+    instant head_idle_at;
     uint64_t head_sequence, reported_sequence;
     instant head_at, reported_at, file_at;
     instant stored_at; /* when a file was last stored, or none was pending */
@@ -105,6 +119,13 @@ static void send_requests(struct shipping *s, instant now)
 
 /* ---- uploads ---- */
 
+static void note_delay(struct shipping *s, const struct upload *u, instant now)
+{
+    if (!s->storage_trouble.event && instant_since(now, u->since).ms > STALL_MS)
+        trouble_report(&s->storage_trouble, "storage_slow",
+                       "the storage does not confirm an upload");
+}
+
 /* Starts, retries or completes an upload. Returns true when it completes. */
 static bool advance_upload(struct shipping *s, struct upload *u, instant now)
 {
@@ -120,16 +141,14 @@ static bool advance_upload(struct shipping *s, struct upload *u, instant now)
         return false;
     }
     if (!storage_is_done(&u->transfer)) {
-        if (!s->storage_trouble.event &&
-            instant_since(now, u->since).ms > STALL_MS)
-            trouble_report(&s->storage_trouble, "storage_slow",
-                           "the storage does not confirm an upload");
+        note_delay(s, u, now);
         return false;
     }
     if (storage_wait(&u->transfer)) {
         trouble_report(&s->storage_trouble, "storage_failed",
                        u->transfer.error.text);
         u->retry_at = instant_add(now, MS(UPLOAD_RETRY_MS));
+        u->guard_state = GUARD_WANTED;
         return false;
     }
     buf_release(&u->bytes);
@@ -138,6 +157,7 @@ static bool advance_upload(struct shipping *s, struct upload *u, instant now)
 
 static void end_upload(struct upload *u)
 {
+    upload_guard_end(&u->guard);
     storage_wait(&u->transfer);
     buf_release(&u->bytes);
 }
@@ -162,16 +182,57 @@ static void create_timeline(struct shipping *s, instant now)
              a->fork_reason);
 }
 
+/* A clone can only join a timeline that lags behind its cluster. So a remote is
+ * read only after a start or a delay. */
+static bool needs_guard(struct shipping *s, instant now)
+{
+    if (!s->guard_until.ms || (uint64_t)time(NULL) * 1000 >
+                                  shipper_durable(s->shipper).time_ms + LATE_MS)
+        s->guard_until = instant_add(now, MS(GUARD_MS));
+    return !instant_reached(now, s->guard_until) ||
+           !storage_is_remote(s->agent->location.storage);
+}
+
+/* Returns false if neither this file nor a later one may be written yet. */
+static bool advance_guard(struct shipping *s, struct upload *u, instant now)
+{
+    struct agent *a = s->agent;
+
+    if (!u->bytes.size || u->guard_state == GUARD_PASSED ||
+        !instant_reached(now, u->retry_at))
+        return true;
+    if (u->guard_state == GUARD_WANTED && needs_guard(s, now)) {
+        u->since = now;
+        upload_guard_start(&u->guard, a->location.storage, a->timeline.text,
+                           u->name.text, buf_slice(&u->bytes));
+    }
+    u->guard_state = GUARD_READING;
+    if (!upload_guard_is_done(&u->guard)) {
+        note_delay(s, u, now);
+        return false;
+    }
+    u->guard_state = GUARD_PASSED;
+    if (!upload_guard_end(&u->guard))
+        s->over = a->overtaken = true;
+    return !a->overtaken;
+}
+
 static void upload_files(struct shipping *s, instant now)
 {
     struct agent_shared *shared = s->agent->shared;
     struct shipper_file file;
+    struct archive_log log;
+    bool may_start = true;
 
     if (!s->pending)
         s->stored_at = now;
     while (shipper_next_file(s->shipper, &file)) {
         s->files[file.ticket] =
             (struct upload){.name = file.name, .bytes = file.bytes};
+        if (file.bytes.size > ARCHIVE_HEADER_BYTES &&
+            !archive_log_decode_header(buf_slice(&file.bytes), &log))
+            s->changed_sequence = log.sequence;
+        s->newest = file.ticket;
         s->pending++;
         s->file_at = now;
         s->refusal[0] = 0;
@@ -179,8 +240,17 @@ static void upload_files(struct shipping *s, instant now)
     }
     if (s->pending && !shared->timeline_exists)
         create_timeline(s, now);
-    for (unsigned i = 0; i < ARCHIVE_UPLOADS_MAX; i++) {
-        if (shared->timeline_exists && advance_upload(s, &s->files[i], now)) {
+    if (s->space_refusals != space_refusals())
+        shared->full_at_ms = now.ms;
+    s->space_refusals = space_refusals();
+    if (!shared->timeline_exists)
+        return;
+    for (unsigned n = 1; n <= ARCHIVE_UPLOADS_MAX; n++) { /* oldest first */
+        unsigned i = (s->newest + n) % ARCHIVE_UPLOADS_MAX;
+        struct upload *u = &s->files[i];
+
+        may_start &= advance_guard(s, u, now);
+        if ((may_start || u->transfer.active) && advance_upload(s, u, now)) {
             shipper_stored(s->shipper, i);
             s->pending--;
             s->stored_at = now;
@@ -192,9 +262,13 @@ static void upload_head(struct shipping *s, instant now)
 {
     struct archive_point durable = shipper_durable(s->shipper);
     bool remote = storage_is_remote(s->agent->location.storage);
+    bool idle = remote && s->changed_sequence <= s->head_sequence;
 
+    if (s->agent->overtaken)
+        return;
     if (!s->head.bytes.size && durable.sequence > s->head_sequence &&
-        instant_reached(now, s->head_at)) {
+        instant_reached(now, idle ? s->head_idle_at : s->head_at)) {
+        s->head_idle_at = instant_add(now, MS(HEAD_IDLE_MS));
         archive_point_encode(&durable, &s->head.bytes);
         s->head_sequence = durable.sequence;
         s->head_at = instant_add(now, MS(remote ? HEAD_REMOTE_MS : HEAD_MS));
@@ -218,6 +292,9 @@ static void note_progress(struct shipping *s)
         log_info("shipping", "timeline=%s from_cut=%" PRIu64, a->timeline.text,
                  a->start.sequence + 1);
     a->shared->shipped = durable;
+    a->shared->full_at_ms = 0;
+    a->options.new_archive = a->options.even_if_alive = false;
+    rivals_release(&a->rivals); /* our own growth is no rival's */
 }
 
 static void explain_stall(struct shipping *s, instant now)
@@ -316,8 +393,10 @@ static bool may_continue(struct shipping *s)
     }
     if (waitpid(s->child, &status, WNOHANG) == s->child) {
         s->child = -1;
-        if (WIFSIGNALED(status))
+        if (WIFSIGNALED(status)) {
             log_warn("maintenance_killed", "signal=%d", WTERMSIG(status));
+            agent_set_condition(a, AGENT_BASE_FAILING, true);
+        }
         return false;
     }
     if (memcmp(agent_calls_map(&a->calls)->cluster, a->cluster, ID_BYTES) != 0)
@@ -349,10 +428,18 @@ static void finish(struct shipping *s)
     end_upload(&s->head);
     /* Otherwise the timeline is another agent's, or has been deleted. */
     if (agent_has_lease(a) && s->child > 0) {
-        s->head_at = agent_now();
+        s->head_at = s->head_idle_at = agent_now();
         upload_head(s, s->head_at);
         end_upload(&s->head);
         agent_report(a, shipper_durable(s->shipper));
+    }
+    if (a->shared->timeline_exists)
+        a->own_end_id = a->overtaken ? 0 : shipper_durable(s->shipper).id;
+    if (a->overtaken) {
+        a->dead_end_id = shipper_durable(s->shipper).id;
+        snprintf(a->fork_reason, sizeof a->fork_reason,
+                 "timeline %s has files of another history", a->timeline.text);
+        trouble_report(&a->trouble, "timeline_ended", a->fork_reason);
     }
     shipper_free(s->shipper);
 }
@@ -364,6 +451,7 @@ void agent_ship(struct agent *a)
         .agent = a, .child = agent_start_maintenance(a),
         .timeline.name = archive_name_in(a->timeline.text, "timeline"),
         .head.name = archive_name_in(a->timeline.text, "head"),
+        .space_refusals = space_refusals(),
         .head_sequence = a->start.sequence,
         .reported_sequence = a->start.sequence,
         .reported_at = agent_now(), .file_at = agent_now()};
@@ -372,6 +460,7 @@ void agent_ship(struct agent *a)
         trouble_report(&a->trouble, "fork_failed", strerror(errno));
         return;
     }
+    a->overtaken = false;
     s.shipper = shipper_new(a->timeline.text, a->start, MS(poll_ms));
     while (may_continue(&s)) {
         upload_files(&s, agent_now());
@@ -382,6 +471,7 @@ void agent_ship(struct agent *a)
         upload_head(&s, agent_now());
         send_requests(&s, agent_now());
         report(&s, agent_now()); /* blocks, while the others proceed */
+        agent_send_notice(a);
         session_sleep(a->calls.session,
                       s.pending ? BUSY_TICK_MS : IDLE_TICK_MS);
     }

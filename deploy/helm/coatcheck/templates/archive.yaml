@@ -38,11 +38,12 @@ spec:
                   *) exit 1 ;;
                 esac
               done
-              exec coatcheck archive run "$1" ${2:+--keep="$2"}
+              exec coatcheck archive run "$1" ${2:+--keep="$2"} $4
             - archive
             - {{ .Values.archive.remote | default (print "/mnt/" $name) | quote }}
             - {{ .Values.archive.keep | default "" | quote }}
             - {{ .Values.archive.every | default "" | quote }}
+            - {{ .Values.archive.overrides | default list | join " " | quote }}
           {{- include "coatcheck.container" . | nindent 10 }}
             - {name: storage, mountPath: /mnt}
             - {name: spool, mountPath: /var/lib/coatcheck}

@@ -59,30 +59,36 @@ static void the_log_ends_at_an_interrupted_upload(void **state UNUSED)
 
 static void a_pruned_folder_is_not_a_hole(void **state UNUSED)
 {
-    uint64_t bytes = 0;
+    struct log_size size = {0};
+    struct buf changes = {0};
 
     put_timeline(NEW, 1);
     put_base(NEW, 1001);
     put_log(NEW, 1000, 1003);
     must_end(1003, 1003);
-    assert_false(location_measure_log(&location, NEW, 1001, 1002, &bytes));
-    assert_int_equal(bytes, 2 * ARCHIVE_HEADER_BYTES);
-    assert_int_equal(location_measure_log(&location, NEW, 1001, 1004, &bytes),
+    /* Only changes count, or an idle cluster would take a base every hour. */
+    memset(buf_grow(&changes, 500), 0, 500);
+    put(archive_log_name(NEW, 1002), changes);
+    assert_false(location_measure_log(&location, NEW, 1001, 1003, &size));
+    assert_int_equal(size.files, 1);
+    assert_int_equal(size.bytes, 500);
+    assert_int_equal(location_measure_log(&location, NEW, 1001, 1004, &size),
                      STORAGE_MISSING);
     must_say(location.error.text, "000000001004 is missing");
 }
 
 static uint64_t keep_after_restart(void)
 {
-    location.keep_ms = 0;
+    location.label.keep_ms = 0;
     assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
-    return location.keep_ms;
+    return location.label.keep_ms;
 }
 
 static void only_a_new_archive_gets_the_default_retention(void **state UNUSED)
 {
     assert_int_equal(keep_after_restart(), LOCATION_KEEP_DEFAULT_MS);
-    assert_false(location_put_label(&location, ours, 90));
+    location.label.keep_ms = 90;
+    assert_false(location_put_label(&location, &location.label));
     assert_int_equal(keep_after_restart(), 90);
     put_timeline(NEW, 1);
     file_flip(path_of(root, "archive"), 40);
@@ -117,11 +123,30 @@ static void each_primary_continues_its_own_timeline(void **state UNUSED)
     assert_false(location_has_label(&location, theirs));
 }
 
+static void a_survey_notices_growth(void **state UNUSED)
+{
+    struct rivals r = {0};
+
+    put_timeline(OLD, 1);
+    put_child(3);
+    assert_false(location_survey(&location, &founder, &r));
+    put_log(OLD, 2, 4);
+    assert_false(location_survey(&location, &founder, &r));
+    assert_false(location_survey(&location, &founder, &r));
+    assert_int_equal(r.count, 2);
+    assert_true(r.ends[0].own && !r.ends[1].own);
+    assert_int_equal(r.ends[0].last.id, 400);
+    assert_int_equal(r.ends[0].changes, 1);
+    assert_int_equal(r.ends[1].changes, 0);
+    rivals_release(&r);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_survey_notices_growth),
         TEST(an_archive_belongs_to_one_cluster),
         TEST(each_primary_continues_its_own_timeline),
         TEST(a_foreign_file_is_not_replaced_by_a_label),

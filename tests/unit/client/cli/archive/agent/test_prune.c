@@ -2,7 +2,7 @@
 #include "client/cli/archive/agent/prune.h"
 #include "tests/unit/client/cli/archive/agent/sample.h"
 
-static bool leased = true, intact = true;
+static bool leased = true, intact = true, contested;
 
 static bool has_lease(struct prune *p UNUSED)
 {
@@ -14,8 +14,14 @@ static bool verify(struct prune *p UNUSED, const char *base UNUSED)
     return intact;
 }
 
+static bool protects(struct prune *p UNUSED, const char *timeline UNUSED)
+{
+    return contested;
+}
+
 static struct prune job = {.location = &location, .timeline = NEW,
-                           .has_lease = has_lease, .verify = verify};
+                           .has_lease = has_lease, .verify = verify,
+                           .protects = protects};
 
 static uint64_t prune(uint64_t cutoff_ms)
 {
@@ -151,11 +157,42 @@ static void a_child_keeps_the_base_it_inherits(void **state UNUSED)
     assert_false(has(archive_log_name(NEW, 3001)));
 }
 
+static void a_protected_timeline_loses_nothing(void **state UNUSED)
+{
+    put_base(OLD, 100);
+    put_base(OLD, 1100);
+    put_unfinished_base(OLD, 2100);
+    put_base(NEW, 3000);
+    put_base(NEW, 4000);
+    contested = true;
+    prune(2000);
+    prune(9000);
+    contested = false;
+    assert_int_equal(pieces(OLD, 100) + pieces(OLD, 1100), 6);
+    assert_int_equal(pieces(OLD, 2100), 1);
+    assert_int_equal(pieces(NEW, 3000), 0);
+}
+
+static void room_is_made_one_base_at_a_time(void **state UNUSED)
+{
+    for (uint64_t n = 1; n <= 5; n++)
+        put_base(n < 3 ? OLD : NEW, 1000 * n);
+    for (uint64_t step = 1; step <= 4; step++) {
+        prune(0);
+        assert_true(prune_oldest(&job, 5009));
+        for (uint64_t n = 1; n <= 5; n++)
+            assert_int_equal(pieces(n < 3 ? OLD : NEW, 1000 * n),
+                             n > step || n > 3 ? 3 : 0);
+    }
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_protected_timeline_loses_nothing),
+        TEST(room_is_made_one_base_at_a_time),
         TEST(the_last_base_before_the_cutoff_stays),
         TEST(a_child_keeps_the_base_it_inherits),
         TEST(a_damaged_base_replaces_no_other),
