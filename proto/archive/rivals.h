@@ -11,8 +11,8 @@
 #include "proto/base/time.h"
 
 enum {
-    RIVALS_IDLE_GAP_MS = 5000, /* between the cuts of an idle cluster */
-    RIVALS_SLACK_MS = 15000,   /* for an upload, or a spare's takeover */
+    RIVALS_IDLE_GAP_MS = ARCHIVE_IDLE_MAX_MS + 1000,
+    RIVALS_SLACK_MS = 15000, /* for an upload, or a spare's takeover */
     /* A timeline that was seen growing may pause for so much longer. */
     RIVALS_OUTAGE_MS = 3600000,
     RIVALS_PRUNE_AFTER_MS = 2 * RIVALS_OUTAGE_MS,

@@ -324,7 +324,7 @@ static void load_label(struct archive_index *x)
     if (!storage_get_range(x->storage, ARCHIVE_LABEL_NAME, 0,
                            ARCHIVE_HEADER_BYTES, &file, &x->error) &&
         !archive_label_decode(buf_slice(&file), &label))
-        x->keep_ms = label.keep_ms;
+        x->label = label;
     buf_release(&file);
 }
 

@@ -46,7 +46,7 @@ struct indexed_timeline {
 struct archive_index {
     struct storage *storage;
     bool is_archive; /* the location has a label or a timeline */
-    uint64_t keep_ms; /* the label's retention; 0 if unknown */
+    struct archive_label label; /* zeroed if it is unreadable */
     struct indexed_timeline *timelines; /* oldest first */
     unsigned n_timelines;
     /* Unreadable base records, heads and last log files. */

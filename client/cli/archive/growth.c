@@ -82,7 +82,8 @@ bool archive_growth_estimate(struct archive_index *x,
 {
     const struct archive_base *oldest = &t->bases[0].record;
     const double base = (double)t->bases[t->n_bases - 1].record.bytes;
-    const double base_days = (double)base_interval_ms(t, x->keep_ms) / DAY_MS;
+    const double base_days =
+        (double)base_interval_ms(t, x->label.keep_ms) / DAY_MS;
     struct sample s = {.first = oldest->exact + 1, .last = t->last};
     double scale, kept_days;
 
@@ -96,7 +97,7 @@ bool archive_growth_estimate(struct archive_index *x,
     scale = (double)(s.last - oldest->exact) / s.cuts * DAY_MS /
             (double)(t->newest_ms - oldest->exact_ms);
     /* A base stays until the next one is older than the retention. */
-    kept_days = (double)x->keep_ms / DAY_MS + base_days;
+    kept_days = (double)x->label.keep_ms / DAY_MS + base_days;
     *out = (struct archive_growth){
         .known = true, .log_bytes = rounded(s.bytes * scale),
         .log_files = rounded(s.files * scale),

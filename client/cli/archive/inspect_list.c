@@ -24,25 +24,19 @@ static void warn(struct cli *cli, const struct storage_error *e)
 /* `archive verify` reports an unreadable label. */
 static void warn_of_pending_retention(struct cli *cli, struct archive_index *x)
 {
-    struct archive_label label;
+    const struct archive_label *label = &x->label;
+    char old[32] = "unknown", keep[32];
     struct storage_error note;
-    struct buf file = {0};
-    char keep[32];
 
-    if (!storage_get_range(x->storage, ARCHIVE_LABEL_NAME, 0,
-                           ARCHIVE_HEADER_BYTES, &file, &note) &&
-        !archive_label_decode(buf_slice(&file), &label) && label.pending_ms) {
-        char old[32] = "unknown";
-
-        if (label.keep_ms)
-            duration_format(label.keep_ms, old);
-        duration_format(label.pending_ms, keep);
-        snprintf(note.text, sizeof note.text, "the retention falls from %s to "
-                 "%s at %s; to cancel, run the agent with the old --keep", old,
-                 keep, moment_format(label.due_ms).text);
-        warn(cli, &note);
-    }
-    buf_release(&file);
+    if (!label->pending_ms)
+        return;
+    if (label->keep_ms)
+        duration_format(label->keep_ms, old);
+    duration_format(label->pending_ms, keep);
+    snprintf(note.text, sizeof note.text, "the retention falls from %s to %s "
+             "at %s; to cancel, run the agent with the old --keep", old, keep,
+             moment_format(label->due_ms).text);
+    warn(cli, &note);
 }
 
 /* ---- timelines ---- */
@@ -213,7 +207,7 @@ int inspect_timelines(struct cli *cli, struct archive_index *x)
             json_t *j = timeline_json(&x->timelines[i]);
             set_rivals(j, x, &x->timelines[i]);
             if (growth.known && &x->timelines[i] == newest)
-                set_growth(j, &growth, x->keep_ms);
+                set_growth(j, &growth, x->label.keep_ms);
             json_array_append_new(all, j);
         }
         json_print(all, cli->out);
@@ -226,7 +220,7 @@ int inspect_timelines(struct cli *cli, struct archive_index *x)
         print_rivals(x, &x->timelines[i], cli->out);
     }
     if (growth.known)
-        print_growth(&growth, x->keep_ms, cli->out);
+        print_growth(&growth, x->label.keep_ms, cli->out);
     return 0;
 }
 

@@ -357,6 +357,7 @@ static void carry_out_recovery(struct doing *d, struct standby_state *state,
     case STANDBY_CLAIM:
         state->unmarked = false;
         state->known_generation = map->role.generation = r->generation;
+        map->role.forced = r->generation;
         store_map(d);
         break;
     case STANDBY_ABANDON:
