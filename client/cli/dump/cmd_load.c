@@ -30,11 +30,12 @@
 #include "client/cli/file/rows.h"
 #include "client/cli/words.h"
 #include "client/engine/engine.h"
-#include "client/operate.h"
 #include "proto/op/keyspace.h"
 
 /* A deadline before 1973 is seconds, taken for milliseconds. */
 #define DEADLINE_IS_SECONDS UINT64_C(100000000000)
+
+enum { ATOMIC_BYTES = 1 << 20, ATOMIC_ELEMENTS = 2000 };
 
 struct load {
     struct cli *cli;
@@ -256,13 +257,40 @@ static enum coat_status run_until(void *arg, const struct coat_bytes *words,
     struct operation o;
     enum coat_status rv = COAT_VALUE_TOO_LARGE;
 
-    if (load_expiry_encode(words, n, l->record.deadline, &value, &o)) {
-        do
-            rv = operate_submit(l->out->client, &o, NULL, on_run, s);
-        while (loader_retry(l->out, rv));
-    }
+    if (load_expiry_encode(words, n, l->record.deadline, &value, &o))
+        rv = load_write_submit(s, &o, on_run);
     buf_release(&value);
-    s->refs += !rv;
+    return rv;
+}
+
+static enum coat_status collect(void *arg, const struct coat_bytes *words,
+                                size_t n, struct coat_answer **answer UNUSED)
+{
+    struct load_exec *x = arg;
+
+    return load_exec_add(x, words, n) && x->calls.size <= ATOMIC_BYTES
+               ? COAT_OK : COAT_TOO_LARGE;
+}
+
+/* A load that keeps going would delete one key after another while the cluster
+ * refuses their elements. So it replaces a small collection atomically. */
+static enum coat_status collection_submit(struct load *l, struct load_write *s)
+{
+    struct collection_load *c = &l->collection;
+    struct load_exec x = {0};
+    struct buf value = {0};
+    struct operation o;
+    enum coat_status rv;
+
+    if (!l->args->keep_going || !c->first || c->more ||
+        c->elements > ATOMIC_ELEMENTS ||
+        collection_row_run(c, &l->record, collect, collect, &x)) {
+        buf_release(&x.calls);
+        return collection_row_run(c, &l->record, run, run_until, s);
+    }
+    o = load_exec_finish(&x, l->record.deadline, &value);
+    rv = load_write_submit(s, &o, on_run);
+    buf_release(&value);
     return rv;
 }
 
@@ -275,7 +303,7 @@ static void collection_write(struct load *l, struct load_write *s)
     buf_clear(&l->begun);
     if (s->more)
         buf_append(&l->begun, s->key.data, s->key.size);
-    rv = collection_row_run(&l->collection, &l->record, run, run_until, s);
+    rv = collection_submit(l, s);
     if (rv) /* the next key must not get its buffered elements */
         hash_order_release(&l->collection.order);
     if (rv == COAT_CANCELLED)

@@ -1,4 +1,4 @@
-/* load_expiry.h - a command and its key's deadline, as one operation.
+/* load_expiry.h - commands and their key's deadline, as one operation.
  *
  * HSET and similar commands take no deadline. If the load stopped before a
  * separate PEXPIREAT, the key would never expire. Both are therefore sent as
@@ -10,6 +10,20 @@
 
 #include "client/coatcheck.h"
 #include "proto/op/operation.h"
+
+/* Commands for one key, which is borrowed. Zero-initialize it. */
+struct load_exec {
+    struct coat_bytes key;
+    struct buf calls;
+    uint32_t n;
+};
+/* Appends a command for the key words[1]. Returns false if it is too large. */
+bool load_exec_add(struct load_exec *x, const struct coat_bytes *words,
+                   size_t n);
+/* Adds `deadline` unless it is 0, and releases `x`. The result borrows from
+ * `value`, which must be empty. */
+struct operation load_exec_finish(struct load_exec *x, uint64_t deadline,
+                                  struct buf *value);
 
 /* Encodes a command that writes the key words[1], and `deadline` (ms since
  * 1970), as `out`. `value` must be empty; `out` borrows from it and from the

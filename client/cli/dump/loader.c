@@ -8,6 +8,7 @@
 #include "client/cli/dump/load_expiry.h"
 #include "client/cli/dump/load_partial.h"
 #include "client/engine/engine.h"
+#include "client/operate.h"
 
 enum {
     SAVE_EVERY = 20000,
@@ -214,6 +215,19 @@ bool loader_retry(struct loader *l, enum coat_status status)
         return false;
     uv_run(&l->loop, UV_RUN_ONCE);
     return true;
+}
+
+enum coat_status load_write_submit(struct load_write *w,
+                                   const struct operation *o,
+                                   coat_on_reply *on_reply)
+{
+    enum coat_status rv;
+
+    do
+        rv = operate_submit(w->loader->client, o, NULL, on_reply, w);
+    while (loader_retry(w->loader, rv));
+    w->refs += !rv;
+    return rv;
 }
 
 void loader_on_reply(struct loader *l, enum coat_status status)

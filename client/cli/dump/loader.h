@@ -16,6 +16,7 @@
 #include "client/cli/dump/load_checkpoint.h"
 #include "client/cli/file/text_in.h"
 #include "client/cli/progress.h"
+#include "proto/op/operation.h"
 
 struct load_refusal {
     enum coat_status status; /* COAT_OK: none */
@@ -111,6 +112,10 @@ void load_write_fail(struct load_write *w, enum coat_status status,
 /* Returns true if a submission that returned `status` should be repeated. In
  * that case the client was full, and the event loop has run once. */
 bool loader_retry(struct loader *l, enum coat_status status);
+/* Submits a request, which gets a reference to `w` and `w` as its user data. */
+enum coat_status load_write_submit(struct load_write *w,
+                                   const struct operation *o,
+                                   coat_on_reply *on_reply);
 /* Must be called for every reply, unless load_write_reply() is. */
 void loader_on_reply(struct loader *l, enum coat_status status);
 /* Handles the reply to a Redis command of `w`: drops its reference or fails the

@@ -399,3 +399,29 @@ def the_printed_grants_restore_the_rights_to_a_dropped_keyspace():
              program("coatcheck")], check=True, stdout=subprocess.DEVNULL)
         expect(ask(c, "role", "list") == before, script)
         expect(not report(c, *restore)["grants"], "nothing is left to grant")
+
+
+@test(ci=True)
+def a_refused_collection_keeps_its_current_value():
+    """Breaks if the current key is deleted before its replacement is refused,
+    or if the largest collections that are replaced atomically are refused."""
+    with Cluster(1, 1) as c:
+        use_scratch(c)
+        r, large = Resp(c.nodes[1].redis_port), "x" * 50000
+        run_all(r, ("RPUSH", "list", large), ("HSET", "hash", "f", large),
+                ("EXPIRE", "hash", 9000), ("HSET", "fields", *range(1800)),
+                ("HEXPIRE", "fields", 9000, "FIELDS", 900, *range(0, 1800, 2)),
+                ("ZADD", "zset", *[f"{i:0120}" for i in range(1800)]))
+        ask(c, "backup", "backup")
+        ask(c, "keyspace", "create", "db1", "--bytes-max=2K")
+        for key in "list", "hash":
+            ask(c, "-k", "db1", "run", "SADD", key, "current")
+        before, restore = keys(c, "db1"), only("default", "db1", "--overwrite")
+        expect_counts(report(c, *restore, code=4), failed=4)
+        expect(keys(c, "db1") == before, "nothing has changed")
+        ask(c, "keyspace", "alter", "db1", "--bytes-max=0")
+        expect_counts(report(c, *restore), keys=4)
+        look = [("PEXPIRETIME", "hash"), ("LRANGE", "list", 0, -1),
+                ("HPEXPIRETIME", "fields", "FIELDS", 1, 0), ("ZCARD", "zset")]
+        expect(r.pipeline(look) == r.pipeline([("SELECT", 1), *look])[1:],
+               "all is back")
