@@ -171,9 +171,16 @@ static bool is_conflict(const char *error)
     return false;
 }
 
+bool load_was_overtaken(const char *detail)
+{
+    return strstr(detail, "not executed: a later write to the same key");
+}
+
 static bool is_refusal(const struct loader *l, enum coat_status status,
                        const char *detail)
 {
+    if (load_was_overtaken(detail))
+        return l->args->keep_going;
     switch (status) {
     case COAT_INVALID:
         return l->args->keep_going || is_conflict(detail);

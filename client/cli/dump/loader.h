@@ -105,6 +105,9 @@ bool loader_await_room(struct loader *l);
 struct load_write *loader_begin(struct loader *l);
 /* Drops a reference. Dropping the last one completes the write. */
 void load_write_unref(struct load_write *w);
+/* Returns true if a write failed only because a later one to its key was
+ * executed first (client/engine/order.h), as after a leader change. */
+bool load_was_overtaken(const char *detail);
 /* Stops the load, or records a refusal and drops a reference. */
 void load_write_fail(struct load_write *w, enum coat_status status,
                      const char *detail);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/loader.h"
 #include "client/cli/rescue/staging.h"
 
 #define FAILED "failed.jsonl"
@@ -96,7 +97,8 @@ static int retry_refused(struct job *j, struct load_step step)
 
     while (!code && journal_read(j, &k)) {
         /* The dump is valid, so a Redis error means a conflict. */
-        if (k.collection && k.status == COAT_INVALID) {
+        if (k.collection &&
+            (k.status == COAT_INVALID || load_was_overtaken(k.detail))) {
             code = staging_replace(&s, &k);
             if (!code)
                 code = journal_replace(j, &k);

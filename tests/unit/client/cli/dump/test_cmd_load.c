@@ -264,6 +264,29 @@ static void what_an_earlier_release_remembered_holds(void **state)
     nodes_stop(t);
 }
 
+/* Breaks if a write that a later one has overtaken stops the other keys. */
+static void a_load_keeps_going_after_an_overtaken_write(void **state UNUSED)
+{
+    struct nodes *t = nodes_start(1);
+    struct run *r;
+
+    e = t->f.endpoints;
+    fake_thread_pause(&t->f);
+    t->f.nodes[0].mode = FAKE_REFUSE;
+    t->f.nodes[0].refusal = STATUS_BUSY;
+    t->f.nodes[0].refusals = 1;
+    fake_thread_start(&t->f);
+    file_write("key,value\na,1\na,2\nb,3\n");
+    r = RUN("-e", e, "load", path, "--window=2", "--keep-going");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "a later write");
+    free(r);
+    EXPECT(0, "a\t2\nb\t3\n", "mget", "a", "b");
+    unlink(loaded);
+    unlink(path);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -275,6 +298,7 @@ int main(void)
         cmocka_unit_test(a_write_that_runs_out_of_time_ends_the_load),
         cmocka_unit_test(a_load_goes_on_only_with_the_same_rows_and_place),
         cmocka_unit_test(what_an_earlier_release_remembered_holds),
+        cmocka_unit_test(a_load_keeps_going_after_an_overtaken_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
