@@ -80,6 +80,27 @@ static bool run(struct staging *s, const char *command, const struct staged *t,
     return ok;
 }
 
+static void delete_staged(struct staging *s, const struct staged *t)
+{
+    if (!run(s, "DEL", t, (struct slice){0}))
+        fprintf(s->keys->cli->err, "coatcheck: restore: warning: the temporary "
+                "key %s may remain: delete it\n", t->name);
+}
+
+void staging_clean(struct staging *s)
+{
+    json_t *row = json_load_file(workspace_path(s->workspace, ROWS).text,
+                                 JSON_ALLOW_NUL | JSON_DISABLE_EOF_CHECK, NULL);
+    const char *name = json_string_value(json_object_get(row, "key"));
+    struct staged t = {0};
+
+    if (name) {
+        snprintf(t.name, sizeof t.name, "%s", name);
+        delete_staged(s, &t);
+    }
+    json_decref(row);
+}
+
 int staging_replace(struct staging *s, struct loaded_key *k)
 {
     const struct slice none = {0};
@@ -97,8 +118,7 @@ int staging_replace(struct staging *s, struct loaded_key *k)
     if (!code && t.written && (!t.persist || run(s, "PERSIST", &t, none)) &&
         run(s, "RENAME", &t, k->key))
         k->status = COAT_OK;
-    else if (!run(s, "DEL", &t, none))
-        fprintf(cli->err, "coatcheck: restore: warning: the temporary key %s "
-                "may remain: delete it\n", t.name);
+    else
+        delete_staged(s, &t);
     return code;
 }

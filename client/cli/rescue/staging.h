@@ -18,6 +18,9 @@ struct staging {
     uint64_t line; /* lines read from it */
 };
 
+/* Deletes the temporary key that a killed run may have left. */
+void staging_clean(struct staging *s);
+
 /* Writes a refused key again, and clears k->status if that succeeds. Keys must
  * come in the dump's order. Prints errors that concern more than this key, and
  * returns their exit code. */

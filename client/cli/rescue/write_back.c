@@ -89,9 +89,8 @@ static void report_failed(struct job *j, const struct loaded_key *k)
                                       : "");
 }
 
-static int retry_refused(struct job *j, struct load_step step)
+static int retry_refused(struct job *j, struct staging *s)
 {
-    struct staging s = {&j->keys, j->workspace, step, j->dump, 0};
     struct loaded_key k;
     int code = 0;
 
@@ -99,7 +98,7 @@ static int retry_refused(struct job *j, struct load_step step)
         /* The dump is valid, so a Redis error means a conflict. */
         if (k.collection &&
             (k.status == COAT_INVALID || load_was_overtaken(k.detail))) {
-            code = staging_replace(&s, &k);
+            code = staging_replace(s, &k);
             if (!code)
                 code = journal_replace(j, &k);
         }
@@ -141,18 +140,19 @@ static int count_present(struct job *j)
 static int run_passes(struct job *j, const char *dump, struct load_step step)
 {
     struct write_back_counts *n = j->counts;
+    struct staging staging = {&j->keys, j->workspace, step, j->dump, 0};
     int code;
 
+    if (!keys_open_lasting_pinned(&j->keys, j->cli))
+        return EXIT_USAGE;
+    staging_clean(&staging); /* first, because it counts toward the limits */
     step.on_key = journal_write;
     step.user = j->journal;
     code = end_pass(j, load_keyspace(j->cli, dump, &step));
-    if (code)
-        return code;
     *n = (struct write_back_counts){.expired = step.expired,
                                     .expired_fields = step.expired_fields};
-    if (!keys_open_lasting_pinned(&j->keys, j->cli))
-        return EXIT_USAGE;
-    code = end_pass(j, retry_refused(j, step));
+    if (!code)
+        code = end_pass(j, retry_refused(j, &staging));
     if (!code)
         code = end_pass(j, count_present(j));
     keys_close(&j->keys);

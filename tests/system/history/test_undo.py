@@ -425,3 +425,22 @@ def a_refused_collection_keeps_its_current_value():
                 ("HPEXPIRETIME", "fields", "FIELDS", 1, 0), ("ZCARD", "zset")]
         expect(r.pipeline(look) == r.pipeline([("SELECT", 1), *look])[1:],
                "all is back")
+
+
+@test(ci=True)
+def a_repeated_restore_removes_the_temporary_key():
+    """Breaks if the key outlives a killed run and one that has no conflict."""
+    with Cluster(1, 1) as c:
+        use_scratch(c)
+        r = Resp(c.nodes[1].redis_port)
+        run_all(r, *[("XADD", "s", i + 1, "n", i) for i in range(10000)])
+        ask(c, "backup", "backup")
+        restore = only("default", "default", "--overwrite")
+        with application(c, ("XADD", "s", "*", "n", 0)), subprocess.Popen(
+                [*c.prefix, program("coatcheck"), "-e", c.endpoints, *restore],
+                stderr=subprocess.DEVNULL, preexec_fn=die_with_parent) as run:
+            while run.poll() is None and not r.ask("KEYS", "coatcheck-*"):
+                pass
+            run.kill()
+        expect_counts(report(c, *restore), keys=1)
+        expect(r.ask("KEYS", "*") == [b"s"], "only the stream is left")
