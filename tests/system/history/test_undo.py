@@ -12,6 +12,7 @@ import subprocess
 import threading
 
 from backups.test_backup import ask, everything, fill, is_as
+from backups.test_rdb import file_of, record
 from cluster import Cluster, die_with_parent, expect, program, wait_until
 from failures.test_machines import set_clock, with_own_clocks
 from harness import test
@@ -444,3 +445,33 @@ def a_repeated_restore_removes_the_temporary_key():
             run.kill()
         expect_counts(report(c, *restore), keys=1)
         expect(r.ask("KEYS", "*") == [b"s"], "only the stream is left")
+
+
+@test(full=True)
+def a_refused_hash_leaves_nothing_to_the_next_key():
+    """Breaks if the elements that were buffered for sorting outlive it."""
+    first = [[f"a{i}", "x" * 2**20] for i in range(5)]
+    last = [["huge", "x" * 2**24], *[[f"b{i}", "x"] for i in range(1000)]]
+    rows = [{"key": "a", "elements": first, "more": True},
+            {"key": "a", "elements": last, "from": 5},
+            {"key": "b", "elements": [["f", "v"]]}]
+    text = "\n".join(json.dumps(row | {"type": "hash"}) for row in rows)
+    with Cluster(1, 1) as c:
+        done(c, "load", "--keep-going", "-", code=2, words='key "a"',
+             stdin=text.encode())
+        expect(Resp(c.nodes[1].redis_port).ask("HKEYS", "b") == [b"f"], "b")
+
+
+@test(ci=True)
+def a_conflict_does_not_stop_the_load_of_an_rdb_file():
+    """Breaks if a key that changes between its parts stops the next keys, or if
+    --resume skips it."""
+    with Cluster(1, 1) as c:
+        path = file_of(c, record("list", ["v"] * 100000), record("k", "v"))
+        with application(c, *[("SET", "list", "other")] * 20):
+            ran = c.cli("load", "--window=1", path)
+        expect(c.get("k") == b"v", ran.err)
+        if ran.code:  # unless the application was starved throughout
+            expect(ran.code == 2 and 'key "list"' in ran.err, ran.err)
+            ask(c, "load", "--resume", path)
+            expect("100000" in ask(c, "run", "LLEN", "list"), "it is whole")
