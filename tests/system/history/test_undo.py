@@ -253,6 +253,13 @@ def expect_counts(said, **counts):
         expect(int(said[name]) == counts.get(name, 0), f"{name}: {said}")
 
 
+def lift_limit(c, keyspace):
+    ask(c, "keyspace", "alter", keyspace, "--bytes-max=0")
+    probe = "-k", keyspace, "run", "SETRANGE", "probe", str(2**21), "x"
+    wait_until(lambda: not c.cli(*probe).code, 30, "the group has no limit")
+    ask(c, "-k", keyspace, "del", "probe")
+
+
 @contextlib.contextmanager
 def application(c, *commands):
     r, stop = Resp(c.nodes[1].redis_port), threading.Event()
@@ -315,7 +322,7 @@ def a_refused_key_is_named_and_stops_no_other():
              words='line 3: key "c"')
         expect(keys(c, "x") == keys(c, "y"), "the load went on")
         for name in "xy":
-            ask(c, "keyspace", "alter", name, "--bytes-max=0")
+            lift_limit(c, name)
         ask(c, "-k", "x", "set", "a", "garbage")
         expect_counts(report(c, *restore), keys=5003)
         ask(c, "-k", "y", "load", "--resume", "dump")
@@ -420,7 +427,7 @@ def a_refused_collection_keeps_its_current_value():
         before, restore = keys(c, "db1"), only("default", "db1", "--overwrite")
         expect_counts(report(c, *restore, code=4), failed=4)
         expect(keys(c, "db1") == before, "nothing has changed")
-        ask(c, "keyspace", "alter", "db1", "--bytes-max=0")
+        lift_limit(c, "db1")
         expect_counts(report(c, *restore), keys=4)
         look = [("PEXPIRETIME", "hash"), ("LRANGE", "list", 0, -1),
                 ("HPEXPIRETIME", "fields", "FIELDS", 1, 0), ("ZCARD", "zset")]
