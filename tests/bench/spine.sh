@@ -6,7 +6,7 @@
 #                             redis|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
 #                             limits|listing|archive|images|replay|streams|
-#                             switchover|
+#                             switchover|idle_archive|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|order|ycsb|kvrocks|all]
 #                            [OPTION...]
@@ -38,6 +38,7 @@
 #   replay     changes per second in a restore from an archive
 #   streams    what a change stream costs, and how fast consumers catch up
 #   switchover a standby's lag, a switch's write pause, a promotion's duration
+#   idle_archive  the storage requests of an idle cluster, per day
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
@@ -57,7 +58,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
     bystanders | limits | listing | resume | cloud | cuts | \
-    archive | images | replay | streams | switchover | \
+    archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
@@ -97,7 +98,7 @@ list=("$what")
     list=(figures operations data failover members restart redis data_types
         large snapshot scale moves backup idle console secure transactions rest
         bystanders limits listing resume latency nodes archive images replay
-        streams switchover)
+        streams switchover idle_archive)
 for one in "${list[@]}"; do
     PYTHONPATH=$here python3 -B "$here/$one.py" --build "$build" "$@"
 done
