@@ -164,21 +164,16 @@ def the_spool_gets_a_claim_unless_that_might_stay_pending():
             "spec": {"accessModes": ["ReadWriteOnce"],
                      "resources": {"requests": {"storage": "1Gi"}}}})
 
-    provisioner = "volume.kubernetes.io/storage-provisioner"
     with Kubernetes() as k:
         expect(spool("archive.spool.persistent=true"), "on request")
         expect(spool("archive.spool.existingClaim=a") == "", "the user's")
         expect('"slow"' in spool("archive.spool.className=slow"), "its class")
         expect('"fast"' in spool("restore.standby=true,storage.className=fast"),
                "a new standby uses its nodes' class")
-        create_claim("data-coatcheck-0")
-        expect(spool() is None, "the nodes' volumes were made by hand")
-        k.run("kubectl", "annotate", "pvc", "--all", f"{provisioner}=a")
-        expect(spool("archive.spool=null"), "an upgrade with old values")
-        expect(spool("archive.spool.persistent=false") is None, "turned off")
-        k.run("kubectl", "annotate", "pvc", "--all", f"{provisioner}-")
+        expect(spool("archive.spool=null") is None, "a primary's old values")
         create_claim("coatcheck-spool")
         expect(spool(), "a standby keeps its claim")
+        expect(spool("archive.spool.persistent=false") is None, "turned off")
 
 
 class Release:

@@ -41,8 +41,8 @@ spec:
 {{- end }}
 {{- end }}
 
-{{/* The claim for the agent's spool, or nothing. Unless the values ask for one, it must be known
-that a claim gets a volume, because a pending claim would stop a primary's archiving. */}}
+{{/* The claim for the agent's spool, or nothing. A primary gets one only on request, because a
+claim that is pending, or in a lost zone, would stop its archiving. */}}
 {{- define "coatcheck.spoolClaim" -}}
 {{- $spool := .Values.archive.spool | default dict }}
 {{- $name := include "coatcheck.name" . }}
@@ -50,9 +50,7 @@ that a claim gets a volume, because a pending claim would stop a primary's archi
 {{- if kindIs "bool" $spool.persistent }}
 {{- $wanted = $spool.persistent }}
 {{- else if and (not $wanted) (or .Values.archive.remote .Values.archive.existingClaim) }}
-{{- $own := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $name "-spool") }}
-{{- $node := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print "data-" $name "-0") }}
-{{- $wanted = or $own (dig "metadata" "annotations" "volume.kubernetes.io/storage-provisioner" "" $node) }}
+{{- $wanted = lookup "v1" "PersistentVolumeClaim" .Release.Namespace (print $name "-spool") }}
 {{- end }}
 {{- if $wanted }}{{ $spool.existingClaim | default (print $name "-spool") }}{{ end }}
 {{- end }}
