@@ -98,3 +98,8 @@ bool rivals_is_original(uint64_t interval_ms, uint64_t common_ms,
     return ours_ms <= common_ms + 2 * gap_ms(interval_ms) &&
            theirs_ms > ours_ms + gap_ms(interval_ms);
 }
+
+bool rivals_is_copy(uint64_t ours_ms, uint64_t theirs_ms, uint64_t end_ms)
+{
+    return theirs_ms < ours_ms && ours_ms + RIVALS_IDLE_GAP_MS < end_ms;
+}

@@ -60,5 +60,8 @@ bool rivals_protect(const struct rivals *r, const char *timeline,
  * the other times. Returns true if ours ran on while theirs had to boot. */
 bool rivals_is_original(uint64_t interval_ms, uint64_t common_ms,
                         uint64_t ours_ms, uint64_t theirs_ms);
+/* Returns true if theirs came first, and went on beside ours until `end_ms`.
+ * After a rollback, it has ended before ours began. */
+bool rivals_is_copy(uint64_t ours_ms, uint64_t theirs_ms, uint64_t end_ms);
 
 #endif

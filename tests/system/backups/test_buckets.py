@@ -127,3 +127,17 @@ def agents_pick_up_a_rotated_key():
             a.agent.wait(lambda: bucket.last_key == "new", "the key is used")
             bucket.keys = {"new"}
             wait_caught_up(a, b)
+
+
+@test(full=True)
+def an_unreadable_base_is_replaced():
+    """Breaks if the agent takes it for an outage, and takes no more bases."""
+    with mock_s3() as bucket, primary(location="vault:a") as c:
+        c.agent.wait_said("base_finished")
+        c.agent.stop()
+        old = {name for name in bucket.objects if "/base-" in name}
+        bucket.refuse = lambda verb, name: (verb == "GET" and name in old
+                                            and COLD)
+        c.agent.start()
+        c.agent.wait_said("base_finished", 2)
+        expect(c.agent.said().count("timeline_created") == 1, c.agent.said())

@@ -71,6 +71,30 @@ def a_clone_stays_out_of_a_growing_archive():
 
 
 @test(full=True)
+def a_forgotten_clone_does_not_outlive_its_original():
+    """Breaks if it becomes `latest` after a disaster, or if its heartbeats hold
+    up a promotion."""
+    with archiving() as c, Agent(c) as agent:
+        wait_reported(agent)
+        agent.stop()
+        with snapshot_of(c) as clone:
+            agent.start()
+            agent.wait_shipped()
+            boot(clone)
+            time.sleep(10)  # both take cuts
+            agent.wait_shipped()
+            agent.stop()
+            with Agent(clone, path=agent.path) as other:
+                wait_alarm(clone, "archive_contested")
+                time.sleep(2)  # for a heartbeat that is under way
+                beats = [fields(f) for f in other.files(".alive-*")]
+                time.sleep(3)
+                expect([fields(f) for f in other.files(".alive-*")] == beats,
+                       "it writes heartbeats")
+                has_timelines(other, 1)
+
+
+@test(full=True)
 def a_clone_that_has_forked_neither_prunes_nor_locks_out_the_original():
     """Breaks if a short stop of the agent hands the archive to a clone."""
     with archiving() as c, Agent(c, "--keep=1s") as agent:

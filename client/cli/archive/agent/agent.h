@@ -69,6 +69,7 @@ struct agent {
     uint64_t final_cut; /* the ID of a deposed cluster's, once archived */
     struct marker_watch *watch;
     uint64_t dead_end_id;       /* a cut after which shipping broke */
+    uint64_t copy_of;           /* the start of its original's timeline */
     char fork_reason[512];
     struct rivals rivals;
     uint64_t own_end_id; /* a timeline that ends with this cut is no rival's */

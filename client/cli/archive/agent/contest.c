@@ -44,7 +44,8 @@ bool agent_find_own_tail(struct agent *a, struct location_tail *tail,
     return rv == STATUS_OK || rv == STATUS_COMPACTED;
 }
 
-/* Returns true if a clone has continued this cluster's timeline. */
+/* Returns true if a clone has continued this cluster's timeline. Sets
+ * `copy_of` if this cluster is the clone. */
 static bool was_displaced(struct agent *a, const struct location_tail *tail)
 {
     uint64_t low = MAX_OF(a->status.archived, tail->start + 1);
@@ -68,16 +69,26 @@ static bool was_displaced(struct agent *a, const struct location_tail *tail)
             high = at - 1;
         }
     }
+    if (rivals_is_copy(ours_ms, theirs_ms, tail->last.time_ms))
+        a->copy_of = tail->file.start.id;
     return rivals_is_original(a->status.interval_ms, common_ms, ours_ms,
                               theirs_ms);
 }
 
+static bool is_copy(const struct agent *a, const struct location_tail *tail)
+{
+    return a->copy_of && a->copy_of == tail->file.start.id;
+}
+
+/* Returns true if the newest timeline of this primary ends with our cut. */
 static bool ended_here(const struct agent *a, const struct location_tail *tail)
 {
     bool found = tail->last.id == a->own_end_id;
 
     for (unsigned i = 0; i < a->rivals.count; i++)
-        found |= a->rivals.ends[i].last.id == a->own_end_id;
+        if (a->rivals.ends[i].own && a->rivals.ends[i].file.start.id &&
+            strcmp(a->rivals.ends[i].name.text, tail->timeline.text) > 0)
+            found = a->rivals.ends[i].last.id == a->own_end_id;
     return a->own_end_id && found;
 }
 
@@ -95,21 +106,27 @@ bool agent_may_fork(struct agent *a, const struct location_tail *tail)
         return false;
     }
     rivalry = rivals_judge(&a->rivals, NULL, &rival);
-    if (rivalry == RIVALRY_NONE)
-        return true;
-    if (rivalry == RIVALRY_POSSIBLE && was_displaced(a, tail)) {
+    if (rivalry != RIVALRY_CERTAIN && !is_copy(a, tail) &&
+        was_displaced(a, tail)) {
         snprintf(a->fork_reason, sizeof a->fork_reason, "a copy of this "
                  "cluster has continued timeline %s", tail->timeline.text);
         return true;
     }
+    /* A forgotten clone must not become `latest` when its original is lost. */
+    if (is_copy(a, tail)) {
+        rivalry = RIVALRY_CERTAIN;
+        rival = tail->timeline.text;
+    }
+    if (rivalry == RIVALRY_NONE)
+        return true;
     agent_set_condition(a, AGENT_CONTESTED, rivalry == RIVALRY_CERTAIN);
     snprintf(why, sizeof why, "this cluster does not continue timeline %s, %s",
              rival,
              rivalry == RIVALRY_POSSIBLE
                  ? "and starts a new one unless that still grows"
-                 : "which still grows, so nothing is archived; if this is a "
-                   "clone, stop this agent; otherwise stop the clone's, and "
-                   "run this one once with --even-if-alive");
+                 : "which has grown beside it, so nothing is archived; if this "
+                   "is a clone, stop this agent; otherwise stop the clone's, "
+                   "and run this one once with --even-if-alive");
     trouble_report(&a->trouble,
                    rivalry == RIVALRY_POSSIBLE ? "fork_delayed"
                                                : "archive_contested", why);

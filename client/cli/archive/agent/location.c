@@ -9,6 +9,7 @@ static enum storage_result missing(struct location *l, const char *name,
                                    const char *why)
 {
     snprintf(l->error.text, sizeof l->error.text, "%s %s", name, why);
+    l->error.unreadable = false;
     return STORAGE_MISSING;
 }
 
@@ -459,7 +460,8 @@ enum storage_result location_read_tail(struct location *l,
     out->has_base = !rv;
     if (!rv && base.first > next && base.first <= last)
         next = base.first;
-    if (rv == STORAGE_FAILED || walk_log(l, timeline, &next, last, &size))
+    if (location_tolerate(l, rv) == STORAGE_FAILED ||
+        walk_log(l, timeline, &next, last, &size))
         return STORAGE_FAILED;
     out->complete = next - 1;
     return location_read_cut(l, timeline, last, &out->last);
@@ -487,7 +489,7 @@ enum storage_result location_read_end(struct location *l,
     if (last == end->file.start.sequence)
         end->last = end->file.start;
     else if (!end->last.id && rv != STORAGE_FAILED)
-        rv = location_read_cut(l, name, last, &end->last);
+        rv = location_tolerate(l, location_read_cut(l, name, last, &end->last));
     end->last.sequence = last;
     return rv == STORAGE_FAILED ? STORAGE_MISSING : STORAGE_OK;
 }

@@ -17,6 +17,14 @@ struct location {
     uint64_t keep_ms;           /* for a new archive; 0: the default */
 };
 
+/* For callers that can do without a file: counts one in cold storage, or one
+ * that cannot be decrypted, as damaged. */
+static inline enum storage_result location_tolerate(const struct location *l,
+                                                    enum storage_result rv)
+{
+    return rv == STORAGE_FAILED && l->error.unreadable ? STORAGE_MISSING : rv;
+}
+
 enum { LOCATION_KEEP_DEFAULT_MS = 14 * 86400000 };
 
 /* The contents of a marker. Some remotes cannot store an empty file. */

@@ -196,7 +196,7 @@ static enum storage_result check_base(struct maintenance *m,
         location_newest_base(l, a->timeline.text, &name, base, NULL);
 
     if (rv)
-        return rv;
+        return location_tolerate(l, rv);
     if (strcmp(name.text, m->base.text) != 0) {
         m->base = name;
         m->measured = base->first;
@@ -212,6 +212,7 @@ static enum storage_result check_base(struct maintenance *m,
                                   &m->log);
     if (!rv)
         m->measured = MAX_OF(m->measured, shipped + 1);
+    rv = location_tolerate(l, rv);
     if (rv != STORAGE_FAILED)
         m->damaged = rv == STORAGE_MISSING;
     return rv;
@@ -330,6 +331,8 @@ static void maintain(struct agent *a)
         bool had_log = a->shared->shipped, settled = false;
 
         m.round_at = instant_add(agent_now(), MS(ROUND_REMOTE_MS));
+        if (a->deposed)
+            a->shared->conditions = 0;
         if (!a->deposed &&
             agent_call_status(&a->calls, &a->status) == STATUS_OK) {
             upkeep_run(&m.upkeep);

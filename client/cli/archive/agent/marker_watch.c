@@ -38,7 +38,7 @@ struct renewal {
 struct marker_watch {
     const char *path;
     pthread_t thread;
-    _Atomic bool running, may_renew;
+    _Atomic bool running, may_renew, muted;
 
     /* The thread's. */
     struct agent_calls calls;
@@ -186,11 +186,14 @@ static void renew(struct marker_watch *w, const struct cluster_map *map,
 
 /* ---- standbys ---- */
 
-static bool is_fenced(const struct marker_watch *w,
-                      const struct cluster_map *map)
+/* A spare leaves it to the holder of the lease, and renews no fence. */
+static bool may_beat(const struct marker_watch *w,
+                     const struct cluster_map *map)
 {
-    return map->archive_fence_ms && !w->may_renew &&
-           is_stalled(w, map->archive_fence_ms);
+    if (w->muted || w->may_renew)
+        return !w->muted;
+    return !(has_status(w) && w->status.archive.agent) &&
+           !(map->archive_fence_ms && is_stalled(w, map->archive_fence_ms));
 }
 
 /* A group that has logged a renewal also takes writes. */
@@ -290,7 +293,7 @@ static const char *poll_markers(struct marker_watch *w,
         if (w->superseded)
             return depose(w, map, &markers.last);
         renew(w, map, urgent);
-        w->wants_heartbeat = stalled && !is_fenced(w, map);
+        w->wants_heartbeat = stalled && may_beat(w, map);
     }
     return note_standbys(w, map, &found);
 }
@@ -403,6 +406,11 @@ void marker_watch_free(struct marker_watch *w)
 void marker_watch_allow_renewals(struct marker_watch *w, bool allowed)
 {
     w->may_renew = allowed;
+}
+
+void marker_watch_mute(struct marker_watch *w, bool muted)
+{
+    w->muted = muted;
 }
 
 void marker_watch_pause(struct marker_watch *w)

@@ -23,6 +23,9 @@ void marker_watch_free(struct marker_watch *w);
 /* Fences are renewed only while allowed: a spare may have a wrong location. */
 void marker_watch_allow_renewals(struct marker_watch *w, bool allowed);
 
+/* The heartbeats of a clone would hold up a promotion. */
+void marker_watch_mute(struct marker_watch *w, bool muted);
+
 /* End and restart the thread, which must not run during a fork. */
 void marker_watch_pause(struct marker_watch *w);
 void marker_watch_resume(struct marker_watch *w);

@@ -178,6 +178,7 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
 {
     enum status rv = STATUS_COMPACTED;
     char blocker[128];
+    bool contested;
 
     if (a->status.first > a->status.last) {
         archive_blocker_text(&a->status, blocker, sizeof blocker);
@@ -195,7 +196,9 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
     if (rv == STATUS_COMPACTED && a->deposed)
         return waits(a, "salvage_incomplete", "this deposed cluster's timeline "
                      "cannot continue; copy its data with `coatcheck dump`");
-    if (rv == STATUS_COMPACTED && !agent_may_fork(a, tail))
+    contested = rv == STATUS_COMPACTED && !agent_may_fork(a, tail);
+    marker_watch_mute(a->watch, contested);
+    if (contested)
         return slow_down(a);
     a->timeline = tail->timeline;
     a->shared->timeline_exists = rv == STATUS_OK;

@@ -197,6 +197,7 @@ static bool needs_guard(struct shipping *s, instant now)
 static bool advance_guard(struct shipping *s, struct upload *u, instant now)
 {
     struct agent *a = s->agent;
+    enum upload_verdict verdict;
 
     if (!u->bytes.size || u->guard_state == GUARD_PASSED ||
         !instant_reached(now, u->retry_at))
@@ -211,8 +212,16 @@ static bool advance_guard(struct shipping *s, struct upload *u, instant now)
         note_delay(s, u, now);
         return false;
     }
+    verdict = upload_guard_end(&u->guard);
+    if (verdict == UPLOAD_UNCHECKED) {
+        trouble_report(&s->storage_trouble, "storage_failed",
+                       u->guard.error.text);
+        u->retry_at = instant_add(now, MS(UPLOAD_RETRY_MS));
+        u->guard_state = GUARD_WANTED;
+        return false;
+    }
     u->guard_state = GUARD_PASSED;
-    if (!upload_guard_end(&u->guard))
+    if (verdict == UPLOAD_FORBIDDEN)
         s->over = a->overtaken = true;
     return !a->overtaken;
 }

@@ -24,17 +24,23 @@ bool upload_guard_is_done(const struct upload_guard *g)
     return storage_is_done(&g->reads[0]) && storage_is_done(&g->reads[1]);
 }
 
-bool upload_guard_end(struct upload_guard *g)
+enum upload_verdict upload_guard_end(struct upload_guard *g)
 {
-    bool passes = true;
+    bool passes = true, failed = false;
 
     for (size_t i = 0; i < ARRAY_LEN(g->reads); i++) {
         uint64_t id;
 
-        storage_wait(&g->reads[i]);
+        if (storage_wait(&g->reads[i]) == STORAGE_FAILED &&
+            !g->reads[i].error.unreadable) {
+            g->error = g->reads[i].error;
+            failed = true;
+        }
         id = archive_file_cut_id(buf_slice(&g->reads[i].bytes));
         passes &= !id || id == g->ids[i];
         buf_release(&g->reads[i].bytes);
     }
-    return passes;
+    if (!passes)
+        return UPLOAD_FORBIDDEN;
+    return failed ? UPLOAD_UNCHECKED : UPLOAD_ALLOWED;
 }

@@ -13,6 +13,7 @@
 struct upload_guard {
     struct storage_transfer reads[2];
     uint64_t ids[2]; /* of the cuts that those files must have */
+    struct storage_error error;
 };
 
 /* `file` is the log file or part that is to be stored as `name`. */
@@ -20,8 +21,12 @@ void upload_guard_start(struct upload_guard *g, struct storage *storage,
                         const char *timeline, const char *name,
                         struct slice file);
 bool upload_guard_is_done(const struct upload_guard *g);
-/* Waits, and returns false if it has found another history. An unreadable file
- * passes, so that it can be replaced. */
-bool upload_guard_end(struct upload_guard *g);
+enum upload_verdict {
+    UPLOAD_ALLOWED, /* also over an unreadable file, so that it is replaced */
+    UPLOAD_UNCHECKED, /* the storage has failed; sets `error` */
+    UPLOAD_FORBIDDEN, /* there is another history */
+};
+/* Waits for the reads. */
+enum upload_verdict upload_guard_end(struct upload_guard *g);
 
 #endif

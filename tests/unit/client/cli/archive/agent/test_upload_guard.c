@@ -10,7 +10,7 @@ static bool passes(struct archive_name name, struct buf file)
     upload_guard_start(&guard, location.storage, NEW, name.text,
                        buf_slice(&file));
     buf_release(&file);
-    return upload_guard_end(&guard);
+    return upload_guard_end(&guard) == UPLOAD_ALLOWED;
 }
 
 static bool log_passes(uint64_t sequence, uint64_t id, uint64_t previous_id)
@@ -46,6 +46,9 @@ static void a_file_replaces_and_follows_only_its_own(void **state UNUSED)
     put(part, part_of(700));
     assert_true(passes(part, part_of(700)));
     assert_false(passes(part, part_of(701)));
+    /* A folder in the previous file's place makes the read fail. */
+    put(archive_name_in(archive_log_name(NEW, 8).text, "file"), part_of(1));
+    assert_false(log_passes(9, 900, 800));
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
