@@ -84,7 +84,7 @@ static bool poll_later(struct fetcher *f, instant now)
     uint64_t ms = MAX_OF(f->status->state.interval_ms,
                          instant_since(now, f->progress_at).ms);
 
-    ms = MIN_OF(ms / POLLS_PER_CUT, (uint64_t)POLL_MAX_MS);
+    ms = MIN_OF(f->idle ? ms : ms / POLLS_PER_CUT, (uint64_t)POLL_MAX_MS);
     f->wake_at = instant_add(now, MS(MAX_OF(ms, f->poll.ms)));
     f->state = FETCHER_CHOOSE;
     return false;
@@ -351,6 +351,8 @@ static bool confirm(struct fetcher *f, instant now)
     }
     f->overview_at =
         instant_add(now, MS(MIN_OF(overdue_ms, (uint64_t)OVERVIEW_MAX_MS)));
+    f->idle = !f->run.bytes && f->run.to.cut.time_ms >
+                                   f->run.from.cut.time_ms + 2 * interval_ms;
     return sync_run(f, now);
 }
 

@@ -43,6 +43,7 @@ struct fetcher {
     struct overview overview;
     struct transfer *marker_file;
     bool marked, draining;
+    bool idle;       /* the last run was empty, and spanned several intervals */
     uint64_t last;   /* the run must not pass this cut */
     unsigned misses; /* in a row, of a file that must exist */
     instant wake_at, overview_at, progress_at, close_at;
