@@ -62,5 +62,7 @@ add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_proto PUBLIC coat_base PkgConfig::ISAL
   PkgConfig::XXHASH PkgConfig::PROTOBUF_C)
-set_source_files_properties(base/invariant.c PROPERTIES
-  COMPILE_DEFINITIONS COAT_SANITIZED=$<BOOL:${COAT_SANITIZE}>)
+if(COAT_SANITIZE)
+  set_source_files_properties(base/invariant.c PROPERTIES
+    COMPILE_DEFINITIONS COAT_SANITIZED)
+endif()

@@ -1,4 +1,8 @@
 /* invariant.c - see invariant.h. */
 #include "proto/base/invariant.h"
 
-bool invariants_enabled = COAT_SANITIZED;
+#ifdef COAT_SANITIZED
+bool invariants_enabled = true;
+#else
+bool invariants_enabled;
+#endif
