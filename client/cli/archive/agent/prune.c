@@ -51,7 +51,7 @@ static bool find_anchor(struct prune *p, struct timeline *t)
             continue;
         rv = location_read_base(
             p->location, archive_name_in(t->name, entry).text, &base, NULL);
-        if (location_tolerate(p->location, rv) == STORAGE_FAILED)
+        if (rv == STORAGE_FAILED)
             return false;
         if (!rv && base.exact > t->kept)
             break;
