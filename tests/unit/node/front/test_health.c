@@ -76,6 +76,10 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
                "group 4 has discarded changes that were not archived");
     v.shards.history = (struct history_vitals){.fenced = 1, .fenced_group = 4};
     must_raise(ALARM_WRITES_FENCED,
+               "group 4 refuses writes, as another cluster was promoted");
+    v.shards.history = (struct history_vitals){.fenced = 1, .fenced_group = 4,
+                                               .has_fence = true};
+    must_raise(ALARM_WRITES_FENCED,
                "group 4 refuses writes until the agent reaches the archive");
     v.shards.history.standby = (struct standby_vitals){
         .alarm = ALARM_STANDBY_STOPPED, .detail = "why"};

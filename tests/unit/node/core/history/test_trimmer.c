@@ -264,7 +264,8 @@ static void images_stay_until_archived_or_stopped(void **state UNUSED)
     assert_int_equal(seal_of(archive_all()), STATUS_OK);
     assert_int_equal(stored_kib(HISTORY_IMAGE), 0);
     assert_string_equal(vitals().archive.blocker, "");
-    assert_in_range(vitals().archive.lag_ms, 1500, 3500);
+    /* The cluster is idle, so its last cut may have been that old. */
+    assert_in_range(vitals().archive.lag_ms, 1500, 2500 + ARCHIVE_IDLE_MAX_MS);
     write_kib(64);
     set_archive(ARCHIVE_STOP);
     write_kib(64);
