@@ -49,9 +49,13 @@ enum {
     LEVEL_OF_SHORT_SCORES = 7,
     LEVEL_OF_SIGHTINGS = 7,
 
+    LEVEL_OF_CHANNEL_RULES = 8,
     LEVEL_OF_IDLE_CUTS = 8,
+    LEVEL_OF_KEYED_SHARES = 8, /* users share the room for idempotency keys */
+    LEVEL_OF_MASTER_NAMES = 8, /* sentinels exchange their assignments */
     /* The requests of standby/standby.h from STANDBY_OBSERVE on. */
     LEVEL_OF_ROLE_RECOVERY = 8,
+    LEVEL_OF_SCRIPT_CONTEXT = 8, /* a script's own time and subscriber counts */
 };
 
 #endif
