@@ -166,6 +166,9 @@ def _port_own(port):
         name.close()
         return False
     _owned[port] = name
+    # An earlier test's node may have required TLS or a login on this port.
+    certificates.speak([port], None)
+    login.belong([port], None)
     return True
 
 
