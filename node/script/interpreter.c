@@ -302,6 +302,11 @@ static void clean_up(struct interpreter *i, bool stopped)
         buf_release(&s->text);
 }
 
+static const char too_many_similar_strings[] =
+    "ERR Script ended after 5 seconds: nothing was written. Lua is slow with "
+    "many long strings that differ in few bytes. Read them in batches; in "
+    "Laravel, set migration_batch_size to 1000";
+
 static void perform(struct interpreter *i, struct script_context *c,
                     lua_CFunction what)
 {
@@ -320,6 +325,9 @@ static void perform(struct interpreter *i, struct script_context *c,
         script_context_stop(c, STATUS_INVALID,
                             "ERR Script has exceeded a limit of Lua: "
                             "nothing was written");
+    if (c->stop == STATUS_INVALID && c->error == script_context_too_slow &&
+        what != list_functions && s->interning_ms > SCRIPT_CONTEXT_SLOW_MS / 3)
+        c->error = too_many_similar_strings;
     clean_up(i, c->stop != STATUS_OK);
 }
 

@@ -84,6 +84,26 @@ void sandbox_step(lua_State *L)
         sandbox_check(L);
 }
 
+/* Lua 5.1 interns every string, but hashes only a sample of a long one, so it
+ * compares similar strings with each other. Its API has no way around that.
+ * Measure the time, so that a script that runs out of it learns why. Very long
+ * strings are left out: few of them fit, and copying them takes time too. */
+void sandbox_push(lua_State *L, struct slice text)
+{
+    enum { HASHED_BYTES = 31, MEASURED_BYTES_MAX = 32 << 10 };
+    struct sandbox *s = sandbox_of(L);
+    const struct script_context_tools *t = s->context->tools;
+    const bool measured = s->context->slow && text.size > HASHED_BYTES &&
+                          text.size <= MEASURED_BYTES_MAX;
+    uint64_t before;
+
+    sandbox_step(L);
+    before = measured ? t->spent_ms(t->arg) : 0;
+    lua_pushlstring(L, text.size ? (const char *)text.data : "", text.size);
+    if (measured)
+        s->interning_ms += t->spent_ms(t->arg) - before;
+}
+
 static void hook(lua_State *L, lua_Debug *where)
 {
     struct sandbox *s = sandbox_of(L);
@@ -129,6 +149,7 @@ void sandbox_enter(struct sandbox *s, struct script_context *c)
     s->grace = 0;
     s->running = s->L;
     s->steps = 0;
+    s->interning_ms = 0;
     s->on_loop = c->tools->on_loop;
     s->protocol = 2;
     s->random = rng_next(&c->rng);

@@ -44,6 +44,7 @@ struct sandbox {
     int protocol;        /* RESP version, set by redis.setresp() */
     uint64_t random;
     unsigned steps;      /* calls of sandbox_step() */
+    uint64_t interning_ms; /* see sandbox_push() */
     int sparse_ratio, sparse_safe; /* cjson's sparse array settings */
     bool json_instances;           /* cjson.new() has been called */
     /* Scratch buffers; running any Lua code may overwrite them. */
@@ -116,11 +117,7 @@ static inline struct slice sandbox_string(lua_State *L, int index)
 
 /* Pushes a string. Calls sandbox_step(), so it needs a running script and may
  * raise an error. */
-static inline void sandbox_push(lua_State *L, struct slice text)
-{
-    sandbox_step(L);
-    lua_pushlstring(L, text.size ? (const char *)text.data : "", text.size);
-}
+void sandbox_push(lua_State *L, struct slice text);
 
 /* Truncates `d` to an integer. Returns INT64_MIN if it is out of range, as a
  * cast does on x86. Scripts rely on that. */

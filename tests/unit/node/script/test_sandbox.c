@@ -13,6 +13,12 @@ static void nothing_keeps_a_script_alive(void **state UNUSED)
               "coroutine.resume(coroutine.create(f), n - 1) end end f(30)");
     t->reads_per_ms = 1;
     fails("redis.call('set', 'k', 1) while true do end", "after 5 seconds");
+    SAYS("while true do redis.call('echo', 'short') end",
+         "-ERR Script ended after 5 seconds: nothing was written");
+    /* This clock advances when it is read, so interning seems slow. */
+    fails("for i = 1, 200 do redis.call('rpush', 'l', ('x'):rep(99)) end "
+          "while true do redis.call('lrange', 'l', 0, -1) end",
+          "migration_batch_size");
     t->killed = true;
     fails("while true do pcall(redis.call, 'ping') end", "killed by user");
     t->killed = false;
