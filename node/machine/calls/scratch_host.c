@@ -487,3 +487,20 @@ enum status scratch_host_list(struct scratch_host *d, struct slice prefix,
     buf_release(&upper);
     return st == STATUS_OK ? x.status : st;
 }
+
+bool scratch_host_list_written(struct scratch_host *d, struct slice key,
+                               scratch_host_key *visit, void *arg)
+{
+    const struct row *row;
+    struct layout_value v;
+
+    buf_clear(&d->key);
+    layout_data_key_append(&d->key, d->setup.keyspace, key);
+    row = scratch_rows_find(d, scratch_rows_hash(d, buf_slice(&d->key)),
+                            buf_slice(&d->key));
+    if (!row || !row->now.written)
+        return false;
+    if (row->now.present && parse(row, &v) == STATUS_OK)
+        visit(arg, key, &v);
+    return true;
+}

@@ -141,6 +141,10 @@ typedef bool scratch_host_key(void *arg, struct slice key,
 MUST_CHECK enum status scratch_host_list(struct scratch_host *d,
                                          struct slice prefix,
                                          scratch_host_key *visit, void *arg);
+/* Returns true if a call has written or removed this user key, and then visits
+ * it as scratch_host_list() would. */
+bool scratch_host_list_written(struct scratch_host *d, struct slice key,
+                               scratch_host_key *visit, void *arg);
 
 /* Returns true if the keyspace's default TTL applies to this write. Strings
  * follow the rule of OP_SET; a collection gets it if the call created it

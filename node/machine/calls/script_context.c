@@ -501,6 +501,7 @@ static void run_step(struct script_context *c, const struct operation *o,
         c->step = &script;
         c->tools->run(c->tools->interpreter, c, &script, answer);
         c->step = NULL;
+        script_scan_end(c);
     } else if (w.kind->number == CALL_MESSAGE) {
         const struct slice words[] = {
             slice_str(call_word_is(w.words[1], "1") ? "SPUBLISH" : "PUBLISH"),

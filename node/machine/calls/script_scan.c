@@ -29,6 +29,16 @@ struct listing {
     uint64_t seed, lowest;    /* the key with the lowest hash is sampled */
 };
 
+struct script_scan {
+    struct buf filter; /* the pattern and type */
+    uint32_t cursor;   /* of the next page */
+    /* Read ahead: the keys with hashes from `cursor` to `to`. */
+    struct buf keys;
+    uint64_t *order;   /* see order_by_hash() */
+    size_t next, n;
+    uint32_t to;
+};
+
 /* ---- arguments ---- */
 
 /* Parses the arguments of SCAN. Returns an error message or NULL. */
@@ -96,9 +106,23 @@ static uint32_t hash_of(struct slice key)
 
 static int hash_compare(const void *x, const void *y)
 {
-    uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
+    uint64_t a = *(const uint64_t *)x, b = *(const uint64_t *)y;
 
     return (a > b) - (a < b);
+}
+
+/* Returns a sorted array with each key's hash << 32 | its offset in `keys`. */
+static uint64_t *order_by_hash(const struct listing *x)
+{
+    uint64_t *order = xmalloc((x->n + 1) * sizeof *order);
+    struct reader r = reader_of(buf_slice(&x->keys));
+
+    for (size_t i = 0; i < x->n; i++) {
+        order[i] = x->keys.size - reader_left(&r);
+        order[i] |= (uint64_t)hash_of(eval_word(&r)) << 32;
+    }
+    qsort(order, x->n, sizeof *order, hash_compare);
+    return order;
 }
 
 static void add(struct listing *x, struct slice key)
@@ -112,18 +136,14 @@ static void add(struct listing *x, struct slice key)
  * the last. */
 static void cut(struct listing *x)
 {
-    uint32_t *hashes = xmalloc(x->n * sizeof *hashes);
+    uint64_t *order = order_by_hash(x);
     struct buf had = x->keys;
-    struct reader r = reader_of(buf_slice(&had));
 
-    for (size_t i = 0; i < x->n; i++)
-        hashes[i] = hash_of(eval_word(&r));
-    qsort(hashes, x->n, sizeof *hashes, hash_compare);
-    x->to = hashes[x->count - 1];
-    free(hashes);
+    x->to = (uint32_t)(order[x->count - 1] >> 32);
+    free(order);
     x->keys = (struct buf){0};
     x->n = 0;
-    for (r = reader_of(buf_slice(&had)); reader_left(&r);) {
+    for (struct reader r = reader_of(buf_slice(&had)); reader_left(&r);) {
         struct slice key = eval_word(&r);
         if (hash_of(key) <= x->to)
             add(x, key);
@@ -234,6 +254,82 @@ static const char *find(struct listing *x)
     return error;
 }
 
+/* ---- reading ahead ---- */
+
+void script_scan_end(struct script_context *c)
+{
+    if (!c->scan)
+        return;
+    buf_release(&c->scan->filter);
+    buf_release(&c->scan->keys);
+    free(c->scan->order);
+    free(c->scan);
+    c->scan = NULL;
+}
+
+static void read_ahead(struct script_scan *s, struct listing x)
+{
+    x.count = PAGE_BYTES_MAX; /* only the bytes limit it */
+    (void)find(&x); /* the first page has passed its checks */
+    buf_release(&s->keys);
+    free(s->order);
+    s->keys = x.keys;
+    s->order = order_by_hash(&x);
+    s->next = 0;
+    s->n = x.n;
+    s->to = x.to;
+}
+
+/* Fills a page with keys that were read ahead and still match. As in Redis, it
+ * may lack keys that were created during the scan. */
+static void take_page(struct script_scan *s, struct listing *x)
+{
+    const size_t count = x->count;
+    uint32_t last = 0;
+
+    x->count = ALL;
+    while (s->next < s->n &&
+           (x->n < count || s->order[s->next] >> 32 == last)) {
+        struct reader r = reader_of(buf_slice(&s->keys));
+        struct slice key;
+
+        (void)reader_bytes(&r, (uint32_t)s->order[s->next]);
+        key = eval_word(&r);
+        last = (uint32_t)(s->order[s->next++] >> 32);
+        if (!scratch_host_list_written(x->context->scratch, key, visit, x))
+            add(x, key);
+    }
+    x->to = s->next < s->n ? last : s->to;
+}
+
+/* Collects a page of SCAN. Returns an error message or NULL. */
+static const char *find_page(struct listing *x)
+{
+    struct script_context *c = x->context;
+    struct script_scan *s = c->scan;
+    const char *error = NULL;
+    struct buf filter = {0};
+
+    buf_u32(&filter, x->type ? (uint32_t)x->type->size : UINT32_MAX);
+    if (x->type)
+        buf_append(&filter, x->type->data, x->type->size);
+    buf_append(&filter, x->pattern.data, x->pattern.size);
+    if (s && x->from && x->from == s->cursor &&
+        slice_equal(buf_slice(&filter), buf_slice(&s->filter))) {
+        if (s->next == s->n)
+            read_ahead(s, *x);
+        take_page(s, x);
+        s->cursor = x->to + 1;
+    } else if (!(error = find(x)) && x->to != UINT32_MAX) {
+        script_scan_end(c);
+        c->scan = xmalloc(sizeof *c->scan);
+        *c->scan = (struct script_scan){.filter = filter, .cursor = x->to + 1};
+        return NULL;
+    }
+    buf_release(&filter);
+    return error;
+}
+
 /* ---- replies ---- */
 
 static void answer_keys(const struct listing *x, struct buf *answer)
@@ -266,7 +362,7 @@ void script_scan_scan(struct script_context *c, const struct slice *words,
     char cursor[12];
 
     if (!error)
-        error = find(&x);
+        error = find_page(&x);
     if (error) {
         answer_text(answer, ANSWER_ERROR, slice_str(error));
         return;

@@ -9,8 +9,9 @@
  * SCAN orders keys by hash. A page holds the lowest hashes from its cursor on,
  * and the next cursor is the page's last hash plus one. A cursor is therefore a
  * small number that is valid in any script on any node, and each key that
- * exists throughout the scan is returned once. The cost is that each page
- * visits all keys with the prefix.
+ * exists throughout the scan is returned once. Finding a page visits all keys
+ * with the prefix, so a script that continues its own scan reads ahead: one
+ * walk then finds megabytes of keys, and serves many pages.
  *
  * No check can prove that no other keys have appeared: see `lists` in
  * script_run.h. Pure. */
@@ -32,6 +33,9 @@ void script_scan_dbsize(struct script_context *c, const struct slice *words,
                         uint32_t n, struct buf *answer);
 void script_scan_randomkey(struct script_context *c, const struct slice *words,
                            uint32_t n, struct buf *answer);
+
+/* Frees the keys that SCAN has read ahead. Call it when a script ends. */
+void script_scan_end(struct script_context *c);
 
 /* Returns true if the script's sender has the rights for this KEYS or SCAN. */
 bool script_scan_is_allowed(const struct script_context *c,

@@ -55,9 +55,10 @@ static void walk_by(void *arg, struct slice key, const struct slice *record)
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
-    const struct lua_rig *t = arg;
+    struct lua_rig *t = arg;
     struct walking w = {lower, upper, visit, visit_arg, false};
 
+    t->walks++;
     scratch_host_each_written(t->records, walk_by, &w);
     return t->walk_ends;
 }

@@ -14,6 +14,7 @@ struct lua_rig {
     uint64_t clock_reads;             /* clock readings so far */
     uint64_t reads_per_ms;      /* 0: the clock is stopped */
     bool killed;
+    unsigned walks;             /* key scans so far */
     enum status walk_ends;      /* status returned at the end of a key scan */
     struct script_run script_run; /* the batch being built, or just run */
     struct script_task tasks[LUA_RIG_TASKS];

@@ -93,6 +93,32 @@ static void scan_returns_keys_once_despite_deletes(void **state UNUSED)
          "[1000 1000 1000 500]");
     SAYS(KEYS "return keys('*')", "'a b1 b2 c'");
 }
+/* Would break: deleting by prefix takes quadratic time. */
+static void a_whole_scan_walks_the_keys_twice(void **state UNUSED)
+{
+    together();
+    SAYS("for i = 1, 6500 do redis.call('set', 'k' .. i, 1) end", "null");
+    SAYS("local at, n = 0, 0 repeat "
+         "local page = redis.call('scan', at, 'match', 'k*') at = page[1] "
+         "n = n + redis.call('del', unpack(page[2])) until at == '0' return n",
+         "6500");
+    assert_int_equal(t->walks, 2);
+}
+/* Would break: keys that were read ahead are listed although they are gone, or
+ * for another pattern. */
+static void later_pages_see_the_writes_of_the_script(void **state UNUSED)
+{
+    together();
+    SAYS("for i = 1, 2500 do redis.call('set', 'k' .. i, 1) end", "null");
+    SAYS("local c = redis.call local function page(at, p) "
+         "return c('scan', at, 'match', p, 'type', 'string') end "
+         "local at = page(page(0, 'k*')[1], 'k*')[1] "
+         "local rest = c('scan', at, 'match', 'k*')[2] "
+         "c('del', rest[1], rest[2]) c('sadd', rest[2], 1) "
+         "c('set', rest[3], 2) "
+         "return {#rest, #page(at, 'z*')[2], #page(at, 'k*')[2]}",
+         "[500 0 498]");
+}
 
 /* Would break: a cursor means something else after an upgrade. */
 static void a_cursor_is_good_in_another_script(void **state UNUSED)
@@ -169,6 +195,8 @@ int main(void)
         LUA_RIG_TEST(the_first_listing_after_an_expiry_is_logged),
         LUA_RIG_TEST(where_keys_are_spread_a_pattern_needs_a_tag),
         LUA_RIG_TEST(scan_returns_keys_once_despite_deletes),
+        LUA_RIG_TEST(a_whole_scan_walks_the_keys_twice),
+        LUA_RIG_TEST(later_pages_see_the_writes_of_the_script),
         LUA_RIG_TEST(a_cursor_is_good_in_another_script),
         LUA_RIG_TEST(scan_takes_the_arguments_of_redis),
         LUA_RIG_TEST(a_walk_that_fails_ends_the_script),
