@@ -9,6 +9,8 @@ enum {
     NAMED_KEYS_MAX = 1024,   /* a round is full at this many named keys */
     QUICK_BYTES = 1 << 20,   /* total request size of a normal round */
     MEMBERS_GROWTH = 4,      /* growth factor of `members_max` */
+    /* Records assigned per turn. So many random keys have nearly all slots. */
+    DISTRIBUTED_MAX = 8 * SLOT_COUNT,
     ASK_ITEMS = 4096,
     ASK_BYTES = 256 << 10,
     /* After a batch of transactions has been run this many times to find its
@@ -232,14 +234,15 @@ static void join_all(const struct shard *s, struct coordinator *c,
 }
 
 /* Assigns each record that must be fetched to the participant that stores
- * it. */
-static void distribute(const struct shard *s, struct coordinator *c)
+ * it. Returns false if it must continue in another turn. */
+static bool distribute(const struct shard *s, struct coordinator *c)
 {
     struct remote *remote = c->round->remote;
     struct slot_set *slots = c->round->slow ? xcalloc(1, sizeof *slots) : NULL;
+    unsigned left = DISTRIBUTED_MAX;
     struct remote_wanted w;
 
-    while (remote_next(remote, &w)) {
+    for (; left && remote_next(remote, &w); left--) {
         const struct remote_group *g;
         if (w.whom == REMOTE_OF_ALL) {
             join_all(s, c, &w);
@@ -263,6 +266,7 @@ static void distribute(const struct shard *s, struct coordinator *c)
      * log entry, instead of one per lock request. */
     c->round->locks_all |= slots && slot_set_count(slots) >= NEARLY_ALL_SLOTS;
     free(slots);
+    return left;
 }
 
 static struct remote_row *row_at(const struct txn_participant *p, size_t at)
@@ -373,7 +377,10 @@ static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
      * hold the locks much longer. */
     if (c->round->slow && is_overdue(s, c->round))
         remote_give_up(c->round->remote);
-    distribute(s, c);
+    if (!distribute(s, c)) {
+        coordinator_wake(s, 1);
+        return false;
+    }
     for (unsigned i = 0; i < c->n_participants; i++) {
         struct txn_participant *p = &c->participants[i];
         if (p->state != PARTICIPANT_LOCKING)

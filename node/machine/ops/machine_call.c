@@ -6,8 +6,9 @@
  * and the entry resumes at this call. The following calls get a dry run (trial)
  * first, so that the same fetch covers their records too.
  *
- * A large removal (removal.h) also waits between its steps, with nothing to
- * fetch, so that the event loop can do other work. */
+ * A command also pauses after much work: between its calls, or between the
+ * steps of a large removal (removal.h). It then waits with nothing to fetch, so
+ * that the event loop can do other work. Pauses change no result. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -26,6 +27,11 @@ enum {
     /* Work units after which an apply batch takes no more entries. */
     STEP_WORK = 16384,
     PAUSE_WORK = 2048,        /* work of a removal between two pauses */
+    /* Effort counts the pages and words of calls, each a few microseconds. */
+    PAUSE_EFFORT = 16384,
+    /* Apply batches with this much effort add up toward a pause, because a
+     * large transaction has many of them in a row. */
+    HEAVY_EFFORT = 2048,
 };
 
 /* State for running Redis commands during one apply step (batch of entries). */
@@ -37,6 +43,8 @@ struct calling {
     struct buf discarded;      /* discarded replies of dry runs */
     uint64_t entry_work, entry_bytes, step_work, step_lookups;
     uint64_t unpaused_work;  /* removal work since the last pause */
+    uint64_t step_effort, unpaused_effort;
+    bool paused;             /* the last call did not start */
     /* Dry runs still allowed before the missing records are fetched. */
     unsigned trials;
     /* A command has run, and waits for the values that its watch events
@@ -84,8 +92,10 @@ void machine_calls_clear(struct calling *x)
 {
     overlay_clear(x->host.overlay);
     page_prefetch_clear(&x->prefetch);
-    x->step_work = x->step_lookups = 0;
-    x->open = x->listing = false;
+    if (x->step_effort < HEAVY_EFFORT)
+        x->unpaused_effort = 0;
+    x->step_work = x->step_lookups = x->step_effort = 0;
+    x->open = x->listing = x->paused = false;
 }
 
 void machine_calls_entry(struct calling *x)
@@ -277,10 +287,23 @@ static enum status run(struct calling *x, const struct operation *o,
 {
     struct apply_host *h = &x->host;
     struct call_words w;
-    enum status st = call_decode(o, &x->words, &w);
+    const uint64_t work = h->sum.work;
+    enum status st;
 
-    if (st == STATUS_OK && !removal_is_pending(&h->removal))
+    x->paused = !h->trial && x->unpaused_effort >= PAUSE_EFFORT;
+    if (x->paused) {
+        x->unpaused_effort = 0;
+        return STATUS_INCOMPLETE;
+    }
+    st = call_decode(o, &x->words, &w);
+    if (st == STATUS_OK && !removal_is_pending(&h->removal)) {
         st = run_words(x, &w, call_seed_of(o), clock_ms, out);
+        if (st != STATUS_INCOMPLETE && !h->trial) {
+            uint64_t effort = w.n + h->sum.work - MIN_OF(work, h->sum.work);
+            x->step_effort += effort;
+            x->unpaused_effort += effort;
+        }
+    }
     while (st == STATUS_OK && removal_is_pending(&h->removal)) {
         if (x->unpaused_work >= PAUSE_WORK) {
             x->unpaused_work = 0;
@@ -354,7 +377,8 @@ static void wait_for_fetch(struct doing *d, struct reader rest)
     struct calling *x = d->s->calling;
 
     d->s->waits = true;
-    x->trials = removal_is_pending(&x->host.removal) ? 0 : TRIALS_MAX;
+    x->trials =
+        x->paused || removal_is_pending(&x->host.removal) ? 0 : TRIALS_MAX;
     try_list(x, d, x->host.route, rest);
     try_commands(d->m, d->s, d->s->entry);
 }

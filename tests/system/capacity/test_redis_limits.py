@@ -4,7 +4,7 @@ import collections
 import contextlib
 import re
 
-from cluster import STABLE_LEADERS, Cluster, expect, wait_until
+from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
 from redis_txn.test_scripts import same
 from resp import Error
@@ -62,11 +62,9 @@ def terms(c):
 
 @contextlib.contextmanager
 def calm_cluster(database):
-    """Yields connections to two nodes, and checks that no Raft term changes. A
-    slow processor needs longer to apply the largest entries than the default
-    election timeout allows."""
-    with Cluster(groups=3,
-                 options=("--memory-mib", "4096", *STABLE_LEADERS)) as c:
+    """Yields connections to two nodes, and checks that no Raft term
+    changes."""
+    with Cluster(groups=3, options=("--memory-mib", "4096")) as c:
         writer, reader = (connect(c.nodes[n], database, seconds=240)
                           for n in (1, 2))
         same(writer.ask("SET", "first", 1), "OK")
@@ -116,6 +114,17 @@ def the_largest_transactions_across_groups_are_executed():
             expect(executed, what)
         for _, what in attempts(*both, WITHIN_A_GROUP):
             print(f"    {what}")
+
+
+@test(full=True, alone=ALONE)
+def the_most_commands_and_elements_cause_no_election():
+    """Breaks if one turn of an event loop does all the work of a MULTI."""
+    with calm_cluster(SPREAD) as (writer, reader):
+        same(by_multi(writer, "most:", Size(1 << 20, 8)), "OK")
+        adds = [("SADD", "set", *range(at, at + 2000))
+                for at in range(0, 1_000_000, 2000)]
+        same(writer.pipeline([("MULTI",), *adds, ("EXEC",)])[-1], [2000] * 500)
+        same(reader.ask("SCARD", "set"), 1_000_000)
 
 
 @test(full=True, alone=ALONE)

@@ -121,11 +121,15 @@ static void add_kept_keys(struct visit *v, const struct redis_cmd *cmd)
 static void add_exec_keys(struct visit *v, struct slice exec,
                           struct reader results)
 {
+    /* Visiting more would delay the event loop's heartbeats. Such a reply
+     * counts only for its user and keyspace. */
+    enum { CALLS_MAX = 65536 };
+    const size_t n = skip_line(&results);
     struct operation call;
     struct reader calls;
     struct exec e;
 
-    if (exec_decode(exec, &e) != STATUS_OK || !skip_line(&results))
+    if (!n || n > CALLS_MAX || exec_decode(exec, &e) != STATUS_OK)
         return;
     calls = reader_of(e.calls);
     while (operation_decode(&calls, &call) == STATUS_OK)

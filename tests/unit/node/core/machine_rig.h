@@ -119,7 +119,6 @@ static inline void rig_execute(struct rig *r, struct slice entry,
         const uint32_t *wants;
         unsigned n = machine_missing(&r->step, &keys, &wants);
         struct fetched *got = rig_answers(r, keys, wants, n, bytes_max);
-        assert_true(n > 0 || r->level >= 7);
         r->pauses += !n;
         assert_int_equal(machine_found(&r->step, got), STATUS_OK);
         free(got);

@@ -109,6 +109,23 @@ static void a_list_goes_on_behind_an_error(void **state)
                         "wrong kind of value 2 1 '2']");
     assert_int_equal(r->results[0].version, rig_version(r, 0));
 }
+/* Would break: a large MULTI blocks heartbeats, or a pause repeats or skips a
+ * call. */
+static void a_long_list_pauses_between_its_calls(void **state)
+{
+    struct rig *r = *state;
+    struct buf lines = {0};
+
+    r->step.peek = (struct peek){peek_all, r, 1};
+    for (unsigned i = 0; i < 40; i++) /* an LCS counts as 1,024 pages */
+        buf_append(&lines, "INCR k; LCS k k; ", 17);
+    buf_append(&lines, "INCR k", 7);
+    rig_exec(r, (struct exec){0}, (const char *)lines.data);
+    assert_non_null(strstr(rig_ends(r), "16 '16' 17 '17'"));
+    assert_int_equal(r->pauses, 2);
+    says("GET k", "'41'");
+    buf_release(&lines);
+}
 
 static void a_key_of_another_group_leaves_nothing(void **state)
 {
@@ -343,6 +360,7 @@ int main(void)
         RIG_TEST(a_step_ends_when_its_calls_have_done_enough),
         RIG_TEST(a_call_that_waits_is_executed_once),
         RIG_TEST(a_list_goes_on_behind_an_error),
+        RIG_TEST(a_long_list_pauses_between_its_calls),
         RIG_TEST(a_key_of_another_group_leaves_nothing),
         RIG_TEST(checks_go_by_version_deadline_and_clock),
         RIG_TEST(a_chained_exec_needs_its_predecessor),
