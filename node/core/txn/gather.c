@@ -75,7 +75,8 @@ static bool is_answered(struct shard *s, struct coordinator *c,
      * transaction through, because expired sessions are freed only when a log
      * entry is applied. */
     if (!cached.size && TAILQ_NEXT(x, in_queue) &&
-        sessions_share_is_full(&r->machine.sessions, &request->session)) {
+        sessions_share_is_full(&r->machine.sessions, &request->session,
+                               s->map->level)) {
         txn_refuse(s, c, x, STATUS_BUSY, fx);
         return true;
     }

@@ -36,7 +36,8 @@ bool machine_session_first(struct machine *m, struct machine_step *s,
                            const struct session *q, struct result *r)
 {
     struct slice reply;
-    enum status st = sessions_look(&m->sessions, q, s->clock_ms, &reply);
+    enum status st =
+        sessions_look(&m->sessions, q, s->clock_ms, s->entry.level, &reply);
 
     if (st == STATUS_OK || (PLANTED(RETRY_RUNS_AGAIN) && st == STATUS_EXISTS))
         return true;

@@ -206,18 +206,28 @@ void session_touch(struct sessions *s, uint32_t client, uint64_t acknowledged)
     c->told = MAX_OF(c->told, acknowledged);
 }
 
-bool sessions_share_is_full(const struct sessions *s, const struct session *q)
+bool sessions_share_is_full(const struct sessions *s, const struct session *q,
+                            unsigned level)
 {
-    return session_is_keyed(q->client) &&
-           (s->keyed_bytes >= s->bytes_max / 2 ||
-            s->user_bytes[session_user_bucket(q->client)] >= s->bytes_max / 4);
+    const size_t pool = s->bytes_max / 2;
+    const size_t own = s->user_bytes[session_user_bucket(q->client)];
+
+    if (!session_is_keyed(q->client))
+        return false;
+    if (level < LEVEL_OF_KEYED_SHARES)
+        return s->keyed_bytes >= pool || own >= pool / 2;
+    /* The reserves add up to half the pool. They still need a common limit,
+     * because each user's last reply may exceed its share. */
+    if (own < pool / 2 / SESSION_USER_BUCKETS)
+        return s->keyed_bytes >= s->bytes_max;
+    return s->keyed_bytes + own >= pool;
 }
 
 static bool full(const struct sessions *s, const struct session *q,
-                 uint32_t client)
+                 uint32_t client, unsigned level)
 {
     if (session_is_keyed(q->client))
-        return sessions_share_is_full(s, q);
+        return sessions_share_is_full(s, q, level);
     if (s->bytes - s->keyed_bytes >= s->bytes_max)
         return true;
     if (client == SESSION_NOBODY)
@@ -256,7 +266,7 @@ struct slice sessions_recall(struct sessions *s, const struct session *q)
 }
 
 enum status sessions_look(struct sessions *s, const struct session *q,
-                          uint64_t clock, struct slice *reply)
+                          uint64_t clock, unsigned level, struct slice *reply)
 {
     uint32_t client;
 
@@ -273,7 +283,7 @@ enum status sessions_look(struct sessions *s, const struct session *q,
         if (q->sequence < s->clients[client].acknowledged)
             return STATUS_STALE_REQUEST;
     }
-    return full(s, q, client) ? STATUS_BUSY : STATUS_OK;
+    return full(s, q, client, level) ? STATUS_BUSY : STATUS_OK;
 }
 
 struct buf *sessions_remember(struct sessions *s, const struct session *q)

@@ -24,6 +24,8 @@
  *
  * Keyed sessions (proto/op/keyed_session.h) have a share of their own: half of
  * bytes_max, of which one user may take half. They count toward no other limit.
+ * From LEVEL_OF_KEYED_SHARES on, a user may hold only as much as is still free
+ * of that half, but always a small reserve, until they total bytes_max.
  *
  * A standby's group inherits the results of all the primary's groups (level 7).
  * They count toward no limit, or the table could be full after a promotion.
@@ -91,7 +93,7 @@ void sessions_clear(struct sessions *s);
 MUST_CHECK enum status sessions_load(struct sessions *s, struct slice key,
                                      struct slice value);
 
-/* May this write be executed at `clock`?
+/* May this write be executed at `clock`, in an entry marked with `level`?
  *
  * OK             yes; then sessions_remember() its result
  * EXISTS         it was: `*reply` is what was remembered (valid until the next
@@ -102,10 +104,11 @@ MUST_CHECK enum status sessions_load(struct sessions *s, struct slice key,
  * BUSY           the table is full */
 MUST_CHECK enum status sessions_look(struct sessions *s,
                                      const struct session *q, uint64_t clock,
-                                     struct slice *reply);
+                                     unsigned level, struct slice *reply);
 
 /* Is this a keyed session whose share has no room for another result? */
-bool sessions_share_is_full(const struct sessions *s, const struct session *q);
+bool sessions_share_is_full(const struct sessions *s, const struct session *q,
+                            unsigned level);
 
 /* The remembered reply of this write, until the next call; empty: none.
  * Changes no state. */

@@ -12,6 +12,7 @@ from cluster import Cluster, expect, wait_until
 from harness import test
 from http_client import API, Http, basic
 from resp import Resp
+from security.test_users import add, log_in, redis_as
 from upgrades.test_mixed_releases import build_release
 
 SCRIPT = "return redis.call('INCR', 'script')"
@@ -197,6 +198,26 @@ def a_full_share_refuses_only_new_keys():
             expect(got[0] == 503 and b"too many idempotency" in got[1], got)
             expect(h.request(*INCREMENTS[name]).status == 200, "without a key")
         expect(send(c.nodes[1], "first", *INCREMENTS["kv"]) == first, "evicted")
+
+
+@test(full=True, plain="it makes its own users")
+def tenants_use_up_only_their_own_shares():
+    """Breaks if a group or a coordinator ignores the shares of level 8."""
+    with Cluster(nodes=1, groups=1, options=API) as c:
+        node = c.nodes[1]
+        add(c, "root", "admin")
+        log_in(c, "root")
+        for user in "mail", "video":
+            add(c, user, "writer")
+            redis_as(node, user).ask("SET", "big", b"x" * (16 << 20))
+            for key, status in ("a", 200), ("b", 503):
+                got = send(node, key, "POST", "/redis/getdel/big",
+                           auth=basic(user, "sesame"))
+                expect(got[0] == status, (user, key, got[0]))
+        for name, request in INCREMENTS.items():
+            got = send(node, name, *request,
+                       auth=basic("root", "sesame"))
+            expect(got[0] == 200, got)
 
 
 @test(long=True)

@@ -15,6 +15,7 @@ struct bench {
     struct mem_table store;
     struct write_set set;
     uint64_t index, clock;
+    unsigned level; /* the mark of the entries */
 };
 
 static inline void bench_init(struct bench *b)
@@ -42,7 +43,7 @@ static inline struct session by(unsigned client, uint64_t sequence)
 static inline enum status look(struct bench *b, const struct session *q,
                                struct slice *reply)
 {
-    return sessions_look(&b->s, q, b->clock, reply);
+    return sessions_look(&b->s, q, b->clock, b->level, reply);
 }
 
 static inline void remember_as(struct bench *b, const struct session *q,

@@ -601,6 +601,44 @@ static void a_full_share_refuses_new_keys_until_they_expire(void **state)
     bench_release(&b);
 }
 
+/* Broken: busy users would leave no keys for another, or a lone user would get
+ * less than before. */
+static void marked_entries_leave_room_for_every_user(void **state UNUSED)
+{
+    struct bench b;
+
+    bench_init(&b);
+    b.s.bytes_max = 256000;
+    b.level = LEVEL_OF_KEYED_SHARES;
+    fill_share(&b, 0);
+    assert_in_range(b.s.user_bytes[0], 64000, 64500);
+    fill_share(&b, 1);
+    assert_in_range(b.s.user_bytes[1], 31500, 32500);
+    restart(&b);
+    for (unsigned user = 2; user < SESSION_USER_BUCKETS - 1; user++)
+        assert_true(fill_share(&b, (uint8_t)user) >= 2);
+    assert_true(b.s.bytes < b.s.bytes_max);
+    b.level--; /* an earlier entry must replay as it first ran */
+    assert_int_equal(fill_share(&b, SESSION_USER_BUCKETS - 1), 0);
+    b.level++;
+    assert_true(fill_share(&b, SESSION_USER_BUCKETS - 1) >= 2);
+    bench_release(&b);
+}
+
+/* Broken: each user's reserve would admit a reply of any size. */
+static void reserves_have_a_common_limit(void **state UNUSED)
+{
+    struct bench b;
+
+    bench_init(&b);
+    b.s.bytes_max = 5000;
+    b.level = LEVEL_OF_KEYED_SHARES;
+    for (unsigned user = 0; user < SESSION_USER_BUCKETS; user++)
+        fill_share(&b, (uint8_t)user);
+    assert_in_range(b.s.bytes, 5000, 5500);
+    bench_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -618,6 +656,8 @@ int main(void)
         cmocka_unit_test(what_cannot_have_been_remembered_is_refused),
         cmocka_unit_test(a_client_that_leaves_makes_room),
         cmocka_unit_test(a_wide_table_counts_bytes_alone),
+        cmocka_unit_test(marked_entries_leave_room_for_every_user),
+        cmocka_unit_test(reserves_have_a_common_limit),
         cmocka_unit_test(replicas_agree_and_nothing_runs_twice),
         cmocka_unit_test(results_get_rows_when_an_old_number_is_asked_for),
         cmocka_unit_test(a_record_with_some_rows_goes_with_just_those),

@@ -25,7 +25,7 @@ static enum status look(struct bench *b, const struct session *q)
 {
     struct slice reply;
 
-    return sessions_look(&b->s, q, clock_ms, &reply);
+    return sessions_look(&b->s, q, clock_ms, FEATURE_LEVEL, &reply);
 }
 
 static void import_result(struct bench *b, const struct session *q)
