@@ -3,9 +3,12 @@
 #include <inttypes.h>
 
 #include "client/cli/admin/change_map.h"
+#include "client/cli/admin/meta_request.h"
+#include "client/cli/admin/survey.h"
 #include "client/cli/report.h"
 
 enum { KEY_FORCE = 300, KEY_DRY_RUN };
+enum { POLL_MS = 20 };
 
 static const struct argp_option options[] = {
     {"force", KEY_FORCE, 0, 0,
@@ -45,6 +48,36 @@ static const struct argp argp = {
     "names that node.",
     cli_common, NULL, NULL};
 
+/* Returns a node that answers, but has a map from before `epoch`, or 0. */
+static uint32_t lagging_node(struct cli *cli, uint64_t epoch)
+{
+    uint32_t node = 0;
+    struct survey s;
+
+    if (!survey_map(cli, &s)) {
+        survey_nodes_promptly(cli, &s);
+        for (unsigned i = 0; i < s.n_nodes; i++)
+            if (s.nodes[i].answered && s.nodes[i].status.map_epoch &&
+                s.nodes[i].status.map_epoch < epoch)
+                node = s.nodes[i].status.node;
+    }
+    survey_release(&s);
+    return node;
+}
+
+/* Until a node knows the level, it ignores channel rules in ACL SETUSER. */
+static void wait_for_nodes(struct cli *cli, uint64_t epoch)
+{
+    uint64_t end = meta_request_now() + cli->timeout;
+    uint32_t node;
+
+    while ((node = lagging_node(cli, epoch)) && meta_request_now() < end)
+        meta_request_pause(POLL_MS);
+    if (node)
+        fprintf(cli->err, "coatcheck: upgrade: node %" PRIu32 " has not "
+                "enabled the features yet\n", node);
+}
+
 int cmd_upgrade(struct cli *cli, int argc, char **argv)
 {
     struct change_map m = {.what = "upgrade", .check_only = true,
@@ -58,6 +91,8 @@ int cmd_upgrade(struct cli *cli, int argc, char **argv)
     code = change_map(cli, &m);
     if (code)
         return code;
+    if (!m.dry_run)
+        wait_for_nodes(cli, m.epoch);
     if (cli->output == OUTPUT_JSON) {
         j = json_object();
         json_object_set_new(j, "level", json_integer(FEATURE_LEVEL));
