@@ -63,6 +63,23 @@ static json_t *with_limits(json_t *user, const struct access_limits *l)
     return user;
 }
 
+/* Adds the member "channels" to `user` if `u` has channel rules. */
+static void add_channels(json_t *user, const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    json_t *all = json_array();
+    struct slice pattern;
+
+    while (access_channel_next(&r, &pattern)) {
+        json_t *j = json_object();
+        json_set_bytes(j, "pattern", pattern);
+        json_array_append_new(all, j);
+    }
+    if (json_array_size(all))
+        json_object_set(user, "channels", all);
+    json_decref(all);
+}
+
 json_t *user_json(const struct access *a, const struct cluster_map *map,
                   const struct access_user *u)
 {
@@ -81,6 +98,7 @@ json_t *user_json(const struct access *a, const struct cluster_map *map,
                   "enabled", !u->disabled, "admin", admin, "roles", roles,
                   "passwords", passwords, "tokens", tokens, "rules",
                   rules_json(map, &u->rules, u->own));
+    add_channels(j, u);
     return with_commands(with_limits(j, &u->limits), u->commands);
 }
 

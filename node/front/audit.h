@@ -28,6 +28,7 @@ enum refusal_kind {
     REFUSAL_STRANGER,
     REFUSAL_KEY,
     REFUSAL_COMMAND,
+    REFUSAL_CHANNEL,
 };
 
 struct refusal {

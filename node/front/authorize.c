@@ -12,6 +12,7 @@
 #include "node/shell/frontends.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/threads.h"
+#include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/base/log.h"
 #include "proto/call/calls.h"
@@ -266,6 +267,7 @@ static void note_denial(const struct login_context *p, enum lack lack,
 {
     const struct refusal r = {
         .kind = !p->who ? REFUSAL_STRANGER
+                : lack == LACK_CHANNEL ? REFUSAL_CHANNEL
                 : lack <= LACK_RANGE ? REFUSAL_KEY : REFUSAL_COMMAND,
         .user = login_context_name(p), .from = p->from, .what = what,
         .lacks = p->who ? lack_name(lack) : "login"};
@@ -369,6 +371,9 @@ static enum status check(struct login_context *p, const struct request *q,
                 p, !strcmp(name, "flushdb") ? LACK_FLUSH : LACK_COMMAND, name,
                 why);
     }
+    if (h && h->has_channel_rules &&
+        !channel_rules_allow_operation(h, &q->operation))
+        return authorize_deny(p, LACK_CHANNEL, "publish", why);
     if (h && h->rights & RIGHT_ADMIN)
         return STATUS_OK;
     if (h)
@@ -415,8 +420,8 @@ static void note_flush(const struct login_context *p, const struct request *q,
                 q->keyspace.size ? q->keyspace : slice_str("default"), allowed);
 }
 
-/* Submits a script together with its sender's key rights and command rules,
- * because its keys and commands are not known until it runs. */
+/* Submits a script together with its sender's key rights and rules, because its
+ * keys, commands and channels are not known until it runs. */
 static enum status send_limited(struct login_context *p,
                                 const struct request *q, instant now,
                                 const char **why)
@@ -429,9 +434,10 @@ static enum status send_limited(struct login_context *p,
                   &grants);
     if (p->who->denied)
         denials_encode(rights_access(p->guard->l->rights), p->who, &grants);
+    channel_rules_encode(p->who, shard_map(p->guard->l->shard)->level, &grants);
     eval_encode_limited(&q->operation, buf_slice(&grants), &value,
                         &limited.operation);
-    if (p->who->denied)
+    if (p->who->denied || p->who->has_channel_rules)
         limited.operation.argument |= EVAL_RULES;
     if (!has_key_limits(p->who))
         limited.operation.argument &= ~(uint64_t)EVAL_LIMITED;
@@ -453,7 +459,7 @@ enum status authorize_request(struct login_context *p, const struct request *q,
     if (st != STATUS_OK)
         return st;
     if (q->operation.op == OP_EVAL && !eval_is_for_store(&q->operation) &&
-        (has_key_limits(p->who) || p->who->denied))
+        (has_key_limits(p->who) || p->who->denied || p->who->has_channel_rules))
         return send_limited(p, q, now, why);
     /* Refuse to add the first user over a connection on which passwords are not
      * accepted (no TLS), because that client could not log in afterwards. */

@@ -188,7 +188,22 @@ static const char *rule_read(struct reader *r, struct access_rule *out)
 
 bool access_rule_next(struct reader *r, struct access_rule *out)
 {
-    return reader_left(r) && !rule_read(r, out);
+    while (reader_left(r) && !rule_read(r, out))
+        if (out->keyspace != ACCESS_CHANNELS)
+            return true;
+    return false;
+}
+
+bool access_channel_next(struct reader *r, struct slice *pattern)
+{
+    struct access_rule rule;
+
+    while (reader_left(r) && !rule_read(r, &rule))
+        if (rule.keyspace == ACCESS_CHANNELS) {
+            *pattern = rule.prefix;
+            return true;
+        }
+    return false;
 }
 
 static const char *rules_read(struct reader *r, struct access_rules *out)
@@ -475,6 +490,14 @@ bool access_user_has_role(const struct access_user *u, struct slice role)
         if (slice_equal(u->roles[i], role))
             return true;
     return false;
+}
+
+bool access_user_has_channel_rules(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct slice pattern;
+
+    return access_channel_next(&r, &pattern);
 }
 
 static bool owns_everything(const struct access_user *u)

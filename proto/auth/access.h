@@ -72,6 +72,11 @@ struct access_rule {
     struct slice prefix; /* key prefix; empty matches all keys */
 };
 
+/* A user's channel pattern (channel_rules.h) is stored as the prefix of a READ
+ * rule with this ID, which no keyspace gets. Earlier releases take it for a
+ * dropped keyspace, so they can still read backups and archives. */
+#define ACCESS_CHANNELS UINT32_MAX
+
 /* A sequence of rules as encoded by access_rule_encode(). */
 struct access_rules {
     unsigned n;
@@ -175,6 +180,7 @@ const char *access_password_fault(struct slice password);
 unsigned access_user_rights(const struct access *a,
                             const struct access_user *u);
 bool access_user_has_role(const struct access_user *u, struct slice role);
+bool access_user_has_channel_rules(const struct access_user *u);
 /* Returns true if the record needs ACCESS_FORMAT_EXTENDED. */
 bool access_user_is_extended(const struct access_user *u);
 
@@ -186,8 +192,10 @@ void access_role_encode(const struct access_role *role, struct buf *out);
 void access_secret_encode(const struct access_secret *s, struct buf *out);
 void access_user_encode(const struct access_user *u, struct buf *out);
 
-/* Reads the next rule from access_rules.bytes. Returns false at the end. */
+/* Reads the next key rule from access_rules.bytes. Returns false at the end. */
 bool access_rule_next(struct reader *r, struct access_rule *out);
+/* The same for channel patterns. */
+bool access_channel_next(struct reader *r, struct slice *pattern);
 /* These decode one record from `r`, and return NULL or a static error
  * message. */
 const char *access_role_read(struct reader *r, struct access_role *out);

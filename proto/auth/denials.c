@@ -197,13 +197,6 @@ const char *denials_operation(const struct holder *h, const struct operation *o)
 
 /* ---- commands in scripts ---- */
 
-static void put_grant(struct buf *out, uint8_t kind, struct slice text)
-{
-    buf_u8(out, kind);
-    buf_u8(out, (uint8_t)text.size);
-    buf_append(out, text.data, text.size);
-}
-
 static void put_list(struct buf *out, struct slice list, struct slice user)
 {
     struct slice rule;
@@ -211,8 +204,8 @@ static void put_list(struct buf *out, struct slice list, struct slice user)
     if (!list.size)
         return;
     while (command_rules_next(&list, &rule))
-        put_grant(out, EVAL_GRANT_RULE, rule);
-    put_grant(out, EVAL_GRANT_END, user);
+        eval_add_grant(out, EVAL_GRANT_RULE, rule);
+    eval_add_grant(out, EVAL_GRANT_END, user);
 }
 
 void denials_encode(const struct access *a, const struct holder *h,

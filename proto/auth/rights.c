@@ -233,6 +233,7 @@ static void holder_make(struct rights *t, struct merged_sets *merged,
 
     h->user = u;
     h->denied = denied_to(t, u);
+    h->has_channel_rules = access_user_has_channel_rules(u);
     h->rights = access_user_rights(&t->access, u);
     if (h->rights & RIGHT_ADMIN)
         h->rights = RIGHTS_ALL;

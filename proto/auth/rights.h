@@ -29,6 +29,7 @@ struct holder {
     unsigned rights;
     unsigned n_sets;
     const struct command_set *denied; /* NULL: no command is; see denials.h */
+    bool has_channel_rules;           /* see channel_rules.h */
     const struct rights_set *sets[ACCESS_USER_ROLES_MAX + 1];
     const struct access_user *user; /* NULL in the unrestricted instance */
 };
@@ -36,7 +37,7 @@ struct holder {
 /* Returns true if `h` (may be NULL) passes every check. */
 static inline bool rights_allow_all(const struct holder *h)
 {
-    return h && h->rights & RIGHT_ADMIN && !h->denied;
+    return h && h->rights & RIGHT_ADMIN && !h->denied && !h->has_channel_rules;
 }
 
 /* Permissions that allow everything. */
@@ -79,6 +80,7 @@ enum lack {
     LACK_ADMIN,
     LACK_COMMAND, /* a command rule denies it */
     LACK_FLUSH,
+    LACK_CHANNEL,
 };
 /* These return static text: a one-word name, and a message for the user. */
 const char *lack_name(enum lack lack);

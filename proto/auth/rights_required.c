@@ -29,6 +29,7 @@ static const struct {
                                  "roles denies this command"},
     [LACK_FLUSH] = {"command", "deleting a whole keyspace counts as FLUSHDB, "
                                "which is denied to the user"},
+    [LACK_CHANNEL] = {"channel", "the user may not use this channel"},
 };
 
 const char *lack_name(enum lack lack)

@@ -322,6 +322,9 @@ unsigned call_level(const struct operation *o)
     struct exec list;
     struct eval e;
 
+    if (o->op == OP_EVAL && o->argument & EVAL_RULES &&
+        eval_decode(o, &e) == STATUS_OK && e.has_channel_rules)
+        return LEVEL_OF_CHANNEL_RULES;
     if (o->op == OP_EVAL &&
         o->argument & (EVAL_BATCH | EVAL_SILENT | EVAL_RULES))
         return SINCE_7;

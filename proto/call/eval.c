@@ -89,6 +89,13 @@ void eval_encode_limited(const struct operation *o, struct slice grants,
     out->flags = o->flags;
 }
 
+void eval_add_grant(struct buf *out, uint8_t kind, struct slice text)
+{
+    buf_u8(out, kind);
+    buf_u8(out, (uint8_t)text.size);
+    buf_append(out, text.data, text.size);
+}
+
 /* ---- reading ---- */
 
 static struct slice rest_of(const struct reader *r)
@@ -96,15 +103,18 @@ static struct slice rest_of(const struct reader *r)
     return slice_of(r->at, reader_left(r));
 }
 
-static bool grants_are_whole(struct slice grants, bool rules)
+static bool decode_grants(struct eval *e)
 {
-    struct reader r = reader_of(grants);
+    struct reader r = reader_of(e->grants);
+    bool rules = e->flags & EVAL_RULES;
 
     while (reader_left(&r) && !r.failed) {
         uint8_t use = reader_u8(&r);
         struct slice text = reader_bytes(&r, reader_u8(&r));
         if (use == EVAL_GRANT_RULE || use == EVAL_GRANT_END)
             r.failed |= !rules || !text.size;
+        else if (use == EVAL_GRANT_CHANNEL && rules)
+            e->has_channel_rules = true;
         else
             r.failed |= use != USE_READ && use != USE_WRITE;
     }
@@ -154,7 +164,7 @@ enum status eval_decode(const struct operation *o, struct eval *out)
     out->grants = eval_word(&r);
     if (r.failed || out->kind > EVAL_KIND_LAST ||
         out->flags & ~(unsigned)EVAL_FLAGS_ALL ||
-        !grants_are_whole(out->grants, out->flags & EVAL_RULES) ||
+        !decode_grants(out) ||
         (eval_is_for_store(o) &&
          !slice_equal(o->key, eval_store_key(out->kind))))
         return STATUS_BAD_MESSAGE;

@@ -17,6 +17,8 @@
  *             With EVAL_RULES, also lists of command rules (denials.h):
  *             u8 EVAL_GRANT_RULE | u8 size | a rule; and after each list
  *             u8 EVAL_GRANT_END | u8 size | the user's name
+ *             and, from feature level 8, channel rules (channel_rules.h):
+ *             u8 EVAL_GRANT_CHANNEL | u8 size | a pattern
  *
  * The first node that receives the request sets the sender id and the grants.
  * For that node's audit log, the `argument` of an OK reply has USE_READ or
@@ -82,7 +84,12 @@ enum eval_flag {
 };
 
 /* These overlap neither enum call_use nor EXEC_PUBLISHED. */
-enum { EVAL_DENIED = 8, EVAL_GRANT_RULE = 16, EVAL_GRANT_END = 32 };
+enum {
+    EVAL_DENIED = 8,
+    EVAL_GRANT_RULE = 16,
+    EVAL_GRANT_END = 32,
+    EVAL_GRANT_CHANNEL = 64,
+};
 
 /* Loaded scripts are stored under this key, in a hidden keyspace that the
  * cluster map does not list. */
@@ -98,6 +105,7 @@ struct eval {
     enum eval_kind kind;
     unsigned flags;
     struct slice grants;
+    bool has_channel_rules;      /* among the grants */
     uint32_t n_keys, n_words;
     struct slice words;          /* arguments; read with eval_word() */
     uint32_t n_checks, n_steps;
@@ -145,6 +153,9 @@ void eval_encode_store(enum eval_kind kind, const struct slice *words,
  * in `grants`. */
 void eval_encode_limited(const struct operation *o, struct slice grants,
                          struct buf *value, struct operation *out);
+
+/* Appends one grant; `text` has at most 255 bytes. */
+void eval_add_grant(struct buf *out, uint8_t kind, struct slice text);
 
 /* Append the value of a MULTI, whose steps are `e->calls`. */
 void eval_encode_multi(const struct exec *e, struct buf *value);

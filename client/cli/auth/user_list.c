@@ -107,6 +107,17 @@ static void rule_items(struct buf *cell, const struct cluster_map *map,
     }
 }
 
+static void channel_items(struct buf *cell, const struct access_rules *rules)
+{
+    struct reader r = reader_of(rules->bytes);
+    struct slice pattern;
+
+    while (access_channel_next(&r, &pattern)) {
+        word(cell, "channels ");
+        buf_append(cell, pattern.data, pattern.size);
+    }
+}
+
 static void commands_item(struct buf *cell, struct slice commands)
 {
     if (!commands.size)
@@ -149,6 +160,7 @@ static void user_row(struct listing *l, const struct access_user *u)
     if (access_user_rights(&l->users.access, u) & u->own & RIGHT_ADMIN)
         word(&l->cells[4], "admin");
     rule_items(&l->cells[4], l->users.survey.map, &u->rules, u->own);
+    channel_items(&l->cells[4], &u->rules);
     limit_item(&l->cells[5], u->limits.requests, "requests/s");
     limit_item(&l->cells[5], u->limits.bytes, "bytes/s");
     limit_item(&l->cells[5], u->limits.connections, "connections");

@@ -52,7 +52,18 @@ struct saved_users {
     struct access its;
 };
 
-static int plan(struct cli *cli UNUSED, const struct users *u,
+static void warn_of_channel_rules(struct cli *cli, const struct access *a)
+{
+    for (unsigned i = 0; i < a->n_users; i++)
+        if (access_user_has_channel_rules(&a->users[i])) {
+            fprintf(cli->err, "coatcheck: restore: warning: the users' channel "
+                    "rules need feature level 8, and nodes before 0.3.0 ignore "
+                    "them: run `coatcheck upgrade`\n");
+            return;
+        }
+}
+
+static int plan(struct cli *cli, const struct users *u,
                 struct users_change *c, struct buf *body)
 {
     const struct saved_users *g = c->user;
@@ -72,6 +83,8 @@ static int plan(struct cli *cli UNUSED, const struct users *u,
     for (unsigned i = 0; i < all.n_users; i++)
         if (!access_user_find(own, all.users[i].name))
             all.users[i].created = u->survey.map->epoch;
+    if (u->survey.map->level < LEVEL_OF_CHANNEL_RULES)
+        warn_of_channel_rules(cli, &all);
     buf_u32(body, g->m->next_keyspace);
     buf_u32(body, g->m->next_together);
     access_encode(&all, body);

@@ -18,6 +18,7 @@ import { Choices, commandCard, live, noAccess, operands } from "./parts.js";
  * @typedef {{name: string, enabled: boolean, admin: boolean, roles: string[],
  *   passwords: number, tokens: string[], rules: Rule[],
  *   commands?: string,
+ *   channels?: {pattern?: string, pattern_base64?: string}[],
  *   limits?: Limits}} User
  * @typedef {{name: string, ready_made: boolean, users: number,
  *   rights: string[], rules: Rule[], commands?: string}} Role
@@ -40,6 +41,11 @@ const badges = (names) =>
 const commandRules = (owner) => owner.commands
   ? inline(owner.commands.split(" ").map((rule) => h("code", {}, rule))) : "–";
 
+/** @param {User} user */
+const channelList = ({ channels = [] }) => channels.map((rule) =>
+  h("p", {}, muted("only channels"), " ",
+    h("code", {}, toEscaped(fromField(rule, "pattern")))));
+
 /** @param {Limits} [limits] */
 const limitList = (limits) => limits ? [
   limits.requests > 0 && h("p", {}, `${plural(limits.requests, "request")}/s`),
@@ -59,7 +65,7 @@ const userTable = (users) => table("Users", users, (u) => u.name, [
     ...(u.passwords ? [plural(u.passwords, "password")] : []),
     ...u.tokens.map((label) => `token ${label}`),
   ].join(", ") || "–"],
-  ["Own key rights", (u) => ruleList(u.rules)],
+  ["Own key rights", (u) => [ruleList(u.rules), channelList(u)].flat()],
   ["Limits per node", (u) => limitList(u.limits)],
   ["Own command rules", commandRules],
 ]);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/machine/calls/script_scan.h"
+#include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
@@ -279,6 +280,8 @@ static void answer_time(struct script_context *c, const struct slice *words,
 
 static bool may_publish(const struct script_context *c, struct slice channel)
 {
+    if (!channel_rules_allow_script(c->eval, channel))
+        return false;
     return channel_is_notification(channel)
                ? !(c->eval->flags & EVAL_LIMITED)
                : eval_may(c->eval, USE_WRITE, channel);

@@ -6,7 +6,7 @@ coat_unit_tests(
   archive/rivals
   standby/follower standby/replay_split
   auth/access auth/login auth/rights auth/rights_required
-  auth/command_rules auth/denials
+  auth/command_rules auth/denials auth/channel_rules
   backup/backup backup/backup_file backup/copy_item backup/restore
   backup/restore_split
   base/crc base/decimal base/glob

@@ -95,6 +95,11 @@ static void append_user(struct buf *line, const struct access *all,
     }
     acl_keys_text(u, line);
     append(line, line->data[line->size - 1] == ' ' ? "" : " ");
+    if (access_user_has_channel_rules(u)) {
+        append(line, "resetchannels ");
+        acl_channels_text(u, line);
+        append(line, " ");
+    }
     acl_commands_text(u, line);
 }
 
@@ -147,7 +152,8 @@ static void getuser(struct redis_client *c, const struct redis_args *a,
     acl_keys_text(u, &text);
     reply_text(out, &text);
     resp_bulk_text(out, "channels");
-    resp_bulk_text(out, "");
+    acl_channels_text(u, &text);
+    reply_text(out, &text);
     resp_bulk_text(out, "selectors");
     resp_array(out, 0);
     buf_release(&text);
@@ -272,6 +278,7 @@ static void log_entry(const struct redis_client *c, const struct audit_entry *e,
     resp_bulk_text(out, "reason");
     resp_bulk_text(out, e->kind == REFUSAL_KEY       ? "key"
                         : e->kind == REFUSAL_COMMAND ? "command"
+                        : e->kind == REFUSAL_CHANNEL ? "channel"
                                                      : "auth");
     resp_bulk_text(out, "context");
     resp_bulk_text(out, "toplevel");

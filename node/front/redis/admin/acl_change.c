@@ -13,6 +13,7 @@
 #include "node/front/redis/admin/acl_rules.h"
 #include "node/shell/security/password_worker.h"
 #include "proto/auth/access_change.h"
+#include "proto/base/log.h"
 
 enum { ATTEMPT_MS = 2000, PASSWORDS_MAX = 2 * ACCESS_SECRETS_MAX };
 
@@ -73,10 +74,26 @@ static void fail(struct acl_job *j, enum status st, const char *why)
     redis_end(j->cmd);
 }
 
+/* Logs a rule's position, because its text may be a key prefix. */
+static void log_warnings(const struct acl_job *j)
+{
+    struct slice user = j->edit.user.name;
+
+    for (uint32_t i = 3; i < j->cmd->n_args; i++) {
+        const char *why = acl_edit_warning(&j->edit, rights_access(j->base),
+                                           redis_kept_arg(j->cmd, i));
+        if (why)
+            log_warn("acl_rule_ineffective", "user=%.*s rule=%u why=\"%s\"",
+                     (int)user.size, (const char *)user.data, i - 2, why);
+    }
+}
+
 static void succeed(struct acl_job *j)
 {
     struct buf *out = redis_begin(j->cmd);
 
+    if (!j->removes)
+        log_warnings(j);
     if (j->removes)
         resp_integer(out, j->cmd->sum);
     else
@@ -287,6 +304,7 @@ static void apply_arguments(struct acl_job *j)
 static void begin(struct acl_job *j)
 {
     struct slice name = redis_kept_arg(j->cmd, j->removes ? j->at : 2);
+    const struct shard *shard = j->cmd->client->door->l->shard;
 
     acl_edit_release(&j->edit);
     rights_free(j->base);
@@ -297,6 +315,8 @@ static void begin(struct acl_job *j)
     }
     acl_edit_init(&j->edit, name,
                   access_user_find(rights_access(j->base), name));
+    j->edit.ignores_channels =
+        shard && shard_map(shard)->level < LEVEL_OF_CHANNEL_RULES;
     j->at = 3;
     j->n_made = 0;
     apply_arguments(j);

@@ -25,6 +25,7 @@ void acl_edit_init(struct acl_edit *e, struct slice name,
     buf_reserve(&e->rules, 1);
     buf_append(&e->rules, e->user.rules.bytes.data, e->user.rules.bytes.size);
     e->user.rules.bytes = buf_slice(&e->rules);
+    e->had_channels = access_user_has_channel_rules(&e->user);
     if (e->user.commands.size)
         buf_append(&e->commands, e->user.commands.data, e->user.commands.size);
     else if (e->user.own == OWN_ALL)
@@ -50,7 +51,17 @@ static bool is_special(uint8_t c)
     return c == '*' || c == '?' || c == '[' || c == '\\';
 }
 
-/* ---- keys ---- */
+/* ---- keys and channels ---- */
+
+static const char *append_rule(struct acl_edit *e, struct access_rule rule)
+{
+    if (e->user.rules.n == ACCESS_RULES_MAX)
+        return "A user has at most 64 key patterns and channel patterns";
+    access_rule_encode(&rule, &e->rules);
+    e->user.rules = (struct access_rules){e->user.rules.n + 1,
+                                          buf_slice(&e->rules)};
+    return NULL;
+}
 
 static const char *add_rule(struct acl_edit *e, unsigned rights,
                             struct slice prefix)
@@ -63,12 +74,7 @@ static const char *add_rule(struct acl_edit *e, unsigned rights,
         if (had.all_keyspaces && (had.rights & rights) == rights &&
             slice_equal(had.prefix, prefix))
             return NULL;
-    if (e->user.rules.n == ACCESS_RULES_MAX)
-        return "A user has at most 64 key patterns";
-    access_rule_encode(&rule, &e->rules);
-    e->user.rules = (struct access_rules){e->user.rules.n + 1,
-                                          buf_slice(&e->rules)};
-    return NULL;
+    return append_rule(e, rule);
 }
 
 static const char *add_pattern(struct acl_edit *e, unsigned rights,
@@ -109,10 +115,48 @@ static const char *add_keys(struct acl_edit *e, struct slice word)
                        slice_of(word.data + at + 1, word.size - at - 1));
 }
 
-static void reset_keys(struct acl_edit *e)
+enum kept { KEEP_NOTHING, KEEP_KEYS, KEEP_CHANNELS };
+
+static void reset_rules(struct acl_edit *e, enum kept kept)
 {
-    buf_clear(&e->rules);
-    e->user.rules = (struct access_rules){0, buf_slice(&e->rules)};
+    struct access_rule rule = {RIGHT_READ, .keyspace = ACCESS_CHANNELS};
+    struct reader r = reader_of(buf_slice(&e->rules));
+    struct buf rest = {0};
+    unsigned n = 0;
+
+    buf_reserve(&rest, 1);
+    while ((kept == KEEP_KEYS && access_rule_next(&r, &rule)) ||
+           (kept == KEEP_CHANNELS && access_channel_next(&r, &rule.prefix))) {
+        access_rule_encode(&rule, &rest);
+        n++;
+    }
+    buf_release(&e->rules);
+    e->rules = rest;
+    e->user.rules = (struct access_rules){n, buf_slice(&e->rules)};
+}
+
+static const char *add_channels(struct acl_edit *e, struct slice pattern)
+{
+    struct reader r = reader_of(e->user.rules.bytes);
+    struct slice had;
+
+    if (is(pattern, "*")) {
+        reset_rules(e, KEEP_KEYS);
+        e->had_channels = false;
+        return NULL;
+    }
+    if (e->ignores_channels)
+        return NULL;
+    if (pattern.size > ACCESS_PREFIX_MAX)
+        return "A channel pattern has at most 255 bytes";
+    for (size_t i = 0; i < pattern.size; i++)
+        if (!pattern.data[i] || strchr(" \t\n\v\f\r", pattern.data[i]))
+            return "A channel pattern cannot contain white space or NUL";
+    while (access_channel_next(&r, &had))
+        if (slice_equal(had, pattern))
+            return NULL;
+    return append_rule(
+        e, (struct access_rule){RIGHT_READ, false, ACCESS_CHANNELS, pattern});
 }
 
 /* ---- commands ---- */
@@ -206,7 +250,11 @@ static const char *by_name(struct acl_edit *e, struct slice word)
     } else if (is(word, "resetkeys")) {
         if (u->n_roles)
             return has_roles;
-        reset_keys(e);
+        reset_rules(e, KEEP_CHANNELS);
+    } else if (is(word, "allchannels")) {
+        return add_channels(e, slice_str("*"));
+    } else if (is(word, "resetchannels")) {
+        reset_rules(e, KEEP_KEYS);
     } else if (is(word, "allcommands")) {
         return change_commands(e, slice_str("+@all"));
     } else if (is(word, "nocommands")) {
@@ -216,11 +264,11 @@ static const char *by_name(struct acl_edit *e, struct slice word)
     } else if (is(word, "reset")) {
         *u = (struct access_user){.name = u->name, .disabled = true,
                                   .limits = u->limits};
-        reset_keys(e);
+        reset_rules(e, KEEP_NOTHING);
         return change_commands(e, slice_str("-@all"));
     } else if (is(word, "nopass")) {
         return "Every user needs a password or a token";
-    } else if (!is(word, "allchannels") && !is(word, "resetchannels")) {
+    } else {
         return "Syntax error";
     }
     return NULL;
@@ -238,8 +286,8 @@ const char *acl_edit_word(struct acl_edit *e, struct slice word)
     case '+':
     case '-':
         return change_commands(e, word);
-    case '&': /* ignored: access to channels follows the key rules */
-        return NULL;
+    case '&':
+        return add_channels(e, slice_of(word.data + 1, word.size - 1));
     case '#':
     case '!':
         return "Passwords are hashed with yescrypt, not SHA-256: use '>' and "
@@ -249,6 +297,57 @@ const char *acl_edit_word(struct acl_edit *e, struct slice word)
     default:
         return by_name(e, word);
     }
+}
+
+/* ---- warnings ---- */
+
+static bool is_among(struct slice word, const char *words)
+{
+    struct slice list = slice_str(words), one;
+
+    while (command_rules_next(&list, &one))
+        if (one.size == word.size &&
+            !strncasecmp((const char *)one.data, (const char *)word.data,
+                         word.size))
+            return true;
+    return false;
+}
+
+static bool has_all_keys(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct access_rule rule;
+
+    while (access_rule_next(&r, &rule))
+        if (!rule.prefix.size && rule.rights == RIGHTS_OF_KEYS)
+            return true;
+    return false;
+}
+
+const char *acl_edit_warning(const struct acl_edit *e, const struct access *all,
+                             struct slice word)
+{
+    const struct access_user *u = &e->user;
+
+    if (word.data[0] == '&' && e->ignores_channels && !is(word, "&*"))
+        return "channel patterns are ignored below feature level 8: run "
+               "`coatcheck upgrade`, then set them again";
+    if (is_among(word, "reset resetchannels") && e->had_channels &&
+        !access_user_has_channel_rules(u))
+        return "without channel patterns, the user may use every channel that "
+               "its key rights cover: add -@pubsub to deny them";
+    if (strchr("~%", word.data[0]) && !is_among(word, "~* %RW~*") &&
+        has_all_keys(u))
+        return "the user still has all keys: begin with resetkeys";
+    if (is_among(word, "-auth -hello -quit -reset"))
+        return "AUTH, HELLO, QUIT and RESET are never denied";
+    if (is_among(word, "+@admin +@dangerous +monitor +acl +acl|setuser "
+                       "+acl|deluser +acl|getuser +acl|list +acl|users "
+                       "+acl|log +acl|dryrun") &&
+        !(access_user_rights(all, u) & RIGHT_ADMIN))
+        return "commands that need an admin stay denied: only ~* +@all or the "
+               "role admin grants them";
+    return NULL;
 }
 
 /* ---- formatting ---- */
@@ -273,6 +372,17 @@ void acl_keys_text(const struct access_user *u, struct buf *out)
         }
         append(out, "*");
         blank = " ";
+    }
+}
+
+void acl_channels_text(const struct access_user *u, struct buf *out)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct slice pattern;
+
+    for (unsigned n = 0; access_channel_next(&r, &pattern); n++) {
+        append(out, n ? " &" : "&");
+        buf_append(out, pattern.data, pattern.size);
     }
 }
 

@@ -19,6 +19,8 @@ struct acl_edit {
     struct access_user user; /* borrows from the original and the buffers */
     struct buf rules;
     struct buf commands; /* also has coarse rules that are not stored yet */
+    bool ignores_channels; /* set it below LEVEL_OF_CHANNEL_RULES */
+    bool had_channels;     /* the user had patterns, and no &* has followed */
 };
 
 /* If `before` is NULL, starts a new user: disabled and without rights, as in
@@ -38,9 +40,15 @@ static inline bool acl_is_password(struct slice word)
  * is only validated. */
 const char *acl_edit_word(struct acl_edit *e, struct slice word);
 
-/* These append a user's key rules ("~a* %R~b*") or command rules ("-@all
- * +@read"). */
+/* After all modifiers: returns a static text if the accepted `word` does less
+ * than it says, else NULL. `all` has the user's roles. */
+const char *acl_edit_warning(const struct acl_edit *e, const struct access *all,
+                             struct slice word);
+
+/* These append a user's key rules ("~a* %R~b*"), channel rules ("&a &b*") or
+ * command rules ("-@all +@read"). */
 void acl_keys_text(const struct access_user *u, struct buf *out);
+void acl_channels_text(const struct access_user *u, struct buf *out);
 void acl_commands_text(const struct access_user *u, struct buf *out);
 
 #endif

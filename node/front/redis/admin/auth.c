@@ -35,10 +35,9 @@ static void on_login_change(struct login_context *p, enum login_change news)
     if (news == LOGIN_CROWDED)
         conn_close(c->conn, STATUS_BUSY,
                    "too many connections have not logged in");
-    /* Disconnect a subscriber that has lost its login. It sends no commands,
-     * and would never learn that its messages have stopped. */
-    else if (news == LOGIN_ENDED ||
-             (!p->who && c->subscriber.all && !redis_sentinel_is_open(c)))
+    /* Disconnect a subscriber that has lost its login or a channel. It sends no
+     * commands, and would never learn that its messages have stopped. */
+    else if (news == LOGIN_ENDED || !redis_may_keep_subscriptions(c))
         redis_farewell(c, NULL);
     else if (news == LOGIN_OVER_LIMIT && !redis_multi_is_replying(c))
         redis_pipeline_close(c);

@@ -3,6 +3,8 @@
 
 #include "node/front/audit.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/sentinel/sentinel.h"
+#include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/base/glob.h"
 #include "proto/call/call_names.h"
@@ -39,7 +41,7 @@ static const struct {
     {"config|set", NEED_OPERATE},
     {"config|resetstat", NEED_OPERATE}, {"slowlog", NEED_OPERATE},
     {"latency", NEED_OPERATE},   {"monitor", NEED_ADMIN},
-    /* Pub/sub. PSUBSCRIBE needs only a login, because push.c checks the rights
+    /* Pub/sub. PSUBSCRIBE needs no rights on keys, because push.c checks them
      * for each message that it delivers. */
     {"publish", NEED_PUBLISH},   {"spublish", NEED_PUBLISH},
     {"subscribe", NEED_LISTEN},  {"ssubscribe", NEED_LISTEN},
@@ -296,6 +298,40 @@ void redis_audit_flush(const struct redis_client *c,
                 keyspace, allowed);
 }
 
+/* ---- channel rules ---- */
+
+/* Returns the index of the first channel that the rules of `h` deny, or 0. */
+static uint32_t denied_channel(const struct holder *h,
+                               const struct redis_command *what, enum need need,
+                               const struct redis_args *a)
+{
+    bool patterns = !strcmp(what->name, "psubscribe");
+
+    if (need == NEED_PUBLISH)
+        return channel_rules_allow(h, redis_arg(a, 1), false) ? 0 : 1;
+    for (uint32_t i = 1; (patterns || need == NEED_LISTEN) && i < a->n; i++)
+        if (!channel_rules_allow_subscription(h, redis_arg(a, i), patterns))
+            return i;
+    return 0;
+}
+
+bool redis_may_keep_subscriptions(const struct redis_client *c)
+{
+    const struct holder *h = c->pass.who;
+    const struct subscription *s;
+
+    if (!h)
+        return !c->subscriber.all || redis_sentinel_is_open(c);
+    if (!h->has_channel_rules || redis_is_sentinel(c))
+        return true;
+    for (unsigned space = 0; space < SPACES; space++)
+        LIST_FOREACH(s, &c->subscriber.to[space], in_subscriber)
+            if (!channel_rules_allow_subscription(h, channel_name(s->channel),
+                                                  space == SPACE_PATTERNS))
+                return false;
+    return true;
+}
+
 /* ---- the whole check ---- */
 
 enum lack redis_lack(const struct holder *h, uint64_t keyspace,
@@ -311,6 +347,9 @@ enum lack redis_lack(const struct holder *h, uint64_t keyspace,
     if (names_keys(what))
         return for_keys(h, keyspace, what, a, key);
     need = need_of(what);
+    *key = need ? denied_channel(h, what, *need, a) : 0;
+    if (*key)
+        return LACK_CHANNEL;
     switch (need ? *need : NEED_ADMIN) {
     case NEED_LOGIN:
         return LACK_NOTHING;

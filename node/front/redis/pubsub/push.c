@@ -10,6 +10,7 @@
 
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/stats/traffic.h"
+#include "proto/auth/channel_rules.h"
 
 enum {
     /* The limit on a subscriber's unsent bytes while memory is short. */
@@ -205,7 +206,9 @@ static bool is_for(struct pushing *p, const struct redis_client *c)
 
     if (from >= REDIS_DATABASES && from != c->database)
         return false;
-    return !c->ending && !conn_closing(c->conn) && may_read(p, c->pass.who);
+    /* A subscription outlives AUTH, so it may be that of another user. */
+    return !c->ending && !conn_closing(c->conn) && may_read(p, c->pass.who) &&
+           channel_rules_allow(c->pass.who, p->message->name, false);
 }
 
 /* Writes the message to one client. Returns false if it was disconnected. */

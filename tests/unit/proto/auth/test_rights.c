@@ -17,6 +17,9 @@ enum { ROLES = 3, RULES = 8, WORD = 4, TABLES = 2000, QUESTIONS = 250 };
 /* A small alphabet makes shared prefixes likely; 0xff has no successor. */
 static const uint8_t letters[] = {0, 'a', 'b', 0xfe, 0xff};
 
+static const uint64_t keyspaces[] = {ACCESS_CHANNELS - 1, 0, 1,
+                                     RIGHTS_NO_KEYSPACE};
+
 static struct slice draw(struct rng *rng, uint8_t *at, unsigned most)
 {
     size_t n = rng_below(rng, most + 1);
@@ -48,7 +51,7 @@ static void draw_table(struct rng *rng, struct drawn *d)
             struct access_rule *rule = &d->rules[r][i];
             rule->rights = 1 + (unsigned)rng_below(rng, 3);
             rule->all_keyspaces = !rng_below(rng, 4);
-            rule->keyspace = (uint32_t)rng_below(rng, 3) - 1;
+            rule->keyspace = (uint32_t)keyspaces[rng_below(rng, 3)];
             do
                 rule->prefix = draw(rng, d->bytes[r][i], 3);
             while (!rule->prefix.size && rng_below(rng, 8));
@@ -96,7 +99,6 @@ static bool naively(const struct drawn *d, unsigned right, uint64_t keyspace,
  * key. */
 static void the_table_matches_the_rules(void **state UNUSED)
 {
-    static const uint64_t keyspaces[] = {0, 1, UINT32_MAX, RIGHTS_NO_KEYSPACE};
     unsigned allowed = 0, ranges = 0;
     struct drawn d;
     struct rng rng;

@@ -33,6 +33,7 @@ static void becomes(const char *text, const char *listed, bool admin)
     acl_edit_init(&e, slice_str("u"), NULL);
     assert_null(words(&e, text));
     acl_keys_text(&e.user, &out);
+    acl_channels_text(&e.user, &out);
     buf_u8(&out, '|');
     acl_commands_text(&e.user, &out);
     buf_u8(&out, 0);
@@ -83,13 +84,53 @@ static void command_rules_are_kept_in_order(void **state UNUSED)
     acl_edit_release(&e);
 }
 
+/* Breaks if a reset of keys lifts channel rules, or the other way round. */
+static void channels_and_keys_are_reset_separately(void **state UNUSED)
+{
+    becomes("&a ~k* &b? &a", "~k*&a &b?|-@all", false);
+    becomes("&a ~k* resetkeys", "&a|-@all", false);
+    becomes("&a ~k* resetchannels &b", "~k*&b|-@all", false);
+    becomes("&a ~k* allchannels", "~k*|-@all", false);
+    becomes("&* &a", "&a|-@all", false);
+    becomes("&a ~k* reset", "|-@all", false);
+}
+
+/* Returns true if `word` gets a warning for a user with the rules `before`. */
+static bool warns(const char *before, const char *word)
+{
+    struct acl_edit first, e;
+    bool warned;
+
+    acl_edit_init(&first, slice_str("u"), NULL);
+    assert_null(words(&first, before));
+    acl_edit_init(&e, first.user.name, &first.user);
+    assert_null(words(&e, word));
+    warned = acl_edit_warning(&e, &(struct access){0}, slice_str(word));
+    acl_edit_release(&e);
+    acl_edit_release(&first);
+    return warned;
+}
+
+/* Breaks if a rule silently does less than it says. */
+static void ineffective_rules_get_a_warning(void **state UNUSED)
+{
+    assert_true(warns("&a", "resetchannels"));
+    assert_false(warns("on", "resetchannels"));
+    assert_true(warns("~*", "%R~a*"));
+    assert_false(warns("%R~*", "~a*"));
+    assert_false(warns("~a*", "~*"));
+    assert_true(warns("+@all", "-AUTH"));
+    assert_true(warns("~*", "+@admin"));
+    assert_false(warns("~* +@all", "+monitor"));
+}
+
 /* Breaks if an unsupported restriction is accepted and ignored. */
 static void what_is_finer_is_refused(void **state UNUSED)
 {
     static const char *const refused[] = {
         "~key", "~a*b*", "~a?*", "~[ab]*", "~a\\*", "~", "%~a*", "%X~a*", "%R",
         "-flushal", "+get|x", "-@danger", "-config|x", "+", "nopass", "#00",
-        "(~a*)", ">", "enabled"};
+        "(~a*)", ">", "enabled", "&a\nb"};
     const struct access_user with_role = {.name = slice_str("u"), .n_roles = 1};
     struct acl_edit e;
     char pattern[8] = "~..*";
@@ -131,6 +172,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rules_mean_what_they_do_in_redis),
+        cmocka_unit_test(channels_and_keys_are_reset_separately),
+        cmocka_unit_test(ineffective_rules_get_a_warning),
         cmocka_unit_test(what_is_finer_is_refused),
         cmocka_unit_test(every_command_has_a_rule),
         cmocka_unit_test(every_command_can_be_denied),

@@ -1,0 +1,179 @@
+"""test_channel_rules.py - the &pattern rules of ACL SETUSER."""
+import json
+import os
+import subprocess
+
+from backups.test_backup import WAITING
+from cluster import Cluster, expect, wait_until
+from harness import test
+from http_api.test_http_redis import fails, post, same
+from http_client import API, Http, basic
+from real_servers import VALKEY_9, RealRedis
+from resp import Resp
+from security.test_denials import OWN_USERS
+from security.test_users import add, done, guarded, is_error, log_in, redis_as
+from standby.regions import start_agent, wait_caught_up
+from upgrades.test_mixed_releases import (FOURTH, build_release, change,
+                                          release_path)
+
+FEED = "reset on >sesame ~* resetchannels &news:* +@all"
+PUBLISH = "return redis.call('publish', ARGV[1], 'x')"
+LIBRARY = ("#!lua name=l\nredis.register_function('f', function(_, ARGV) "
+           f"{PUBLISH} end)")
+
+
+def set_rules(root, rules):
+    same(root.ask("ACL", "SETUSER", "feed", *rules.split()), "OK")
+
+
+def denied(reply):
+    expect(is_error(reply, ("NOPERM", "ERR")) and "channel" in reply, reply)
+
+
+def patterns(node):
+    user = redis_as(node, "root").ask("ACL", "GETUSER", "feed")
+    return user and user[9]
+
+
+def expect_confined(node):
+    wait_until(lambda: patterns(node) == b"&news:*", 30, "the rule arrives")
+    r = redis_as(node, "feed")
+    denied(r.ask("SUBSCRIBE", "payroll"))
+    same(r.ask("SUBSCRIBE", "news:a"), [b"subscribe", b"news:a", 1])
+
+
+@test(ci=True, plain=OWN_USERS)
+def channel_rules_hold_on_every_port():
+    """Breaks if a port, a batch, a transaction or a script ignores them."""
+    with guarded(options=API) as c, \
+            Http(c.nodes[1], basic("feed", "sesame")) as h:
+        root, witness = (redis_as(c.nodes[1], "root") for _ in range(2))
+        set_rules(root, FEED)
+        root.ask("FUNCTION", "LOAD", LIBRARY)
+        witness.ask("SUBSCRIBE", "payroll")
+        keys = [f"k{i}" for i in range(8)]
+        scripts = [["EVAL", PUBLISH, 1, "k"], ["EVAL", PUBLISH, 8, *keys],
+                   ["FCALL", "f", 1, "k"]]
+        for node in c.nodes.values():
+            expect_confined(node)
+            r = redis_as(node, "feed")
+            calls = [[*script, "payroll"] for script in scripts]
+            for reply in r.pipeline([["MULTI"], *calls, ["EXEC"]])[-1]:
+                denied(reply)
+            calls += [["PUBLISH", "payroll", 1], ["SPUBLISH", "payroll", 1],
+                      ["SSUBSCRIBE", "payroll"], ["PSUBSCRIBE", "*"],
+                      ["SUBSCRIBE", "news:a", "__keyevent@0__:del"]]
+            for reply in r.pipeline(calls * 5):
+                denied(reply)
+            same(r.pipeline([[*s, "news:b"] for s in scripts]), [0, 0, 0])
+        fails(post(h, "", ["PUBLISH", "payroll", 1]), 403, "channels")
+        fails(h.request("POST", "/redis/subscribe/payroll"), 403, "channels")
+        same(root.ask("ACL", "LOG", 1)[0][3], b"channel")
+        log_in(c, "feed")
+        ran = c.cli("run", "EVAL", PUBLISH, "0", "payroll")
+        expect("can't publish" in ran.text + ran.err, ran.text + ran.err)
+        root.ask("PUBLISH", "payroll", "first")
+        same(witness.read()[2], b"first")
+        listed = root.ask("ACL", "LIST")[0]
+        expect(listed.endswith(b" ~* resetchannels &news:* +@all"), listed)
+        done(c, "user", "limit", "feed", "--connections", "100")
+        done(c, "user", "show", "feed", words="channels news:*")
+        users = json.loads(done(c, "-o", "json", "user", "list").text)
+        same(users[0]["channels"], [{"pattern": "news:*"}])
+
+
+@test(ci=True, plain=OWN_USERS)
+def channel_rules_reach_open_connections():
+    """Breaks if a subscription or a queued message outlives its rule, or if
+    the rules replace key rights or stop client-side caching."""
+    with guarded(nodes=1, options=API) as c, \
+            Http(c.nodes[1], basic("feed", "sesame")) as h:
+        root, switched = (redis_as(c.nodes[1], "root") for _ in range(2))
+        set_rules(root, "reset on >sesame ~* resetchannels +@all -@dangerous")
+        kept, cache, r, *lost = (redis_as(c.nodes[1], "feed") for _ in range(6))
+        kept.ask("PSUBSCRIBE", "news:*")
+        for client, prefix in zip(lost, ("", "P", "S")):
+            same(client.ask(prefix + "SUBSCRIBE", "payroll")[2], 1)
+        events = h.open("POST", "/redis/subscribe/payroll")
+        same(events.readline(), b"data: subscribe,payroll,1\n")
+        r.pipeline([["MULTI"], ["SET", "k", 1], ["PUBLISH", "payroll", 1]])
+        set_rules(root, "&news:*")
+        denied(r.ask("EXEC"))
+        same(r.ask("GET", "k"), None)
+        same([client.file.read() for client in lost], [b""] * 3)
+        same(events.read().strip(), b"")
+        switched.pipeline([["HELLO", 3], ["SUBSCRIBE", "payroll"],
+                           ["AUTH", "feed", "sesame"]])
+        same(root.ask("PUBLISH", "payroll", 1), 0)
+        same(r.ask("PUBLISH", "news:a", "hello"), 1)
+        same(kept.read()[3], b"hello")
+        target = cache.ask("CLIENT", "ID")
+        same(cache.ask("SUBSCRIBE", "__redis__:invalidate")[2], 1)
+        same(r.ask("CLIENT", "TRACKING", "ON", "REDIRECT", target), "OK")
+        r.ask("GET", "k")
+        root.ask("SET", "k", 2)
+        same(cache.read()[1], b"__redis__:invalidate")
+        set_rules(root, "resetkeys ~pay*")
+        denied(r.ask("PUBLISH", "news:a", 1))
+        denied(r.ask("PUBLISH", "payroll", 1))
+
+
+@test(full=True, plain=OWN_USERS)
+def channel_rules_decide_as_in_valkey():
+    """Breaks if a pattern allows other commands or channels."""
+    probes = [(command, channel, *["m"] * ("publish" in command))
+              for command in ("publish", "spublish", "subscribe", "ssubscribe",
+                              "psubscribe", "unsubscribe")
+              for channel in ("", "a", "A", "ab", "a*", "a?", "*", "cb")]
+    with guarded(nodes=1) as c, RealRedis(VALKEY_9) as real:
+        admins = redis_as(c.nodes[1], "root"), Resp(real.port)
+        for rules in ("&a", "&a* &cb", "&a?", "&[^a]b", r"&a\*", "&", "&a &*",
+                      "&a allchannels", "&* resetchannels &*b"):
+            for admin in admins:
+                set_rules(admin, "reset ~* +@all " + rules)
+            for probe in probes:
+                same(*((rules, probe, admin.ask("ACL", "DRYRUN", "feed", *probe)
+                        == "OK") for admin in admins))
+
+
+def of_release_4(**how):
+    c = Cluster(1, 1, start=False, **how)
+    c.nodes[1].daemon = FOURTH
+    return c
+
+
+@test(full=True, plain=OWN_USERS)
+def channel_rules_wait_for_level_8_and_survive_copies():
+    """Breaks if level 7 stores a pattern or drops it silently, if a backup or
+    a standby loses it, or if release 4 cannot read them."""
+    build_release(4)
+    old_cli = release_path(4, "cli")
+    with of_release_4() as east, of_release_4(init=["--standby"]) as west:
+        for c in east, west:
+            c.start()
+            log_in(c, "root")
+        change(east, 1, "coatcheckd")
+        add(east, "root", "admin")
+        root = redis_as(east.nodes[1], "root")
+        set_rules(root, FEED)
+        same(patterns(east.nodes[1]), b"")
+        wait_until(lambda: "acl_rule_ineffective user=feed rule=6" in
+                   east.nodes[1].said(), 30, "a warning")
+        done(east, "upgrade")
+        set_rules(root, FEED)
+        done(east, "archive", "start", "--every", "100ms")
+        with start_agent(east) as agent, \
+                start_agent(west, path=agent.path, cli=old_cli) as west.agent:
+            wait_caught_up(east, west)
+        change(west, 1, "coatcheckd")
+        expect_confined(west.nodes[1])
+        folder = os.path.join(east.folder, "backup")
+        subprocess.run([*east.prefix, old_cli, "-e", east.endpoints, "backup",
+                        folder], check=True, capture_output=True, timeout=120)
+        for source in folder, agent.path:
+            with Cluster(1, 1, init=WAITING) as other:
+                done(other, "restore", source)
+                expect_confined(other.nodes[1])
+        with of_release_4(init=WAITING) as other:
+            other.start()
+            done(other, "restore", folder, words="need feature level 8")
