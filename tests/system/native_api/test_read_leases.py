@@ -202,8 +202,10 @@ def history_with_leases(**how):
             c.heal()
             c.wait_healthy()
             wait_leases_in_use(c)
-            ask(c, "leader", "transfer", str(group),
-                str(c.wait_leader(group) % len(c.nodes) + 1))
+            heir = str(c.wait_leader(group) % len(c.nodes) + 1)
+            # After three of these outages, a node may not lead for a while.
+            wait_until(lambda: c.cli("leader", "transfer", str(group),
+                                     heir).code == 0, 60, "a transfer")
             for setting in "off", "on":
                 r.wait_more()
                 ask(c, "read-leases", setting)

@@ -11,6 +11,7 @@ enum {
     TICK_MS = 100, /* interval of EVENT_DISK */
     SAMPLE_MS = 1000,
     FRESH_MS = 2000,
+    OVERDUE_MS = 750, /* reports come twice a second */
     STORE_STALL_MS = 500,
     /* On a busy host, work may take this many times its CPU time. */
     CPU_STRETCH = 4,
@@ -34,6 +35,7 @@ struct node_report {
 struct interval {
     unsigned ticks;
     uint64_t length_ms, late_ms, late_max_ms, paused_ms, sync_sum_us;
+    uint64_t cut_off_ms; /* the highest fitness_state.cut_off_ms */
     uint32_t sync_min_us, sync_max_us, disk_wait_us;
 };
 
@@ -42,6 +44,7 @@ struct fitness_state {
     unsigned n_reports;
     instant ticked;
     uint64_t stalled_ms; /* the disk's current wait, excluding process pauses */
+    uint64_t cut_off_ms; /* how long a majority's reports have been overdue */
     struct interval current, previous;
     struct slowness slowness;
     enum fitness announced;
@@ -292,13 +295,17 @@ static void end_interval(struct shard *s)
     unsigned n = 0;
 
     low.us[SLOW_PAUSES] = to_us(t->paused_ms);
-    high.us[SLOW_PAUSES] = to_us(t->late_ms);
+    high.us[SLOW_PAUSES] = to_us(MAX_OF(t->late_ms, t->cut_off_ms));
     low.us[SLOW_SYNCS] = t->sync_min_us;
     high.us[SLOW_SYNCS] = (uint32_t)(t->sync_sum_us / t->ticks);
     low.us[SLOW_WORST_SYNC] = t->sync_max_us;
     high.us[SLOW_WORST_SYNC] = t->disk_wait_us;
     sample_network(s, &low.us[SLOW_NETWORK], &high.us[SLOW_NETWORK]);
     slowness_add(&f->slowness, &low, &high);
+    if (t->paused_ms >= s->o.election.ms)
+        slowness_add_outage(&f->slowness, SLOW_PAUSES, to_us(t->paused_ms));
+    else if (t->cut_off_ms >= s->o.election.ms && f->cut_off_ms < t->cut_off_ms)
+        slowness_add_outage(&f->slowness, SLOW_NETWORK, to_us(t->cut_off_ms));
     for (unsigned i = 0; i < f->n_reports; i++)
         if (is_fresh(s, &f->reports[i]) && f->reports[i].has_reference)
             peers[n++] = f->reports[i].reference;
@@ -334,6 +341,24 @@ static void add_tick(struct fitness_state *f, const struct event *e,
     t->ticks++;
 }
 
+/* Measures for how long this node hears no majority of the nodes that have ever
+ * reported. It counts ticks, so that its own stalls add little. */
+static void measure_cut_off(const struct shard *s)
+{
+    struct fitness_state *f = s->jobs->fitness;
+    int votes = 1; /* heard minus overdue nodes */
+
+    for (unsigned i = 0; i < f->n_reports; i++) {
+        duration age = instant_since(s->now, f->reports[i].received);
+        if (map_node_find(s->map, f->reports[i].node))
+            votes += age.ms < OVERDUE_MS ? 1 : -1;
+    }
+    f->cut_off_ms += votes > 0 ? 0 : TICK_MS;
+    f->current.cut_off_ms = MAX_OF(f->current.cut_off_ms, f->cut_off_ms);
+    if (votes > 0)
+        f->cut_off_ms = 0;
+}
+
 static void log_change(const struct shard *s, enum fitness fitness)
 {
     static const char *const causes[SLOW_SIGNALS] = {
@@ -365,6 +390,7 @@ void fitness_on_disk(struct shard *s, const struct event *e)
         return;
     add_tick(f, e, f->ticked.ms ? instant_since(s->now, f->ticked).ms : 0);
     f->ticked = s->now;
+    measure_cut_off(s);
     if (f->current.length_ms >= SAMPLE_MS - TICK_MS / 2)
         end_interval(s);
     fitness = fitness_of(s, s->o.node);

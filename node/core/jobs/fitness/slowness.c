@@ -55,6 +55,13 @@ void slowness_add(struct slowness *w, const struct slow_figures *low,
     w->samples++;
 }
 
+void slowness_add_outage(struct slowness *w, enum slow_signal cause,
+                         uint32_t us)
+{
+    if (!w->outage.us)
+        w->outage = (struct slow_outage){cause, us, w->samples};
+}
+
 bool slowness_reference(const struct slowness *w, struct slow_figures *out)
 {
     for (unsigned i = 0; i < SLOW_SIGNALS; i++)
@@ -72,21 +79,49 @@ static duration next_delay(const struct slowness *w, instant now)
     return MS(MIN_OF(2 * w->delay.ms, (uint64_t)SLOWNESS_DELAY_MAX_MS));
 }
 
+static void mark_slow(struct slowness *w, instant now, enum slow_signal cause,
+                      uint32_t own_us, uint32_t peers_us)
+{
+    w->cause = cause;
+    w->own_us = own_us;
+    w->peers_us = peers_us;
+    w->recovered = false;
+    w->delay = next_delay(w, now);
+    w->until = instant_add(now, w->delay);
+}
+
+static void judge_outage(struct slowness *w, instant now,
+                         const struct slow_figures *peers, unsigned n)
+{
+    const struct slow_outage o = w->outage;
+    instant last = {MAX_OF(w->last_outage.ms, w->until.ms)};
+    uint32_t others;
+
+    /* Wait for the peers' figures, as they may have had the same outage. */
+    if (!o.us || w->samples < o.sample + MARGIN_SAMPLES)
+        return;
+    w->outage.us = 0;
+    others = n ? ranked(peers, n, SLOW_PAUSES, (n + 1) / 2) : UINT32_MAX;
+    if (o.us / SLOWNESS_RATIO < others)
+        return;
+    if (instant_reached(now, instant_add(last, MS(SLOWNESS_OUTAGES_APART_MS))))
+        w->outages = 0;
+    w->last_outage = now;
+    if (++w->outages >= SLOWNESS_OUTAGES)
+        mark_slow(w, now, o.cause, o.us, others);
+}
+
 void slowness_judge(struct slowness *w, instant now,
                     const struct slow_figures *peers, unsigned n)
 {
     w->recovered = true;
+    judge_outage(w, now, peers, n);
     for (unsigned i = 0; n && i < SLOW_SIGNALS; i++) {
         uint32_t own = ranked(w->low, SLOWNESS_WINDOW, i, rules[i].samples);
         uint32_t others = ranked(peers, n, i, (n + 1) / 2);
         if (own / SLOWNESS_RATIO < others || own - others < rules[i].excess_us)
             continue;
-        w->cause = i;
-        w->own_us = own;
-        w->peers_us = others;
-        w->recovered = false;
-        w->delay = next_delay(w, now);
-        w->until = instant_add(now, w->delay);
+        mark_slow(w, now, i, own, others);
         return;
     }
 }

@@ -161,6 +161,67 @@ static void one_long_pause_is_no_verdict(void **state UNUSED)
     trial_release(&t);
 }
 
+/* Pauses or isolates the first `nodes` nodes for 3 of the next 8 seconds. */
+static void outage(enum not_leading how, unsigned nodes)
+{
+    for (unsigned i = 0; how == NOT_LEADING_PAUSES && i < nodes; i++)
+        t.c.nodes[i].paused_until = t.c.now + 3000;
+    for (int block = 1; block >= 0; block--) {
+        for (unsigned a = 0; how != NOT_LEADING_PAUSES && a < nodes; a++)
+            for (unsigned b = a + 1; b < 3; b++) {
+                network_block(&t.c, a, b, block, false);
+                network_block(&t.c, b, a, block, false);
+            }
+        trial_run(&t, block ? 3000 : 5000);
+    }
+}
+
+static unsigned seconds_until_it_leads(void)
+{
+    unsigned seconds = 0;
+
+    for (; !led_by(first) && seconds < 100; seconds++)
+        trial_run(&t, 1000);
+    return seconds;
+}
+
+static const enum not_leading outages[] = {NOT_LEADING_PAUSES,
+                                           NOT_LEADING_SLOW_NETWORK};
+
+/* Breaks if each outage of a flapping node stalls the same groups again. */
+static void leaders_return_to_a_flapping_node_ever_later(void **state UNUSED)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(outages); i++) {
+        settle(2 - i, 0);
+        for (unsigned k = 1; k <= 5; k++) {
+            outage(outages[i], 1);
+            assert_int_equal(reason(first), k < 3 ? 0 : outages[i]);
+        }
+        assert_in_range(seconds_until_it_leads(), 5, 10);
+        outage(outages[i], 1);
+        assert_in_range(seconds_until_it_leads(), 15, 20);
+        trial_release(&t);
+    }
+}
+
+static void restarts_and_common_outages_delay_no_leader(void **state UNUSED)
+{
+    settle(1, 0);
+    for (unsigned i = 0; i < 9; i++) {
+        if (i < 6) {
+            outage(outages[i / 3], 3);
+        } else {
+            start_crash(&t.c, first);
+            trial_run(&t, 3000);
+            start_node(&t.c, first);
+            assert_in_range(seconds_until_it_leads(), 0, 4);
+        }
+        for (unsigned k = 0; k < 3; k++)
+            assert_int_equal(reason(&t.c.nodes[k]), NOT_LEADING_NONE);
+    }
+    trial_release(&t);
+}
+
 static void a_write_that_aged_in_a_pause_moves_nothing(void **state UNUSED)
 {
     struct event e = {.type = EVENT_DISK, .disk.write_age = {600}};
@@ -315,6 +376,8 @@ int main(void)
         cmocka_unit_test(a_distant_zone_leads_until_it_gets_slower),
         cmocka_unit_test(a_busy_loop_is_not_paused),
         cmocka_unit_test(one_long_pause_is_no_verdict),
+        cmocka_unit_test(leaders_return_to_a_flapping_node_ever_later),
+        cmocka_unit_test(restarts_and_common_outages_delay_no_leader),
         cmocka_unit_test(a_write_that_aged_in_a_pause_moves_nothing),
         cmocka_unit_test(a_hung_leader_costs_one_election_timeout),
         cmocka_unit_test(a_hung_store_gets_no_leadership_back),
