@@ -114,7 +114,7 @@ add_library(coat_front STATIC
   front/redis/sentinel/commands.c front/redis/sentinel/events.c
   front/redis/sentinel/names.c front/redis/sentinel/report.c
   front/redis/sentinel/sentinel.c front/redis/sentinel/view.c
-  front/redis/sentinel/watcher.c
+  front/redis/sentinel/watcher.c front/redis/sentinel/assignments.c
   front/redis/stats/arguments.c front/redis/stats/lookups.c
   front/redis/stats/monitor.c front/redis/stats/slowlog.c
   front/redis/stats/outcomes.c

@@ -1,7 +1,7 @@
 /* fuzz_sentinel_report.c - fuzzes the Sentinel reports between nodes. */
 #include <stdlib.h>
 
-#include "node/front/redis/sentinel/names.h"
+#include "node/front/redis/sentinel/assignments.h"
 #include "node/front/redis/sentinel/report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -9,6 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct sentinel_names names = {0}, copy = {0};
+    struct sentinel_assignments assignments = {0};
     struct sentinel_report report;
     struct slice encoded;
     struct buf again = {0};
@@ -16,6 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (sentinel_report_decode(slice_of(data, size), &report, &encoded) !=
         STATUS_OK)
         return 0;
+    sentinel_assignments_merge(&assignments, report.assignments);
     sentinel_names_merge(&names, encoded);
     sentinel_names_encode(&names, &again);
     if (!sentinel_names_check(buf_slice(&again)))

@@ -23,6 +23,8 @@ coat_fuzz(fuzz_sentinel_report
   SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_sentinel_report.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/sentinel/names.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/sentinel/report.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/sentinel/assignments.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/sentinel/view.c
   ${CMAKE_SOURCE_DIR}/rpc/net/address.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/sentinel_report)
 coat_fuzz(fuzz_pieces SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_pieces.c

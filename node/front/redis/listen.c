@@ -1,6 +1,7 @@
 /* listen.c - see listen.h. */
 #include "node/front/redis/listen.h"
 
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/shell/resources/threads.h"
 #include "rpc/listener.h"
 
@@ -19,9 +20,15 @@ static void on_accept(struct listener *l, struct stream *stream, void *user)
 {
     struct redis *d = user;
 
-    for (enum redis_port port = 0; port < REDIS_PORTS; port++)
-        if (l == d->listeners[port])
-            redis_accept(d, stream, port);
+    for (enum redis_port port = 0; port < REDIS_PORTS; port++) {
+        struct redis_client *c;
+        if (l != d->listeners[port])
+            continue;
+        c = redis_accept(d, stream, port);
+        /* Send no error, because some clients would try no other sentinel. */
+        if (redis_is_sentinel(c) && redis_sentinel_turns_away(d->sentinel))
+            redis_farewell(c, NULL);
+    }
 }
 
 static bool listen_at(struct loop *l, enum redis_port port, char *error)

@@ -375,7 +375,7 @@ struct redis {
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
     struct tracking *tracking; /* NULL: no client has tracked yet */
-    struct sentinel *sentinel; /* NULL: there is no Sentinel port */
+    struct sentinel *sentinel; /* NULL: there is no Redis port */
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     bool yielded;           /* some client waits for the turn */
     bool awaits_tick;       /* ... or for the tick */

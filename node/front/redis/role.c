@@ -1,6 +1,7 @@
 /* role.c - see role.h. */
 #include "node/front/redis/role.h"
 
+#include "node/front/redis/sentinel/sentinel.h"
 #include "proto/base/log.h"
 
 /* How long writes wait at least, after the cluster was last the primary. */
@@ -23,6 +24,18 @@ static bool stays_read_only(enum cluster_role role)
 bool redis_is_primary(const struct loop *l)
 {
     return role_of(l) == CLUSTER_PRIMARY;
+}
+
+bool redis_role_is_master(const struct loop *l)
+{
+    return redis_is_primary(l) &&
+           !redis_sentinel_out_of_service(redis_of(l)->sentinel);
+}
+
+bool redis_role_greets_as_master(const struct loop *l)
+{
+    return redis_has_sentinel_port(l) ? redis_role_is_master(l)
+                                      : redis_is_primary(l);
 }
 
 bool redis_role_is_changing(const struct redis_client *c)

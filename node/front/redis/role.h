@@ -14,6 +14,13 @@ extern const char redis_read_only[]; /* the error reply */
 
 /* Also true for a node without a cluster. */
 bool redis_is_primary(const struct loop *l);
+/* Returns true if ROLE reports a master: the cluster is the primary, and this
+ * node can serve. Sentinel clients look for another node otherwise. */
+bool redis_role_is_master(const struct loop *l);
+/* The same for INFO and HELLO, which some Sentinel clients check instead. Other
+ * clients may cache them beyond an outage, so without a Sentinel port only the
+ * cluster's role counts. */
+bool redis_role_greets_as_master(const struct loop *l);
 /* Returns true if a write that got READONLY should wait and be retried. */
 bool redis_role_is_changing(const struct redis_client *c);
 /* Returns true if the command gets READONLY without asking its group. */

@@ -1,7 +1,9 @@
 """test_sentinel.py - the Sentinel port, at the level of the protocol."""
 import contextlib
 import os
+import ssl
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
@@ -10,10 +12,12 @@ from harness import test
 from monitoring.test_alarms import slow_syncs, wait_not_leading
 from namespaces import NetCluster
 from resp import Error, Resp, encode
-from upgrades.test_mixed_releases import THIRD, build_release
+from upgrades.test_mixed_releases import FOURTH, THIRD, build_release, change
 
 NAMES = [f"app{i}" for i in range(12)]
 LOOK_UP = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
+REBALANCE = ("SENTINEL", "REBALANCE")
+CLOSED = (ConnectionError, ssl.SSLError)
 DISCOVERY = """auth client echo hello info ping psubscribe punsubscribe quit
     reset role sentinel subscribe unsubscribe""".split()
 
@@ -24,16 +28,19 @@ def connect(c, n, port="sentinel_port"):
 
 
 def ask(c, n, *words):
-    with contextlib.closing(connect(c, n)) as r:
+    """Returns None if the sentinel closes the connection."""
+    with contextlib.suppress(*CLOSED), contextlib.closing(connect(c, n)) as r:
         return r.ask(*words)
+    return None
 
 
 def masters(c, n):
     """The node that sentinel n names for each of NAMES, or None."""
     numbers = {node.redis_port: k for k, node in c.nodes.items()}
-    with contextlib.closing(connect(c, n)) as r:
+    with contextlib.suppress(*CLOSED), contextlib.closing(connect(c, n)) as r:
         return [address and numbers[int(address[1])] for address in
                 r.pipeline([(*LOOK_UP, name) for name in NAMES])]
+    return [None] * len(NAMES)
 
 
 def agree(c, sentinels, on):
@@ -45,10 +52,19 @@ def agree(c, sentinels, on):
     return wait_until(same, 90, f"sentinels {sentinels} agree on nodes {on}")
 
 
+def spread(c):
+    """Also gives names to the nodes that started last."""
+    def rebalanced():
+        ask(c, 1, *REBALANCE)
+        return set(masters(c, 1)) == set(c.nodes)
+    wait_until(rebalanced, 90, "names spread")
+    return agree(c, c.nodes, on=c.nodes)
+
+
 def established(c):
     wait_until(lambda: all("state=established" in node.said()
                            for node in c.nodes.values()), 90, "all are named")
-    return agree(c, (1, 2, 3), on=(1, 2, 3))
+    return spread(c)
 
 
 def subscribe(c, n):
@@ -78,8 +94,7 @@ def sentinels_announce_the_successor_of_a_killed_node():
     """Breaks if sentinels disagree, or know only the names that they were
     asked for themselves."""
     with Cluster(groups=1, sentinel=True) as c:
-        wait_until(lambda: set(masters(c, 1)) == {1, 2, 3}, 90, "names spread")
-        name = NAMES[masters(c, 1).index(1)]
+        name = NAMES[spread(c).index(1)]
         wait_until(lambda: all(name.encode() in ask(c, n, "ROLE")[1]
                                for n in (2, 3)), 30, "all know the name")
         wait_until(lambda: {int(fields(s)[b"port"]) for s in
@@ -161,6 +176,7 @@ def sentinel_discovery_needs_a_login_unless_it_is_open():
         expect(r.ask("AUTH", "app", password) == "OK", "a user without rights")
         address = [b"127.0.0.1", b"%d" % node.redis_port]
         wait_until(lambda: r.ask(*LOOK_UP, "a") == address, 30, "an answer")
+        expect("NOPERM" in r.ask(*REBALANCE), "it may not move names")
         expect(r.ask("SUBSCRIBE", "+switch-master")[2] == 1, "it subscribes")
 
         expect(node.stop() == 0, "it stops")
@@ -170,6 +186,7 @@ def sentinel_discovery_needs_a_login_unless_it_is_open():
         expect(r.ask("HELLO", 3)[b"proto"] == 3, "HELLO without a login")
         wait_until(lambda: r.ask(*LOOK_UP, "a") == address, 30, "an answer")
         subscribe(c, 1)
+        expect("NOAUTH" in r.ask(*REBALANCE), "moving names is not open")
         expect("WRONGPASS" in r.ask("AUTH", "app", "wrong"), "still checked")
         data = connect(c, 1, "redis_port")
         wait_until(lambda: data.ask("AUTH", "root", password) == "OK", 30,
@@ -205,7 +222,8 @@ def sentinel_names_leave_a_paused_a_stopped_and_a_drained_node():
         expect(c.nodes[2].stop() == 0, "node 2 stops")
         wait_switch(c, r, NAMES[named.index(2)], 2)
         c.nodes[2].start().wait_ready()
-        wait_until(lambda: len(ask(c, 2, "ROLE")[1]) > len(NAMES), 30,
+        wait_until(lambda: (got := ask(c, 2, "ROLE")) and
+                   len(got[1]) > len(NAMES), 30,
                    "the restarted sentinel learns the names")
         c.wait_healthy()
         r = subscribe(c, 2)
@@ -213,6 +231,66 @@ def sentinel_names_leave_a_paused_a_stopped_and_a_drained_node():
         expect(done.code == 0, done.err)
         wait_switch(c, r, NAMES[named.index(3)], 3)
         agree(c, (1, 2, 3), on=(1, 2))
+
+
+def roles(c, n):
+    with contextlib.closing(connect(c, n, "redis_port")) as r:
+        return (r.ask("ROLE")[0], r.ask("INFO", "replication").split()[2],
+                r.ask("HELLO", 3)[b"role"])
+
+
+@test(ci=True)
+def a_node_without_a_majority_is_no_master_and_no_sentinel():
+    """Breaks if clients that trust the first sentinel, or their last master,
+    stay with a node that cannot serve."""
+    with Cluster(groups=1, sentinel=True, options=("--threads", "2")) as c:
+        spread(c)
+        idle = connect(c, 1)
+        for n in (2, 3):
+            c.nodes[n].kill()
+        expect(idle.file.read() == b"", "disconnected")
+        c.nodes[1].kill()
+        c.nodes[1].start().wait_ready()
+        wait_until(lambda: not ask(c, 1, "PING"), 30, "also after a restart")
+        wait_until(lambda: roles(c, 1) == (b"slave", b"role:slave", b"replica"),
+                   30, "it is no master")
+        c.nodes[2].has_sentinel_port = False
+        c.nodes[2].start().wait_ready()
+        agree(c, (1,), on=(1,))
+        wait_until(lambda: roles(c, 1) == roles(c, 2) ==
+                   (b"master", b"role:master", b"master"), 30, "both serve")
+        c.nodes[1].kill()
+        wait_until(lambda: roles(c, 2) == (b"slave", b"role:master", b"master"),
+                   30, "without a Sentinel port, only ROLE changes")
+
+
+@test(full=True, plain="a standby gets its users from its primary")
+def a_standbys_sentinel_answers_without_a_majority():
+    """Breaks if it closes connections, as a primary's does after a second."""
+    with Cluster(2, 1, sentinel=True, init=["--standby"]) as c:
+        r = connect(c, 1)
+        c.nodes[2].kill()
+        time.sleep(3)
+        expect(r.ask(*LOOK_UP, "a") is None, "it names no master")
+        expect(ask(c, 1, "PING") == "PONG", "it accepts connections")
+
+
+@test(full=True)
+def sentinel_names_return_only_on_request():
+    """Breaks if a name leaves a healthy node, which makes go-redis repeat
+    writes, or if a restarted sentinel disagrees with the others."""
+    with Cluster(groups=1, sentinel=True, options=("--threads", "3")) as c:
+        home = established(c)
+        c.nodes[1].kill()
+        named = agree(c, (2, 3), on=(2, 3))
+        c.nodes[1].start().wait_ready()
+        wait_until(lambda: "state=established" in c.nodes[1].said(), 120,
+                   "node 1 is eligible again")
+        expect(all(masters(c, n) == named for n in c.nodes), "names stayed")
+        r, moved = subscribe(c, 3), home.index(1)
+        expect(ask(c, 2, *REBALANCE) >= home.count(1), "it counts the moves")
+        expect(wait_switch(c, r, NAMES[moved], named[moved]) == 1, "an event")
+        expect(agree(c, c.nodes, on=c.nodes) == home, "all are back")
 
 
 @test(full=True)
@@ -228,8 +306,8 @@ def a_cut_off_sentinel_sends_its_clients_away():
         wait_switch(c, r, NAMES[named.index(1)], 1)
         expect(idle.file.read() == near.file.read() == b"", "disconnected")
         blocked.file.read()
-        expect(set(masters(c, 1)) == {None}, "it names nobody")
-        expect(ask(c, 1, "SENTINEL", "MASTERS") == [], "it lists nothing")
+        expect(ask(c, 1, "PING") is None, "it turns connections away")
+        expect(roles(c, 1)[0] == b"slave", "it is no master")
         expect(bystander.ask("PING") == "PONG", "other nodes keep clients")
         c.heal()
         agree(c, (1, 2, 3), on=(2, 3))
@@ -326,3 +404,27 @@ def sentinels_work_beside_release_3():
         wait_until(lambda: len(ask(c, 1, "SENTINEL", "SENTINELS", "a")) == 2,
                    30, "the sentinels know each other")
         expect(agree(c, (1, 2, 3), on=(1, 2, 3)) == named, "the same answers")
+
+
+@test(full=True, plain="it runs an earlier release")
+def sentinels_work_beside_release_4():
+    """Breaks if release 4 is sent assignments, or the upgrade moves names."""
+    build_release(4)
+    with Cluster(groups=1, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = FOURTH
+            node.extra += ["--redis-sentinel-listen",
+                           f"{node.host}:{node.sentinel_port}"]
+        c.start()
+        established(c)
+        change(c, 1, "coatcheckd")
+        agree(c, c.nodes, on=(2, 3))
+        expect("level 8" in ask(c, 1, *REBALANCE), "not before the upgrade")
+        for n in (2, 3):
+            change(c, n, "coatcheckd")
+            expect("peer_frame_refused" not in c.nodes[n].said(), "a new field")
+        named = agree(c, c.nodes, on=c.nodes)
+        done = c.cli("upgrade")
+        expect(done.code == 0, done.err)
+        wait_until(lambda: ask(c, 1, *REBALANCE) == 0, 30, "level 8")
+        expect(agree(c, c.nodes, on=c.nodes) == named, "the same answers")

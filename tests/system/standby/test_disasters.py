@@ -194,10 +194,18 @@ def a_fenced_primary_names_no_master():
     def masters():
         named = []
         for node in c.nodes.values():
-            with contextlib.closing(Resp(node.sentinel_port)) as r:
-                named += r.pipeline([("SENTINEL", "GET-MASTER-ADDR-BY-NAME",
-                                      "mymaster")])
+            named.append(None)
+            with contextlib.suppress(ConnectionError), \
+                    contextlib.closing(Resp(node.sentinel_port)) as r:
+                named[-1] = r.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME",
+                                  "mymaster")
         return [isinstance(reply, list) for reply in named]
+
+    def is_replica(node):
+        with contextlib.suppress(ConnectionError), \
+                contextlib.closing(Resp(node.redis_port)) as r:
+            return r.ask("ROLE")[0] == b"slave"
+        return False
 
     def is_disconnected(r):
         try:
@@ -214,5 +222,7 @@ def a_fenced_primary_names_no_master():
             agent.kill()
             wait_until(lambda: not any(masters()), 30, "none names a master")
             wait_until(lambda: is_disconnected(reader), 30, "readers leave")
+            for node in c.nodes.values():
+                wait_until(lambda: is_replica(node), 30, "ROLE names no master")
             agent.start()
             wait_until(lambda: all(masters()), 30, "they name one again")

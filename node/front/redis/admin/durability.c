@@ -86,18 +86,19 @@ void redis_lastsave(struct redis_client *c, const struct redis_args *a,
     resp_integer(out, (int64_t)(node_wall_ms() / 1000));
 }
 
-/* Reports a master without replicas, or a replica, as INFO does. A standby does
- * not know its primary's address. */
+/* Reports a master without replicas, or a replica. A standby does not know its
+ * primary's address. A primary's node that cannot serve has its link down. */
 void redis_role(struct redis_client *c, const struct redis_args *a,
                 struct buf *out)
 {
     (void)a;
-    if (!redis_is_primary(c->door->l)) {
+    if (!redis_role_is_master(c->door->l)) {
         resp_array(out, 5);
         resp_bulk_text(out, "slave");
         resp_bulk_text(out, "?");
         resp_integer(out, 0);
-        resp_bulk_text(out, "connected");
+        resp_bulk_text(out,
+                       redis_is_primary(c->door->l) ? "connect" : "connected");
         resp_integer(out, 0);
         return;
     }

@@ -164,7 +164,7 @@ static void info_replication(struct redis_client *c, struct buf *b)
 {
     const struct loop *l = c->door->l;
 
-    line(b, "role:%s", redis_is_primary(l) ? "master" : "slave");
+    line(b, "role:%s", redis_role_greets_as_master(l) ? "master" : "slave");
     if (!redis_is_primary(l)) {
         line(b, "slave_read_only:1");
         line(b, "coatcheck_role:%s",

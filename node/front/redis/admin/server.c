@@ -213,8 +213,8 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, redis_mode(c));
     if (!redis_is_sentinel(c)) {
         resp_bulk_text(out, "role");
-        resp_bulk_text(out,
-                       redis_is_primary(c->door->l) ? "master" : "replica");
+        resp_bulk_text(out, redis_role_greets_as_master(c->door->l)
+                                ? "master" : "replica");
     }
     resp_bulk_text(out, "modules");
     resp_array(out, 0);

@@ -1,11 +1,13 @@
 /* commands.c - the commands of the Sentinel port.
  *
  * A sentinel that cannot name a master answers as if it did not know the name.
- * Every client then tries the next sentinel; some give up on other errors. */
+ * Most clients then try the next sentinel; some give up on other errors. See
+ * also redis_sentinel_turns_away(). */
 #include "node/front/redis/sentinel/sentinel_private.h"
 
 #include <stdio.h>
 
+#include "node/front/audit.h"
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/info.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -104,8 +106,8 @@ static void write_sentinels(const struct lookup *x, struct buf *out)
     }
 }
 
-/* Reports no replicas. Every node answers ROLE with "master", so clients would
- * reject it as a replica. */
+/* Reports no replicas. A node that serves answers ROLE with "master", so
+ * clients would reject it as a replica. */
 static void write_replicas(const struct lookup *x UNUSED, struct buf *out)
 {
     resp_array(out, 0);
@@ -137,7 +139,7 @@ static void look_up(struct redis_client *c, const struct redis_args *a,
     }
     sentinel_remember(s, x.name);
     x.view = sentinel_lock(s);
-    x.master = sentinel_view_choose(x.view, x.name);
+    x.master = sentinel_master(s, x.view, x.name);
     if (x.master)
         write(&x, out);
     else if (write != write_address)
@@ -203,7 +205,7 @@ static bool next_master(const struct sentinel *s, unsigned *at,
     if (!name)
         return false;
     x->name = slice_str(name);
-    x->master = sentinel_view_choose(x->view, x->name);
+    x->master = sentinel_master(s, x->view, x->name);
     return x->master != NULL;
 }
 
@@ -238,6 +240,47 @@ static void get_id(struct redis_client *c, const struct redis_args *a UNUSED,
     resp_bulk_text(out, id);
 }
 
+static const char *rebalance_refusal(struct redis_client *c)
+{
+    const struct shard *shard = c->door->l->shard;
+    const char *why;
+
+    if (authorize_allows(&c->pass, RIGHT_OPERATE, "sentinel|rebalance", &why) !=
+        STATUS_OK)
+        return c->pass.who ? "NOPERM this user has no permissions to run the "
+                             "'sentinel|rebalance' command"
+                           : "NOAUTH Authentication required.";
+    _Static_assert(LEVEL_OF_MASTER_NAMES == 8, "the error names it");
+    if (shard && shard_map(shard)->level < LEVEL_OF_MASTER_NAMES)
+        return "ERR not executed: this needs feature level 8; until `coatcheck "
+               "upgrade`, names return to their nodes automatically";
+    return NULL;
+}
+
+static void rebalance(struct redis_client *c, const struct redis_args *a UNUSED,
+                      struct buf *out)
+{
+    struct sentinel *s = c->door->sentinel;
+    const char *name, *refusal = rebalance_refusal(c);
+    const struct sentinel_view *view = sentinel_lock(s);
+    unsigned moved = 0;
+
+    if (!refusal && (!view->confirmed || !sentinel_view_has_master(view)))
+        refusal = "TRYAGAIN not executed: this node is starting, is cut off, "
+                  "is part of a standby, or sees no node that serves";
+    for (unsigned at = 0; !refusal && (name = sentinel_next_name(s, &at));)
+        moved += sentinel_assignments_rebalance(&s->shared->assignments, view,
+                                                slice_str(name));
+    sentinel_unlock(s);
+    if (refusal) {
+        redis_error(out, refusal);
+        return;
+    }
+    audit_node_request(login_context_name(&c->pass), c->pass.from,
+                       "SENTINEL_REBALANCE");
+    resp_integer(out, moved);
+}
+
 static void sentinel(struct redis_client *c, const struct redis_args *a,
                      struct buf *out)
 {
@@ -250,6 +293,7 @@ static void sentinel(struct redis_client *c, const struct redis_args *a,
         {"SLAVES", "slaves", 3, get_replicas},
         {"CKQUORUM", "ckquorum", 3, check_quorum},
         {"MYID", "myid", 2, get_id},
+        {"REBALANCE", "rebalance", 2, rebalance},
     };
 
     if (redis_arg_is(a, 1, "FAILOVER"))

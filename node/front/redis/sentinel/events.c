@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/role.h"
 #include "proto/base/log.h"
 
 /* Each buffer holds a series of NUL-terminated messages. */
@@ -23,10 +24,10 @@ static void list_events(const struct sentinel *s,
     const char *name;
 
     for (unsigned at = 0; (name = sentinel_next_name(s, &at));) {
-        const struct sentinel_node *from =
-            sentinel_view_choose(&s->announced, slice_str(name));
+        const struct sentinel_node *from = sentinel_assignments_master(
+            &s->announced_assignments, &s->announced, slice_str(name));
         const struct sentinel_node *to =
-            sentinel_view_choose(view, slice_str(name));
+            sentinel_master(s, view, slice_str(name));
         if (!from)
             from = to;
         else if (address_equal(&from->redis, &to->redis))
@@ -92,17 +93,31 @@ static void evict_clients(struct redis *d, bool subscribers_too)
                  "cannot serve; Sentinel clients will find another\"", n);
 }
 
+static void close_sentinel_clients(struct redis *d)
+{
+    if (!d->l->index)
+        log_warn("sentinel_cut_off", "why=\"%s\"", "this node reaches no "
+                 "majority, so its Sentinel port closes all connections");
+    for (uint32_t i = 0; i < d->n_clients; i++)
+        if (d->clients[i]->conn && redis_is_sentinel(d->clients[i]))
+            redis_pipeline_close(d->clients[i]);
+}
+
 void sentinel_announce(struct sentinel *s)
 {
     const struct sentinel_view *view = sentinel_lock(s);
     bool has_master = sentinel_view_has_master(view);
     bool evict = s->evictions != s->shared->evictions;
+    bool cut_off = s->shared->cut_off && redis_is_primary(s->l);
+    const struct sentinel_assignments *assigned = &s->shared->assignments;
     struct events events = {0};
 
     s->evictions = s->shared->evictions;
-    if (has_master && !sentinel_view_equal(view, &s->announced)) {
+    if (has_master && (!sentinel_view_equal(view, &s->announced) ||
+                       assigned->changes != s->announced_assignments.changes)) {
         list_events(s, view, &events);
         sentinel_view_copy(&s->announced, view);
+        s->announced_assignments = *assigned;
     }
     sentinel_unlock(s);
     publish(s, "+sdown", buf_slice(&events.downs));
@@ -111,4 +126,7 @@ void sentinel_announce(struct sentinel *s)
     buf_release(&events.switches);
     if (evict)
         evict_clients(redis_of(s->l), !has_master);
+    if (cut_off && !s->cut_off && redis_has_sentinel_port(s->l))
+        close_sentinel_clients(redis_of(s->l));
+    s->cut_off = cut_off;
 }

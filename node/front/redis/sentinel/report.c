@@ -1,15 +1,18 @@
 /* report.c - see report.h. */
 #include "node/front/redis/sentinel/report.h"
 
-#include "node/front/redis/sentinel/names.h"
+#include "node/front/redis/sentinel/assignments.h"
+
+enum { HAS_ASSIGNMENTS = 0x80 };
 
 void sentinel_report_encode(const struct sentinel_report *r, struct buf *out)
 {
+    size_t assigned = r->assignments.size / SENTINEL_ASSIGNMENT_BYTES;
     char address[ADDRESS_MAX + 1];
 
     address_format(&r->address, address);
     buf_u8(out, SENTINEL_REPORT_KIND);
-    buf_u8(out, (uint8_t)r->state);
+    buf_u8(out, (uint8_t)(r->state | (assigned ? HAS_ASSIGNMENTS : 0)));
     buf_u8(out, (uint8_t)strlen(address));
     buf_append(out, address, strlen(address));
     buf_u64(out, r->names_digest);
@@ -18,12 +21,14 @@ void sentinel_report_encode(const struct sentinel_report *r, struct buf *out)
         buf_u32(out, r->heard[i].node);
         buf_u8(out, (uint8_t)r->heard[i].state);
     }
+    if (assigned) {
+        buf_u16(out, (uint16_t)assigned);
+        buf_append(out, r->assignments.data, r->assignments.size);
+    }
 }
 
-static enum sentinel_state read_state(struct reader *r)
+static enum sentinel_state check_state(struct reader *r, int state)
 {
-    uint8_t state = reader_u8(r);
-
     r->failed |= state < SENTINEL_DOWN || state > SENTINEL_ESTABLISHED;
     return (enum sentinel_state)state;
 }
@@ -35,10 +40,13 @@ enum status sentinel_report_decode(struct slice bytes,
     struct reader r = reader_of(bytes);
     char error[ADDRESS_ERROR_SIZE];
     struct slice address;
+    size_t assigned;
+    uint8_t state;
 
     if (reader_u8(&r) != SENTINEL_REPORT_KIND)
         return STATUS_BAD_MESSAGE;
-    out->state = read_state(&r);
+    state = reader_u8(&r);
+    out->state = check_state(&r, state & ~HAS_ASSIGNMENTS);
     address = reader_bytes(&r, reader_u8(&r));
     out->names_digest = reader_u64(&r);
     out->n_heard = reader_u16(&r);
@@ -46,8 +54,10 @@ enum status sentinel_report_decode(struct slice bytes,
         return STATUS_BAD_MESSAGE;
     for (unsigned i = 0; i < out->n_heard; i++) {
         out->heard[i].node = reader_u32(&r);
-        out->heard[i].state = read_state(&r);
+        out->heard[i].state = check_state(&r, reader_u8(&r));
     }
+    assigned = state & HAS_ASSIGNMENTS ? reader_u16(&r) : 0;
+    out->assignments = reader_bytes(&r, assigned * SENTINEL_ASSIGNMENT_BYTES);
     *names = reader_bytes(&r, reader_left(&r));
     if (r.failed || !sentinel_names_check(*names) ||
         address_parse(address, 0, &out->address, error) != STATUS_OK)

@@ -6,7 +6,12 @@
  *   u8 SENTINEL_REPORT_KIND | u8 state | u8 size | address | u64 names digest |
  *   u16 n | n x {u32 node, u8 state} | names (names.h)
  *
- * The names are left out if the receiver has the same digest. Pure. */
+ * The names are left out if the receiver has the same digest.
+ *
+ * From LEVEL_OF_MASTER_NAMES on, there may be assignments (assignments.h). The
+ * top bit of the sender's state is then set, and `u16 n | n x assignment`
+ * precedes the names. Every report has them, so a sentinel never learns the
+ * nodes' states without them. Pure. */
 #ifndef NODE_FRONT_REDIS_SENTINEL_REPORT_H
 #define NODE_FRONT_REDIS_SENTINEL_REPORT_H
 
@@ -27,6 +32,7 @@ struct sentinel_report {
         uint32_t node;
         enum sentinel_state state;
     } heard[NODE_COUNT_MAX];
+    struct slice assignments; /* encoded; borrowed */
 };
 
 /* Appends the encoded report. The caller may append master names (names.h). */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/fitness/fitness.h"
+#include "node/core/standby/startup_wait.h"
 #include "node/front/health.h"
 #include "node/front/redis/role.h"
 #include "node/shell/peer/links.h"
@@ -26,6 +27,8 @@ static struct sentinel_shared *shared_new(const struct node_options *o)
 
     if (uv_mutex_init(&shared->lock))
         node_die("sentinel", "cannot create a mutex");
+    if (!o->redis_sentinel_listen.host[0])
+        return shared;
     if (address_parse(slice_str(o->redis_sentinel_advertise), 0,
                       &shared->address, error) != STATUS_OK)
         assert(!"the configuration was checked");
@@ -41,7 +44,7 @@ struct sentinel *redis_sentinel_new(struct loop *l)
 {
     struct sentinel *s;
 
-    if (!l->node->o.redis_sentinel_listen.host[0])
+    if (!l->node->o.redis_listen.host[0])
         return NULL;
     s = xcalloc(1, sizeof *s);
     s->l = l;
@@ -94,7 +97,48 @@ void sentinel_unlock(struct sentinel *s)
     uv_mutex_unlock(&s->shared->lock);
 }
 
+/* Returns `*flag`, a field of the shared state. Returns true instead if nothing
+ * updates it, because the node has no cluster or its main loop has stalled. */
+static bool read_outage(struct sentinel *s, const bool *flag)
+{
+    bool outage;
+
+    sentinel_lock(s);
+    outage = *flag || !s->l->shard ||
+             (s->l->index && s->shared->updated.ms &&
+              !is_recent(s->shared->updated, SENTINEL_SILENT_MS));
+    sentinel_unlock(s);
+    return outage;
+}
+
+bool redis_sentinel_out_of_service(struct sentinel *s)
+{
+    return s && (read_outage(s, &s->shared->out_of_service) ||
+                 startup_wait_blocks(s->l->shard));
+}
+
+bool redis_sentinel_turns_away(struct sentinel *s)
+{
+    return redis_is_primary(s->l) && read_outage(s, &s->shared->cut_off);
+}
+
 /* ---- the main loop ---- */
+
+/* Assigns all listed names. That waits for the first client, so that the names
+ * do not all stay at the first node of a growing cluster. The caller must hold
+ * the lock. */
+static void assign_names(struct sentinel *s)
+{
+    struct sentinel_shared *shared = s->shared;
+    const char *name;
+
+    if (!shared->asked.n && !shared->assignments.n)
+        return;
+    sentinel_assignments_unlist(&shared->assignments);
+    for (unsigned at = 0; (name = sentinel_next_name(s, &at));)
+        sentinel_assignments_update(&shared->assignments, &shared->view,
+                                    slice_str(name));
+}
 
 /* Sends this node's state to the other sentinels, if it has changed or a report
  * is due. The caller must hold the lock. */
@@ -103,8 +147,11 @@ static void send_reports(struct sentinel *s)
     const struct sentinel_names *names = &s->shared->asked;
     struct sentinel_report report = {.address = s->shared->address,
                                      .names_digest = names->digest};
-    struct buf bytes = {0};
+    struct buf bytes = {0}, assignments = {0};
 
+    /* There are none until some node has seen LEVEL_OF_MASTER_NAMES. */
+    sentinel_assignments_encode(&s->shared->assignments, &assignments);
+    report.assignments = buf_slice(&assignments);
     sentinel_watcher_report(&s->watcher, &report);
     sentinel_report_encode(&report, &bytes);
     if (is_recent(s->reported, SENTINEL_REPORT_MS) &&
@@ -122,6 +169,7 @@ static void send_reports(struct sentinel *s)
     }
     redis_hurry(redis_of(s->l));
 out:
+    buf_release(&assignments);
     buf_release(&bytes);
 }
 
@@ -157,7 +205,7 @@ static void step(struct sentinel *s)
     in.serving = s->serving && !l->node->stopping &&
                  is_recent(s->gathered, SENTINEL_SILENT_MS);
     evict = sentinel_watcher_step(&s->watcher, &in);
-    if (s->watcher.state != before)
+    if (s->watcher.state != before && redis_has_sentinel_port(l))
         log_state(s->watcher.state);
     sentinel_lock(s);
     /* The clients of a fenced cluster may find a master in another one. */
@@ -165,11 +213,14 @@ static void step(struct sentinel *s)
              !sentinel_view_has_master(&s->watcher.view);
     sentinel_view_copy(&s->shared->view, &s->watcher.view);
     s->shared->updated = in.now;
+    s->shared->cut_off = s->watcher.cut_off;
+    s->shared->out_of_service = s->watcher.out_of_service || s->doubted;
+    assign_names(s);
     /* Make all event loops disconnect their clients, but only if Sentinel
      * clients exist, which will then find another node. A stopping node
      * disconnects its clients more gently (stopping.c). */
     s->shared->evictions += evict && s->shared->asked.n && !l->node->stopping;
-    if (in.map->level >= LEVEL_OF_SENTINEL)
+    if (in.map->level >= LEVEL_OF_SENTINEL && redis_has_sentinel_port(l))
         send_reports(s);
     sentinel_unlock(s);
 }
@@ -204,10 +255,11 @@ bool redis_sentinel_on_message(struct sentinel *s, uint32_t node,
 
     if (sentinel_report_decode(bytes, &report, &names) != STATUS_OK)
         return false;
-    if (!s)
+    if (!s || !redis_has_sentinel_port(s->l))
         return true;
     sentinel_lock(s);
     sentinel_names_merge(&s->shared->asked, names);
+    sentinel_assignments_merge(&s->shared->assignments, report.assignments);
     sentinel_unlock(s);
     if (sentinel_watcher_receive(&s->watcher, node, &report, node_now())) {
         step(s);
@@ -264,12 +316,14 @@ static void run_step(struct loop *main, struct post *p)
 
 void sentinel_remember(struct sentinel *s, struct slice name)
 {
+    const struct sentinel_view *view = sentinel_lock(s);
     struct post *p;
     bool changed;
 
-    sentinel_lock(s);
     changed = sentinel_names_use(&s->shared->asked, name,
                                  (uint32_t)(node_wall_ms() / MINUTE_MS));
+    if (changed)
+        sentinel_assignments_update(&s->shared->assignments, view, name);
     sentinel_unlock(s);
     if (!changed || s->stopped || s->urgent_reports == URGENT_REPORTS_MAX)
         return;

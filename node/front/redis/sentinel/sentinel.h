@@ -12,6 +12,11 @@ static inline bool redis_is_sentinel(const struct redis_client *c)
     return c->port == REDIS_PORT_SENTINEL;
 }
 
+static inline bool redis_has_sentinel_port(const struct loop *l)
+{
+    return l->node->o.redis_sentinel_listen.host[0];
+}
+
 /* Returns true if this client may use the Sentinel port without a login. */
 static inline bool redis_sentinel_is_open(const struct redis_client *c)
 {
@@ -21,7 +26,8 @@ static inline bool redis_sentinel_is_open(const struct redis_client *c)
 /* ---- sentinel.c ---- */
 
 /* Creates a loop's Sentinel state; the main loop's must be created first.
- * Returns NULL if the port is off, which the next four functions accept. */
+ * Without a Sentinel port, it only watches this node's health. Returns NULL
+ * without a Redis port, which the next five functions accept. */
 struct sentinel *redis_sentinel_new(struct loop *l);
 void redis_sentinel_free(struct sentinel *s);
 void redis_sentinel_tick(struct sentinel *s);
@@ -31,7 +37,12 @@ void redis_sentinel_stop(struct sentinel *s);
  * is malformed. */
 bool redis_sentinel_on_message(struct sentinel *s, uint32_t node,
                                struct slice bytes);
+/* Returns true if this node is known to be unable to serve. */
+bool redis_sentinel_out_of_service(struct sentinel *s);
 
+/* Returns true if new connections to the Sentinel port must be closed. Some
+ * clients ask only the first sentinel that answers at all. */
+bool redis_sentinel_turns_away(struct sentinel *s);
 /* The subscriptions of this loop's Sentinel clients. */
 struct channels *redis_sentinel_channels(struct sentinel *s);
 

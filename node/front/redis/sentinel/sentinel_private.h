@@ -2,7 +2,7 @@
 #ifndef NODE_FRONT_REDIS_SENTINEL_SENTINEL_PRIVATE_H
 #define NODE_FRONT_REDIS_SENTINEL_SENTINEL_PRIVATE_H
 
-#include "node/front/redis/sentinel/names.h"
+#include "node/front/redis/sentinel/assignments.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/sentinel/watcher.h"
 
@@ -15,6 +15,8 @@ struct sentinel_shared {
     uv_mutex_t lock;                  /* protects the rest */
     struct sentinel_names asked;
     struct sentinel_view view;
+    struct sentinel_assignments assignments;
+    bool cut_off, out_of_service; /* see watcher.h */
     instant updated;
     unsigned evictions;
 };
@@ -25,6 +27,8 @@ struct sentinel {
     struct sentinel_shared *shared; /* owned by the main loop */
     struct channels channels;
     struct sentinel_view announced; /* the last view that had a master */
+    struct sentinel_assignments announced_assignments;
+    bool cut_off;                   /* as last handled */
     unsigned evictions;             /* shared->evictions as last handled */
     unsigned urgent_reports;        /* extra reports requested in this tick */
     bool stopped;
@@ -43,6 +47,14 @@ struct sentinel {
  * The view is empty if the main loop has stalled. */
 const struct sentinel_view *sentinel_lock(struct sentinel *s);
 void sentinel_unlock(struct sentinel *s);
+
+/* Returns the master for `name` in the view from sentinel_lock(), or NULL. */
+static inline const struct sentinel_node *
+sentinel_master(const struct sentinel *s, const struct sentinel_view *view,
+                struct slice name)
+{
+    return sentinel_assignments_master(&s->shared->assignments, view, name);
+}
 
 /* Iterates over the configured and remembered names, and returns NULL at the
  * end. `*at` starts at 0. The caller must hold the lock. */

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "proto/base/crc.h"
 #include "proto/base/rng.h"
 
 /* Returns the lowest state in which a node is eligible as a master. */
@@ -20,6 +19,13 @@ static enum sentinel_state threshold(const struct sentinel_view *v)
     return lowest;
 }
 
+/* Returns the lowest state in which a node keeps its names. */
+static enum sentinel_state keep_threshold(const struct sentinel_view *v)
+{
+    return threshold(v) == SENTINEL_AVOIDED ? SENTINEL_AVOIDED
+                                            : SENTINEL_RETURNING;
+}
+
 /* Returns the node's rendezvous hash for a master name; the highest wins.
  * Sentinels of different releases must compute the same scores. */
 static uint64_t score(uint32_t name_hash, uint32_t node)
@@ -30,11 +36,11 @@ static uint64_t score(uint32_t name_hash, uint32_t node)
     return rng_next(&mixer);
 }
 
-const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
-                                                 struct slice name)
+static const struct sentinel_node *choose(const struct sentinel_view *v,
+                                          struct slice name,
+                                          enum sentinel_state lowest)
 {
-    enum sentinel_state lowest = threshold(v);
-    uint32_t hash = crc32c(0, name.data, name.size);
+    uint32_t hash = sentinel_view_hash(name);
     const struct sentinel_node *best = NULL;
 
     for (unsigned i = 0; i < v->n; i++) {
@@ -44,6 +50,27 @@ const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
             best = node;
     }
     return best;
+}
+
+const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
+                                                 struct slice name)
+{
+    return choose(v, name, threshold(v));
+}
+
+const struct sentinel_node *sentinel_view_home(const struct sentinel_view *v,
+                                               struct slice name)
+{
+    return choose(v, name, keep_threshold(v));
+}
+
+const struct sentinel_node *sentinel_view_keeper(const struct sentinel_view *v,
+                                                 uint32_t id)
+{
+    for (unsigned i = 0; i < v->n; i++)
+        if (v->nodes[i].id == id && v->nodes[i].state >= keep_threshold(v))
+            return &v->nodes[i];
+    return NULL;
 }
 
 bool sentinel_view_has_master(const struct sentinel_view *v)
@@ -57,6 +84,7 @@ void sentinel_view_copy(struct sentinel_view *to,
     to->nodes = xrealloc(to->nodes, (from->n + 1) * sizeof *to->nodes);
     for (to->n = 0; to->n < from->n; to->n++)
         to->nodes[to->n] = from->nodes[to->n];
+    to->confirmed = from->confirmed;
 }
 
 bool sentinel_view_equal(const struct sentinel_view *a,

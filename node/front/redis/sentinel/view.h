@@ -1,5 +1,5 @@
-/* view.h - the nodes as one sentinel sees them, and the node that it names for
- * a master name.
+/* view.h - the nodes as one sentinel sees them, and the node that it chooses
+ * for a master name that has none (assignments.h).
  *
  * The choice depends only on the name and the states of the nodes, so sentinels
  * with the same view agree. It uses rendezvous hashing (Thaler and Ravishankar,
@@ -7,6 +7,7 @@
 #ifndef NODE_FRONT_REDIS_SENTINEL_VIEW_H
 #define NODE_FRONT_REDIS_SENTINEL_VIEW_H
 
+#include "proto/base/crc.h"
 #include "proto/map/map.h"
 #include "rpc/net/address.h"
 
@@ -15,7 +16,7 @@ enum sentinel_state {
     SENTINEL_UNREACHABLE = 0,
     SENTINEL_DOWN = 1,        /* reachable, but cannot be a master */
     SENTINEL_AVOIDED = 2,     /* master only if no other node serves */
-    SENTINEL_RETURNING = 3,   /* master only if no node is established */
+    SENTINEL_RETURNING = 3,   /* gains names only if none is established */
     SENTINEL_NEW = 4,         /* eligible as a master */
     SENTINEL_ESTABLISHED = 5, /* has been eligible for a while */
 };
@@ -32,11 +33,23 @@ struct sentinel_node {
 struct sentinel_view {
     struct sentinel_node *nodes;
     unsigned n;
+    bool confirmed; /* assignments may be based on it; see watcher.h */
 };
+
+static inline uint32_t sentinel_view_hash(struct slice name)
+{
+    return crc32c(0, name.data, name.size);
+}
 
 /* Returns the master for `name`, borrowed from `v`, or NULL if none serves. */
 const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
                                                  struct slice name);
+/* Like sentinel_view_choose(), but includes the returning nodes. */
+const struct sentinel_node *sentinel_view_home(const struct sentinel_view *v,
+                                               struct slice name);
+/* Returns the node `id` if it may keep its names, else NULL. */
+const struct sentinel_node *sentinel_view_keeper(const struct sentinel_view *v,
+                                                 uint32_t id);
 bool sentinel_view_has_master(const struct sentinel_view *v);
 
 /* Replace the contents of `to`. */

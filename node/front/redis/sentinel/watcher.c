@@ -100,17 +100,28 @@ static bool reaches(const struct sentinel_watcher *w,
            (p->connected && (!p->heard.ms || !p->report.address.host[0]));
 }
 
+/* Like reaches(), but requires a fresh report from `p` itself. */
+static bool confirms(const struct sentinel_watcher *w,
+                     const struct sentinel_peer *p)
+{
+    if (!p->report.address.host[0])
+        return p->connected;
+    return p->heard.ms && !has_passed(w, p->heard, SENTINEL_FRESH_MS);
+}
+
 /* Returns true if this node reaches a majority of all nodes, or of the meta
  * group's replicas. The latter suffices because the map may list many dead
  * nodes whose replicas have moved. */
 static bool has_quorum(const struct sentinel_watcher *w,
-                       const struct sentinel_input *in)
+                       const struct sentinel_input *in,
+                       bool (*counts)(const struct sentinel_watcher *,
+                                      const struct sentinel_peer *))
 {
     const struct map_group *meta = &in->map->groups[0];
     unsigned nodes = 1, replicas = map_replica_on(meta, in->self) != NULL;
 
     for (unsigned i = 0; i < w->n_peers; i++)
-        if (reaches(w, &w->peers[i])) {
+        if (counts(w, &w->peers[i])) {
             nodes++;
             replicas += map_replica_on(meta, w->peers[i].node) != NULL;
         }
@@ -126,6 +137,7 @@ bool sentinel_watcher_receive(struct sentinel_watcher *w, uint32_t node,
 
     p->heard = now;
     p->report = *r;
+    p->report.assignments = (struct slice){0};
     return news;
 }
 
@@ -162,6 +174,10 @@ static void update_view(struct sentinel_watcher *w,
 
     v->nodes = xrealloc(v->nodes, in->map->n_nodes * sizeof *v->nodes);
     v->n = 0;
+    /* The first reports after an outage may have been queued for long. */
+    v->confirmed = w->informed && in->map->level >= LEVEL_OF_MASTER_NAMES &&
+                   has_passed(w, w->quorum_since, SENTINEL_REPORT_MS) &&
+                   has_quorum(w, in, confirms);
     for (unsigned i = 0; w->informed && i < in->map->n_nodes; i++) {
         const struct map_node *m = &in->map->nodes[i];
         const struct sentinel_peer *p = find(w, m->id);
@@ -176,6 +192,17 @@ static void update_view(struct sentinel_watcher *w,
     }
 }
 
+static void update_outage(struct sentinel_watcher *w)
+{
+    if (w->quorum_since.ms || !w->had_quorum.ms)
+        w->had_quorum = w->stepped;
+    if (w->state != SENTINEL_DOWN || !w->was_up.ms)
+        w->was_up = w->stepped;
+    w->cut_off |= has_passed(w, w->had_quorum, SENTINEL_EVICT_MS);
+    w->cut_off &= !w->informed;
+    w->out_of_service = has_passed(w, w->was_up, SENTINEL_EVICT_MS);
+}
+
 bool sentinel_watcher_step(struct sentinel_watcher *w,
                            const struct sentinel_input *in)
 {
@@ -188,8 +215,12 @@ bool sentinel_watcher_step(struct sentinel_watcher *w,
     bool evict;
 
     w->stepped = in->now;
+    if (paused) /* it may prove harmless at the next step */
+        w->had_quorum = in->now;
+    if (paused && w->state != SENTINEL_DOWN)
+        w->was_up = in->now;
     update_peers(w, in);
-    if ((paused && w->n_peers) || !has_quorum(w, in))
+    if ((paused && w->n_peers) || !has_quorum(w, in, reaches))
         w->quorum_since = (instant){0};
     else if (!w->quorum_since.ms)
         w->quorum_since = in->now;
@@ -206,6 +237,7 @@ bool sentinel_watcher_step(struct sentinel_watcher *w,
         w->state_since = in->now;
     w->state = next;
     update_view(w, in);
+    update_outage(w);
     evict = w->has_served && next == SENTINEL_DOWN &&
             has_passed(w, w->state_since, SENTINEL_EVICT_MS);
     w->has_served = !evict && (w->has_served || next != SENTINEL_DOWN);

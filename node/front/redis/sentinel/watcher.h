@@ -11,6 +11,10 @@
  * A node is reachable if this node hears it, or hears a node that does. One
  * broken link therefore moves no name.
  *
+ * From LEVEL_OF_MASTER_NAMES on, the view is CONFIRMED while a quorum's reports
+ * are fresh. In a partition that ends before the first report expires, so a
+ * minority records no move that it could spread afterwards.
+ *
  * Below LEVEL_OF_SENTINEL there are no reports and no hold: the state of
  * another node follows from its connection and the map.
  *
@@ -26,6 +30,7 @@
 enum {
     SENTINEL_REPORT_MS = 500,
     SENTINEL_SILENT_MS = 2000, /* lifetime of a report */
+    SENTINEL_FRESH_MS = 1000,
     SENTINEL_LISTEN_MS = 1000, /* the longest wait for the first reports */
     SENTINEL_SETTLE_MS = 3000,
     SENTINEL_HOLD_MS = 60000,
@@ -49,6 +54,11 @@ struct sentinel_watcher {
     instant state_since;
     instant stepped;
     instant quorum_since; /* 0 while this node reaches no quorum */
+    instant had_quorum;   /* the last step with a quorum, or the first step */
+    instant was_up;       /* the last step that was not DOWN, or the first */
+    /* Has had no quorum for SENTINEL_EVICT_MS, and is not yet informed. */
+    bool cut_off;
+    bool out_of_service;  /* has been DOWN for SENTINEL_EVICT_MS */
     bool informed;        /* has enough reports to choose masters */
     bool has_served;      /* has served since it last evicted clients */
     struct sentinel_view view;
@@ -68,8 +78,8 @@ struct sentinel_input {
  * per outage of this node, when its clients should be disconnected. */
 bool sentinel_watcher_step(struct sentinel_watcher *w,
                            const struct sentinel_input *in);
-/* Stores a copy of `r`. Returns true if it reports a change, in which case
- * sentinel_watcher_step() should follow. */
+/* Stores a copy of `r`, without its assignments. Returns true if it reports a
+ * change, in which case sentinel_watcher_step() should follow. */
 bool sentinel_watcher_receive(struct sentinel_watcher *w, uint32_t node,
                               const struct sentinel_report *r, instant now);
 /* Fills `out` with this node's state and the states that other nodes have

@@ -33,7 +33,7 @@ coat_unit_tests(
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
   redis/pubsub/slow_peers
   redis/sentinel/names redis/sentinel/report redis/sentinel/view
-  redis/sentinel/watcher
+  redis/sentinel/watcher redis/sentinel/assignments
   redis/feed/feed redis/feed/feed_order
   redis/tracking/key_table redis/tracking/prefixes
   LIBS coat_front)

@@ -73,12 +73,30 @@ static void a_report_of_too_many_nodes_is_refused(void **state UNUSED)
     buf_release(&b);
 }
 
+static void assignments_precede_the_names(void **state UNUSED)
+{
+    struct sentinel_report r = sent;
+    struct buf b = {0};
+
+    r.assignments = slice_str("hashnodevers");
+    sentinel_report_encode(&r, &b);
+    for (size_t size = 0; size < b.size; size++)
+        assert_int_equal(decode(&b, size), STATUS_BAD_MESSAGE);
+    buf_append(&b, "\1\0\0\0\2hi", 7);
+    assert_int_equal(decode(&b, b.size), STATUS_OK);
+    assert_int_equal(got.state, sent.state);
+    assert_true(slice_equal(got.assignments, r.assignments));
+    assert_int_equal(names.size, 7);
+    buf_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_report_survives_the_wire),
         cmocka_unit_test(a_malformed_report_is_refused),
         cmocka_unit_test(a_report_of_too_many_nodes_is_refused),
+        cmocka_unit_test(assignments_precede_the_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

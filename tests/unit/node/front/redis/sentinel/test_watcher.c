@@ -9,10 +9,13 @@
 
 #include <stdio.h>
 
+#include "node/front/redis/sentinel/assignments.h"
+
 enum { NODES = 3, TICK_MS = 100 };
 
 struct member {
     struct sentinel_watcher w;
+    struct sentinel_assignments assigned;
     bool dead, paused, hung, slow, no_port;
     bool cut[NODES];
     instant contact[NODES];
@@ -30,7 +33,8 @@ static instant now;
  * maps to node 1 if possible, and otherwise to node 2. */
 static const struct sentinel_node *master_at(unsigned i)
 {
-    return sentinel_view_choose(&members[i].w.view, slice_str("app9"));
+    return sentinel_assignments_master(&members[i].assigned, &members[i].w.view,
+                                       slice_str("app9"));
 }
 
 static void step(unsigned i)
@@ -50,6 +54,7 @@ static void step(unsigned i)
                 .up = !members[k].dead &&
                       instant_since(now, m->contact[k]).ms <= VITALS_SILENT_MS};
     m->evictions += sentinel_watcher_step(&m->w, &in);
+    sentinel_assignments_update(&m->assigned, &m->w.view, slice_str("app9"));
     if (!master_at(i))
         return;
     id = (char)('0' + master_at(i)->id);
@@ -66,7 +71,9 @@ static bool runs(unsigned i)
 static void send_reports(unsigned i)
 {
     struct sentinel_report r = {.address = {"sentinel", 5}};
+    struct buf assigned = {0};
 
+    sentinel_assignments_encode(&members[i].assigned, &assigned);
     sentinel_watcher_report(&members[i].w, &r);
     for (unsigned k = 0; k < NODES; k++) {
         if (k == i || !runs(k) || members[i].cut[k] || members[k].cut[i])
@@ -74,7 +81,9 @@ static void send_reports(unsigned i)
         members[k].contact[i] = now;
         if (map.level >= LEVEL_OF_SENTINEL && !members[i].no_port)
             sentinel_watcher_receive(&members[k].w, i + 1, &r, now);
+        sentinel_assignments_merge(&members[k].assigned, buf_slice(&assigned));
     }
+    buf_release(&assigned);
 }
 
 static void run(unsigned ms)
@@ -173,9 +182,11 @@ static void a_cut_off_sentinel_names_nobody(void **state UNUSED)
     assert_null(master_at(2));
     run(20000);
     assert_null(master_at(2));
+    assert_true(members[2].w.cut_off && members[2].w.out_of_service);
     members[2].cut[0] = members[2].cut[1] = false;
     run(1000);
     assert_non_null(master_at(2));
+    assert_false(members[2].w.cut_off || members[2].w.out_of_service);
     assert_named("1", "1", "1");
     assert_int_equal(members[2].evictions, 1);
     assert_int_equal(members[0].evictions, 0);
@@ -266,6 +277,53 @@ static void below_level_7_connections_decide(void **state UNUSED)
     assert_named("1", "121", "121");
 }
 
+/* Breaks if a name leaves a healthy node: clients would repeat writes. */
+static void a_name_stays_after_any_fault(void **state UNUSED)
+{
+    struct member *m = &members[0];
+
+    for (unsigned fault = 0; fault < 5; fault++) {
+        start(LEVEL_OF_MASTER_NAMES);
+        m->dead = fault == 0;
+        m->paused = fault == 1;
+        m->hung = fault == 2;
+        m->slow = fault == 3;
+        m->cut[1] = m->cut[2] = fault == 4;
+        run(fault ? 10000 : TICK_MS);
+        if (m->dead)
+            restart(0);
+        m->paused = m->hung = m->slow = m->cut[1] = m->cut[2] = false;
+        run(2 * SENTINEL_HOLD_MS);
+        restart(2);
+        run(2 * SENTINEL_HOLD_MS);
+        assert_named(fault ? "12" : "2", "12", "2");
+    }
+}
+
+/* Breaks if the nodes of a minority, which lose the others one by one, record
+ * moves. */
+static void a_view_is_unconfirmed_before_reports_expire(void **state UNUSED)
+{
+    start(LEVEL_OF_MASTER_NAMES);
+    members[2].cut[0] = members[2].cut[1] = true;
+    run(SENTINEL_SILENT_MS - SENTINEL_REPORT_MS - TICK_MS);
+    assert_non_null(master_at(2));
+    assert_false(members[2].w.view.confirmed);
+    assert_true(members[0].w.view.confirmed);
+}
+
+/* Breaks if a stall of the whole cluster moves names or sends clients away. */
+static void a_common_pause_changes_nothing(void **state UNUSED)
+{
+    start(LEVEL_OF_MASTER_NAMES);
+    now = instant_add(now, MS(3000));
+    for (unsigned i = 0; i < 50; i++) {
+        run(TICK_MS);
+        assert_false(members[0].w.cut_off || members[0].w.out_of_service);
+    }
+    assert_named("1", "1", "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +336,9 @@ int main(void)
         cmocka_unit_test(a_rolling_restart_leaves_names_settled),
         cmocka_unit_test(nodes_without_the_port_count_as_reached),
         cmocka_unit_test(below_level_7_connections_decide),
+        cmocka_unit_test(a_name_stays_after_any_fault),
+        cmocka_unit_test(a_view_is_unconfirmed_before_reports_expire),
+        cmocka_unit_test(a_common_pause_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, release);
 }

@@ -1,0 +1,82 @@
+/* test_assignments.c - merging and bounds; test_watcher.c has the faults. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/sentinel/assignments.h"
+
+#define NAME slice_str("app9") /* its home is node 1 */
+
+static struct sentinel_node nodes[] = {
+    {.id = 1, .state = SENTINEL_RETURNING},
+    {.id = 2, .state = SENTINEL_ESTABLISHED},
+    {.id = 3, .state = SENTINEL_ESTABLISHED}};
+static const struct sentinel_view view = {nodes, ARRAY_LEN(nodes), true};
+
+static void merge(struct sentinel_assignments *a, uint32_t hash, uint32_t node,
+                  uint32_t version)
+{
+    uint8_t bytes[SENTINEL_ASSIGNMENT_BYTES];
+
+    put_u32(bytes, hash);
+    put_u32(bytes + 4, node);
+    put_u32(bytes + 8, version);
+    sentinel_assignments_merge(a, slice_of(bytes, sizeof bytes));
+}
+
+static uint32_t master(const struct sentinel_assignments *a)
+{
+    return sentinel_assignments_master(a, &view, NAME)->id;
+}
+
+/* Breaks if sentinels that move a name at the same time disagree for good. */
+static void the_order_of_merges_does_not_matter(void **state UNUSED)
+{
+    static const uint32_t versions[] = {5, 5, 4};
+
+    for (unsigned first = 0; first < 3; first++) {
+        struct sentinel_assignments a = {0};
+        for (unsigned i = first; i < first + 3; i++)
+            merge(&a, sentinel_view_hash(NAME), i % 3 + 1, versions[i % 3]);
+        assert_int_equal(master(&a), 2);
+    }
+}
+
+/* Breaks if a rebalance skips a restarted node, or a late report undoes it. */
+static void a_rebalance_returns_a_name_to_its_home(void **state UNUSED)
+{
+    struct sentinel_assignments a = {0};
+
+    merge(&a, sentinel_view_hash(NAME), 3, 7);
+    assert_true(sentinel_assignments_rebalance(&a, &view, NAME));
+    merge(&a, sentinel_view_hash(NAME), 3, 7);
+    assert_int_equal(master(&a), 1);
+    assert_false(sentinel_assignments_rebalance(&a, &view, NAME));
+}
+
+/* Breaks if a flood of names moves a configured one, or fills the table. */
+static void only_unlisted_names_are_dropped(void **state UNUSED)
+{
+    struct sentinel_assignments a = {0};
+
+    merge(&a, sentinel_view_hash(NAME), 3, 1);
+    sentinel_assignments_update(&a, &view, NAME);
+    for (uint32_t hash = 0; hash < 2 * SENTINEL_ASSIGNMENTS_MAX; hash++)
+        merge(&a, hash, 2, 1);
+    assert_int_equal(a.n, SENTINEL_ASSIGNMENTS_MAX);
+    sentinel_assignments_unlist(&a);
+    assert_int_equal(a.n, 1);
+    assert_int_equal(master(&a), 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_order_of_merges_does_not_matter),
+        cmocka_unit_test(a_rebalance_returns_a_name_to_its_home),
+        cmocka_unit_test(only_unlisted_names_are_dropped),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
