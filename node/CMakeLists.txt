@@ -79,7 +79,7 @@ add_library(coat_front STATIC
   front/native/translate.c front/native/watch.c
   front/redis/commands/abandoned.c
   front/redis/across.c front/redis/commands/admission.c
-  front/redis/reply/answer.c
+  front/redis/reply/answer.c front/redis/reply/outage.c
   front/redis/backpressure.c front/redis/call.c
   front/redis/cmd.c front/redis/database.c front/redis/dedup.c
   front/redis/reply/errors.c front/redis/keys.c front/redis/listen.c
@@ -106,7 +106,7 @@ add_library(coat_front STATIC
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
   front/redis/commands/multi.c front/redis/commands/object.c
-  front/redis/commands/random_key.c
+  front/redis/commands/random_key.c front/redis/commands/share.c
   front/redis/commands/rename.c front/redis/commands/scan.c
   front/redis/commands/scan_page.c front/redis/commands/script.c
   front/redis/commands/function.c

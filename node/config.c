@@ -155,7 +155,11 @@ static bool take_flag(const char *name, const char *text, bool *out)
 static bool take_redis_mode(const struct settings *f, struct node_options *o)
 {
     const char *mode = f->redis_mode ? f->redis_mode : "cluster";
+    const char *error = f->redis_outage_error;
 
+    o->redis_loading = error && !strcmp(error, "loading");
+    if (error && !o->redis_loading && strcmp(error, "clusterdown") != 0)
+        return bad("redis-outage-error", "use clusterdown or loading");
     o->redis_standalone = !strcmp(mode, "standalone");
     if (!o->redis_standalone && strcmp(mode, "cluster") != 0)
         return bad("redis-mode", "use cluster or standalone");

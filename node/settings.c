@@ -37,6 +37,9 @@ static const struct argp_option options[] = {
     {"redis-ordered", OPT_REDIS_ORDERED, "on|off", 0,
      "pipelined commands at --redis-listen take effect in the order sent, "
      "whatever their keys (default: on in standalone mode, otherwise off)", 0},
+    {"redis-outage-error", OPT_REDIS_OUTAGE_ERROR, "ERROR", 0,
+     "error at --redis-listen for a command that an outage kept from running: "
+     "clusterdown (the default), or loading, which Celery survives", 0},
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},

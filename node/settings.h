@@ -17,6 +17,7 @@
     X(REDIS_LISTEN, redis_listen, "redis-listen", false)                       \
     X(REDIS_MODE, redis_mode, "redis-mode", false)                             \
     X(REDIS_ORDERED, redis_ordered, "redis-ordered", false)                    \
+    X(REDIS_OUTAGE_ERROR, redis_outage_error, "redis-outage-error", false)     \
     X(REDIS_CLUSTER_LISTEN, redis_cluster_listen, "redis-cluster-listen",      \
       false)                                                                   \
     X(REDIS_SENTINEL_LISTEN, redis_sentinel_listen, "redis-sentinel-listen",   \

@@ -493,7 +493,8 @@ static struct stream_look tls_look(struct stream *s)
         look = t->below->ops->look(t->below);
     look.unsent += t->left.size;
     look.under_way += t->left.size + t->out.size;
-    look.unread += has_input(t);
+    if (has_input(t))
+        look.unread += t->in.size + (size_t)(t->ssl ? SSL_pending(t->ssl) : 0);
     return look;
 }
 

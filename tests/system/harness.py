@@ -35,6 +35,7 @@ _setup = []  # what starting it has cost the test that runs
 # the wire, start no cluster or an older release, or choose for themselves.
 BOTH_WAYS = """alarms backup cli damage databases disk_full dump election
     exactly_once expiry failpoints groups histories kills large_values ledger
+    failed_writes
     load machines moves moves_seen nodes old_data operators_day order partitions
     recover redis redis_once redis_scan refusals replicas scan threads verify
     watch http_idempotency http_keys http_redis four_loops""".split()

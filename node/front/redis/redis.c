@@ -16,6 +16,7 @@
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
+#include "node/front/redis/commands/share.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/pieces.h"
@@ -321,6 +322,8 @@ static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
     if (!size && c->stalled)
         redis_outcome_stalled(c);
     c->taken += size;
+    if (c->taken == c->seen && redis_order_is_broken(c))
+        redis_order_drained(c);
     return size;
 }
 
@@ -408,7 +411,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->taken = c->seen = c->ends = c->commands = c->script.looked = 0;
     c->arrivals[0].until = c->arrivals[1].until = 0;
     c->stalled = REDIS_STALL_NONE;
-    c->in_vain = (instant){0};
+    c->in_vain = c->stale_map_until = (instant){0};
     c->farewell[0] = 0;
     c->next_free = d->free_client;
     d->free_client = c->place + 1;
@@ -516,6 +519,7 @@ static void tick(struct loop *l)
     redis_admission_tick(d);
     redis_block_tick(d);
     redis_order_tick(d);
+    redis_share_update(d);
     redis_notify_tick(d);
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
@@ -548,6 +552,8 @@ static void release(struct loop *l)
 {
     redis_given_ups_release(redis_of(l));
     redis_senders_release(&redis_of(l)->senders);
+    free(redis_of(l)->shares);
+    redis_of(l)->shares = NULL;
     buf_release(&redis_of(l)->words);
     buf_release(&redis_of(l)->value);
     redis_stats_release(&redis_of(l)->stats);

@@ -174,6 +174,7 @@ struct redis_client {
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
     bool capa_redirect;     /* CLIENT CAPA */
     bool clustered;         /* it acts like a Redis Cluster client */
+    instant stale_map_until; /* ... with an old slot map: commands/share.h */
     unsigned heard;         /* loop->ticks when it last said something */
     const struct redis_command *last; /* NULL: nothing yet */
     unsigned retrying;
@@ -190,6 +191,12 @@ struct redis_client {
 static inline bool redis_is_muted(const struct redis_client *c)
 {
     return c->muted || c->skips;
+}
+
+/* Returns true if the current command arrived before the error of a write. */
+static inline bool redis_order_is_broken(const struct redis_client *c)
+{
+    return c->taken < c->pipeline.refuse_until;
 }
 
 /* Results and parts. */
@@ -374,6 +381,7 @@ struct redis {
     LIST_HEAD(, notify_job) notify_jobs;
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
+    struct redis_shares *shares; /* commands/share.h; NULL before first use */
     struct tracking *tracking; /* NULL: no client has tracked yet */
     struct sentinel *sentinel; /* NULL: there is no Redis port */
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
@@ -538,7 +546,8 @@ void redis_given_ups_release(struct redis *d);
  * what was certainly not executed and may be executed now; whatever may have
  * changed something is UNKNOWN, which nobody repeats. */
 void redis_status_error(struct buf *out, enum status why);
-/* The same of a whole command: `cmd->changed` and `complaint` count. */
+/* The same of a whole command: `cmd->changed` and `complaint` count, as do
+ * reply/outage.h and redis_order_failed(). */
 void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
                          enum status why);
 void redis_error(struct buf *out, const char *text);

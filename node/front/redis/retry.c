@@ -23,6 +23,7 @@
 #include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/reply/outage.h"
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/role.h"
@@ -125,6 +126,7 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
 {
     char text[320];
 
+    redis_order_failed(cmd->client, cmd->what, why);
     if (cmd->changed && cmd->part_of && status_retry(why) != RETRY_UNSAFE) {
         snprintf(text, sizeof text,
                  "UNKNOWN part of the command was or may have been executed "
@@ -135,7 +137,7 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
         snprintf(text, sizeof text, "ERR %s", cmd->complaint);
         redis_error(out, text);
     } else {
-        redis_status_error(out, why);
+        redis_outage_error(cmd->client, cmd->what, out, why);
     }
 }
 

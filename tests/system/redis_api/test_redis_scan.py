@@ -1,10 +1,12 @@
 """test_redis_scan.py - SCAN, KEYS and DBSIZE across a cluster. Cursors work on
 every node, and Redis Cluster clients count each key once."""
+import contextlib
 import re
 import subprocess
 
 from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
+from membership.test_moves import ask
 from resp import Resp, tool_options
 
 
@@ -19,10 +21,10 @@ def fill(c, n):
     return nodes, keys
 
 
-def scan(nodes, count):
+def scan(nodes, count, cursor=0):
     """Returns all keys of a SCAN that sends each request to the next of
     `nodes`."""
-    cursor, got, pages = b"0", [], 0
+    got, pages = [], 0
     while True:
         cursor, page = nodes[pages % len(nodes)].ask("SCAN", cursor, "COUNT",
                                                      count)
@@ -76,20 +78,33 @@ def each_sees_all(nodes, keys):
         expect(sorted(scan([r], 200)) == keys, "SCAN lists everything")
 
 
-def each_sees_a_share(nodes, keys):
-    """The shares follow the leaders, which move on a busy machine."""
-    def sizes_add_up():
-        sizes = [r.ask("DBSIZE") for r in nodes]
-        return sum(sizes) == len(keys) and all(sizes)
+def terms(c):
+    return {key: r["term"] for key, r in c.replicas_seen().items()}
 
-    def lists_all(read):
-        return sorted(k for r in nodes for k in read(r)) == keys
 
-    wait_until(sizes_add_up, 30, "DBSIZE gives each node's share")
-    wait_until(lambda: lists_all(lambda r: r.ask("KEYS", "*")), 30,
-               "KEYS of all nodes are all keys")
-    wait_until(lambda: lists_all(lambda r: scan([r], 50)), 30,
-               "SCANs of all nodes are all keys")
+def wait_stable(c):
+    """Waits until the nodes' shares do not overlap."""
+    c.wait_homes()
+    for node in c.nodes.values():
+        port = node.cluster_port if node.has_cluster_port else node.redis_port
+        with contextlib.closing(Resp(port)) as r:
+            r.ask("READONLY")
+            wait_until(lambda: b"listing:all" not in r.ask("INFO", "cluster"),
+                       60, "the node lists its share")
+
+
+def each_sees_a_share(c, nodes, keys):
+    """No key is ever missed. Only an election excuses a duplicate."""
+    before = terms(c)
+    wait_stable(c)
+    sizes = [r.ask("DBSIZE") for r in nodes]
+    listed = sorted(k for r in nodes for k in r.ask("KEYS", "*"))
+    scanned = sorted(k for r in nodes for k in scan([r], 50))
+    expect(set(listed) == set(keys), "KEYS of all nodes are all keys")
+    expect(set(scanned) == set(keys), "SCANs of all nodes are all keys")
+    if terms(c) == before:
+        expect(sum(sizes) == len(keys) and all(sizes), f"DBSIZE: {sizes}")
+        expect(listed == scanned == keys, "each key is listed once")
 
 
 def estimate(r):
@@ -110,7 +125,7 @@ def clients_of_redis_cluster_count_each_key_once():
     ports = {owner[1] for _, _, owner in slots}
     expect(ports == {n.cluster_port for n in c.nodes.values()}, f"{ports}")
     shares = [Resp(port) for port in ports]
-    each_sees_a_share(shares, keys)
+    each_sees_a_share(c, shares, keys)
     out = subprocess.run(
         ["redis-cli", *tool_options(shares[0].port), "--cluster", "info",
          f"127.0.0.1:{shares[0].port}"],
@@ -119,6 +134,45 @@ def clients_of_redis_cluster_count_each_key_once():
     expect(nodes[0].ask("FLUSHALL") == "OK", "FLUSHALL")
     for r in nodes + shares:
         r.close()
+
+
+def misses_nothing(c, keys, masters, *change):
+    """Runs a command after a page of the last master's scan."""
+    *others, last = masters
+    seen = [k for r in others for k in scan([r], 50)]
+    cursor, page = last.ask("SCAN", 0, "COUNT", 5)
+    ask(c, *change)
+    if "undrain" in change:
+        c.wait_homes()
+    for rest in (page + scan([last], 50, cursor), scan([last], 50),
+                 last.ask("KEYS", "*")):
+        missed = set(keys) - {*seen, *rest}
+        expect(not missed, f"{len(missed)} keys are missed after {change}")
+
+
+@test(ci=True)
+def cluster_clients_miss_no_key_while_leaders_move():
+    """Breaks if keys escape to a node that the client has already scanned, or
+    that its slot map lacks."""
+    with Cluster(options=["--threads=2"]) as c:
+        c.wait_homes()
+        nodes, keys = fill(c, 600)
+        masters = [Resp(n.cluster_port) for n in c.nodes.values()]
+        misses_nothing(c, keys, masters, "node", "drain", "3", "--wait")
+        misses_nothing(c, keys, masters[:2], "node", "undrain", "3")
+        masters[2].ask("FLUSHDB")
+        expect(nodes[0].ask("DBSIZE") == 0, "one node flushes all keys")
+
+
+@test(ci=True)
+def cluster_clients_miss_no_key_while_slots_move():
+    """Breaks if a scan goes on in a share that has lost slots."""
+    with Cluster(groups=3) as c:
+        c.wait_homes()
+        _, keys = fill(c, 600)
+        masters = [Resp(c.nodes[c.homes()[g]].cluster_port) for g in (1, 2, 3)]
+        misses_nothing(c, keys, masters,
+                       "move", "slots", "group=3", "--to", "1", "--wait")
 
 
 @test(full=True)
@@ -133,7 +187,7 @@ def without_a_cluster_port_the_commands_decide():
         nodes, keys = fill(c, 600)
         each_sees_all(nodes, keys)
         act_like_cluster_clients(nodes)
-        each_sees_a_share(nodes, keys)
+        each_sees_a_share(c, nodes, keys)
         for r in nodes:
             r.ask("RESET")
             r.log_in()

@@ -79,8 +79,8 @@ def the_mode_changes_node_by_node():
             clients, keys = fill(c, 200)
             act_like_cluster_clients(clients)
             each_sees_all(clients, keys)
-            each_sees_a_share([Resp(n.cluster_port) for n in c.nodes.values()],
-                              keys)
+            each_sees_a_share(
+                c, [Resp(n.cluster_port) for n in c.nodes.values()], keys)
             same(mode(node.redis_port), "standalone")
             same(mode(node.sentinel_port), "sentinel")
             with Http(node) as h:

@@ -392,6 +392,11 @@ static void the_redis_mode_sets_the_default_of_the_order(void **state)
     c = read_good("", "--data", *state, "--redis-mode=cluster",
                   "--redis-ordered=on", NULL);
     assert_true(!c.node.redis_standalone && c.node.redis_ordered);
+    assert_false(c.node.redis_loading);
+    c = read_good("", "--data", *state, "--redis-outage-error=loading", NULL);
+    assert_true(c.node.redis_loading);
+    read_bad("redis-outage-error", "use clusterdown or loading", "--data",
+             *state, "--redis-outage-error=on", NULL);
     read_bad("redis-mode", "use cluster or standalone", "--data", *state,
              "--redis-mode=single", NULL);
     read_bad("redis-ordered", "use true or false", "--data", *state,

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/commands/share.h"
 #include "proto/slot.h"
 
 const char redis_no_cluster[] =
@@ -155,12 +156,24 @@ bool redis_is_clustered(const struct redis_client *c)
            (c->name && !strncmp(c->name, word, sizeof word - 1));
 }
 
-bool redis_sees_group(const struct redis_client *c, const struct map_group *g)
+uint32_t redis_master_of(const struct loop *l, const struct map_group *g)
 {
     bool led;
+    const struct map_node *m = node_of_group(l, g, &led);
 
-    return !redis_is_clustered(c) ||
-           node_of_group(c->door->l, g, &led) == self_of(c);
+    return m ? m->id : 0;
+}
+
+bool redis_sees_group(const struct redis_client *c, const struct map_group *g)
+{
+    const struct loop *l = c->door->l;
+    uint32_t master;
+
+    if (!redis_is_clustered(c))
+        return true;
+    master = redis_master_of(l, g);
+    return !master || master == l->node->id ||
+           redis_share_home(shard_map(l->shard), g) == l->node->id;
 }
 
 static void cluster_slots(struct redis_client *c, const struct redis_args *a,

@@ -28,7 +28,9 @@ extern const char redis_no_cluster[];
 
 /* Returns true if `c` sees only this node's share of keys and channels. */
 bool redis_is_clustered(const struct redis_client *c);
-/* Returns true if KEYS, SCAN and DBSIZE include group `g` for this client. */
+/* Returns the ID of the group's node in CLUSTER SLOTS, or 0. */
+uint32_t redis_master_of(const struct loop *l, const struct map_group *g);
+/* Returns true if group `g` is in this client's share (commands/share.h). */
 bool redis_sees_group(const struct redis_client *c, const struct map_group *g);
 /* Returns true if CLIENT LIST, KILL, UNBLOCK and INFO's key counts cover all
  * nodes for this client. This implies that all nodes support those queries. */

@@ -10,6 +10,7 @@
 
 #include "node/core/vitals.h"
 #include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/commands/share.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/role.h"
@@ -222,6 +223,8 @@ static void total_latencies(const struct redis_totals *t, struct buf *b)
 static void info_cluster(struct redis_client *c, struct buf *b)
 {
     line(b, "cluster_enabled:%d", redis_claims_cluster(c));
+    if (c->door->l->shard && redis_is_clustered(c))
+        line(b, "coatcheck_listing:%s", redis_share_tag(c) ? "share" : "all");
 }
 
 /* Returns true if the arguments of INFO select this section. */

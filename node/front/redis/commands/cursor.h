@@ -10,6 +10,9 @@
  * and is the same on every node and after a restart. All numbers are below
  * 2^53: some clients keep them as doubles (node-redis 4), others in 63 bits.
  *
+ * A scan of a node's share adds tag << 43 (share.h), which the functions below
+ * do not take.
+ *
  * Until all nodes know of slots that move (feature level 3) groups are scanned
  * one after the other, and a place is in one of them, (group - 1) << 43 instead
  * of the first part. Such cursors go on in this way.
@@ -45,6 +48,7 @@
 
 enum {
     CURSORS_MAX = 1 << 16,
+    CURSOR_TAG_SHIFT = 43,
     CURSORS_ALL = 0, /* as a group: all of them */
 };
 

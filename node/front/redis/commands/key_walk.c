@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/commands/share.h"
 #include "proto/base/glob.h"
 
 enum { RESTARTS_MAX = 200 }; /* restarts, 50 ms apart */
@@ -41,7 +42,7 @@ const struct cluster_map *redis_walk_map(struct redis_cmd *cmd)
 
     if (l->shard)
         return shard_map(l->shard);
-    redis_status_error(redis_begin(cmd), STATUS_NOT_INITIALISED);
+    redis_command_error(cmd, redis_begin(cmd), STATUS_NOT_INITIALISED);
     redis_end(cmd);
     return NULL;
 }
@@ -62,14 +63,22 @@ bool redis_walk_is_listing(const struct redis_cmd *cmd)
     return cmd->release == walk_release && cmd->what->flags & REDIS_READONLY;
 }
 
+/* Counts are added up, so only its master may count a group. */
+static bool is_count(const struct redis_cmd *cmd)
+{
+    return cmd->what->start == redis_dbsize;
+}
+
 /* Creates a part for each database and group that the walk must read. */
 static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
                       const struct cluster_map *map)
 {
     const struct redis_client *c = cmd->client;
+    const struct loop *l = c->door->l;
 
     w->v = xcalloc((size_t)map->n_groups * w->databases, sizeof *w->v);
     w->n = 0;
+    w->ownership = 0;
     for (unsigned d = 0; d < w->databases; d++) {
         unsigned database = w->databases > 1 ? d : cmd->database;
         if (redis_home(c->door->l, database)) {
@@ -77,9 +86,13 @@ static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
             continue;
         }
         for (unsigned i = 0; i < map->n_groups; i++) {
-            if (!redis_has(c, database, &map->groups[i], w->visible))
+            const struct map_group *g = &map->groups[i];
+            if (!redis_has(c, database, g, w->visible) ||
+                (w->visible && is_count(cmd) &&
+                 redis_master_of(l, g) != l->node->id))
                 continue;
-            w->v[w->n].group = map->groups[i].id;
+            w->ownership ^= redis_share_ownership(c->door, g->id);
+            w->v[w->n].group = g->id;
             w->v[w->n++].database = database;
         }
     }
@@ -92,7 +105,7 @@ struct key_walk *redis_walk_all(struct redis_cmd *cmd,
     struct key_walk *w = redis_walk_new(cmd, 0);
 
     w->databases = databases;
-    w->visible = visible;
+    w->visible = visible && redis_is_clustered(cmd->client);
     free(w->v);
     add_parts(cmd, w, map);
     return w;
@@ -159,9 +172,12 @@ void redis_walk_advance(struct redis_cmd *cmd, uint32_t part,
     cmd->repeat = p->more;
 }
 
-/* Returns true if the pages cover all slots of every existing database. */
+/* Returns true if the pages cover the share, or else all slots of every
+ * existing database. */
 static bool is_whole(const struct key_walk *w)
 {
+    if (w->visible && w->there)
+        return !w->covers[0].moved && w->covers[0].sum == w->ownership;
     for (unsigned i = 0; i < REDIS_DATABASES; i++)
         if (w->there >> i & 1 && !scan_cover_whole(&w->covers[i]))
             return false;
@@ -172,7 +188,7 @@ bool redis_walk_must_restart(struct redis_cmd *cmd)
 {
     struct key_walk *w = cmd->state;
 
-    if (is_whole(w) || (w->visible && redis_is_clustered(cmd->client)))
+    if (is_whole(w))
         return false;
     if (++w->restarts > RESTARTS_MAX) {
         cmd->failed = STATUS_BUSY;
@@ -190,6 +206,7 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
 
     if (!redis_walk_must_restart(cmd))
         return;
+    w->visible &= is_count(cmd);
     parts_free(w);
     add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
     cmd->n_parts = w->n;

@@ -5,10 +5,10 @@
  * While slots move, a walk may find a key in two groups or in none. All pages
  * of a walk must therefore agree on the owners of the slots
  * (proto/op/scan_cover.h). Otherwise the walk restarts, with a newer map if
- * there is one. This does not apply to Redis Cluster clients, which see only
- * some of the groups (redis_sees_group()). If a database keeps all its keys in
- * one group, each page is requested from their current owner, so no key can be
- * missed between two pages. */
+ * there is one. A walk of a node's share (share.h) must find the slots that the
+ * map gives it, or a listing restarts over all. If a database keeps all its
+ * keys in one group, each page is requested from their current owner, so no key
+ * can be missed between two pages. */
 #ifndef NODE_FRONT_REDIS_COMMANDS_KEY_WALK_H
 #define NODE_FRONT_REDIS_COMMANDS_KEY_WALK_H
 
@@ -38,6 +38,7 @@ struct key_walk {
     uint32_t n;
     unsigned databases; /* 1 for the command's database, else all */
     bool visible;          /* covers only groups visible to the client */
+    uint64_t ownership; /* if so, their slots according to the map */
     struct scan_cover covers[REDIS_DATABASES];
     uint32_t there;     /* bit mask of databases that returned a page */
     bool unknown;       /* a group was unknown: just added or removed */
@@ -51,6 +52,7 @@ struct key_walk {
     struct buf low, high; /* bounds of the key range being searched */
     /* Used by SCAN only. */
     uint32_t only;      /* the only group scanned, or 0 for all groups */
+    unsigned tag;       /* of the share (share.h), or 0 for all keys */
     uint64_t cursor;    /* the cursor to return */
     uint64_t sought;    /* client's cursor, until its key is found; else 0 */
     unsigned guess;     /* cached cursor positions tried for `sought` */

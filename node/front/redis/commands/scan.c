@@ -12,6 +12,7 @@
 
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/commands/key_walk.h"
+#include "node/front/redis/commands/share.h"
 #include "proto/base/glob.h"
 
 enum {
@@ -99,7 +100,7 @@ void redis_keys(struct redis_cmd *cmd, const struct redis_args *a)
         return;
     }
     redis_keep(cmd, a);
-    w = redis_walk_all(cmd, map, 1, true);
+    w = redis_walk_all(cmd, map, 1, redis_share_tag(cmd->client) != 0);
     w->flags = SCAN_KEYS_ONLY;
     redis_walk_pattern(cmd, redis_arg(a, 1));
     cmd->whole = redis_walk_whole;

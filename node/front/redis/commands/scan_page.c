@@ -9,6 +9,7 @@
  * (cursor.h) by requesting ordinary pages of keys. */
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/key_walk.h"
+#include "node/front/redis/commands/share.h"
 #include "proto/base/glob.h"
 #include "proto/levels.h"
 
@@ -225,7 +226,9 @@ static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
     if (!w->only)
         redis_walk_whole(cmd, more);
     if (*more != REDIS_DONE) {
-        buf_append(&place, w->low.data, w->low.size);
+        if (!w->tag) /* else earlier pages covered only the share */
+            buf_append(&place, w->low.data, w->low.size);
+        w->tag = 0;
         seek_to(w, buf_slice(&place));
         buf_release(&place);
         return;
@@ -234,6 +237,8 @@ static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
     for (uint32_t i = 0; i < w->n; i++)
         take_keys(cmd, &w->v[i], end);
     w->cursor = next_cursor(cmd, w, end);
+    if (w->cursor)
+        w->cursor |= (uint64_t)w->tag << CURSOR_TAG_SHIFT;
 }
 
 static void page_joined(struct redis_cmd *cmd, struct buf *out)
@@ -260,9 +265,27 @@ static const struct map_group *group_of(const struct cluster_map *map,
     return NULL;
 }
 
+/* Removes the cursor's tag, and returns the tag to continue with. If the shares
+ * have changed, the scan starts again over all keys. */
+static unsigned take_tag(const struct redis_client *c, int64_t *cursor)
+{
+    uint64_t tag = (uint64_t)*cursor >> CURSOR_TAG_SHIFT;
+    uint64_t position = (uint64_t)*cursor - (tag << CURSOR_TAG_SHIFT);
+    bool current;
+
+    if (!*cursor)
+        return redis_share_tag(c);
+    if (!tag || tag >= SHARE_TAGS || !redis_cursor_of_all(position))
+        return 0;
+    current = redis_share_is_current(c->door, (unsigned)tag);
+    *cursor = current ? (int64_t)position : 0;
+    return current ? (unsigned)tag : 0;
+}
+
 /* Creates the walk over the cursor's groups. Returns NULL for a bad cursor. */
 static struct key_walk *begin(struct redis_cmd *cmd,
-                              const struct cluster_map *map, uint64_t cursor)
+                              const struct cluster_map *map, uint64_t cursor,
+                              unsigned tag)
 {
     const struct map_group *g = NULL;
     struct key_walk *w;
@@ -273,8 +296,11 @@ static struct key_walk *begin(struct redis_cmd *cmd,
             return NULL;
     }
     if (redis_cursor_of_all(cursor) ||
-        (!cursor && map->level >= LEVEL_OF_SCAN_CURSORS))
-        return redis_walk_all(cmd, map, 1, true);
+        (!cursor && map->level >= LEVEL_OF_SCAN_CURSORS)) {
+        w = redis_walk_all(cmd, map, 1, tag != 0);
+        w->tag = tag;
+        return w;
+    }
     w = redis_walk_new(cmd, 1);
     w->only = g ? g->id : next_group(cmd, map, 0);
     w->v[0].group = w->only;
@@ -334,6 +360,7 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
     const char *error;
     bool nothing = false;
     int64_t cursor;
+    unsigned tag;
     struct key_walk *w;
 
     if (!map)
@@ -342,7 +369,8 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
         redis_fail(cmd, "ERR invalid cursor");
         return;
     }
-    w = begin(cmd, map, (uint64_t)cursor);
+    tag = take_tag(cmd->client, &cursor);
+    w = begin(cmd, map, (uint64_t)cursor, tag);
     error = w ? scan_options(cmd, w, a, &nothing)
               : "ERR invalid cursor: it was not returned by a SCAN of this "
                 "cluster";

@@ -4,6 +4,7 @@
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/function.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/reply/outage.h"
 #include "node/front/redis/retry_private.h"
 #include "node/script/sources.h"
 #include "node/shell/scripts.h"
@@ -190,7 +191,7 @@ void redis_eval(struct redis_cmd *cmd, const struct redis_args *a)
     if (error || found == STATUS_OK)
         redis_error(out, error ? error : eval_no_script);
     else
-        redis_status_error(out, found);
+        redis_command_error(cmd, out, found);
     redis_end(cmd);
 }
 
@@ -204,13 +205,15 @@ bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
     error = operation_of(c->door, what, a, o);
     if (!error)
         error = redis_call_too_large(o);
-    if (error)
+    if (error) {
         redis_error(out, error);
-    else if (o->argument & EVAL_UNKNOWN && c->script.found != STATUS_OK &&
-             !redis_batch_covers(c))
-        redis_status_error(out, c->script.found);
-    else
+        return false;
+    }
+    if (!(o->argument & EVAL_UNKNOWN) || c->script.found == STATUS_OK ||
+        redis_batch_covers(c))
         return true;
+    redis_order_failed(c, what, c->script.found);
+    redis_outage_error(c, what, out, c->script.found);
     return false;
 }
 

@@ -157,7 +157,7 @@ static bool may_batch(const struct redis_client *c)
     return redis_has_rounds(d->l) && c->pass.who && !c->pass.stranger &&
            !redis_is_sentinel(c) && !(c->subscriber.all && c->protocol == 2) &&
            !c->pipeline.unsettled.size && !redis_refuses(d) &&
-           c->usual <= REDIS_LARGE_BYTES &&
+           !redis_order_is_broken(c) && c->usual <= REDIS_LARGE_BYTES &&
            d->kept <= budget(BUDGET_REDIS_ARGUMENTS) / 2;
 }
 

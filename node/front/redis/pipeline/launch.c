@@ -6,7 +6,10 @@
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
+#include "node/front/redis/commands/share.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/redis.h"
+#include "node/front/redis/reply/outage.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/call/call_names.h"
@@ -141,7 +144,8 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
 
 /* Handles a command when the loop has too many. The client is stalled if one of
  * its own commands will finish and resume it, and otherwise gets BUSY. */
-static bool refuse_busy(struct redis_client *c)
+static bool refuse_busy(struct redis_client *c,
+                        const struct redis_command *what)
 {
     struct buf *out;
 
@@ -152,7 +156,8 @@ static bool refuse_busy(struct redis_client *c)
     out = conn_begin_bytes(c->conn);
     if (out) {
         size_t at = out->size;
-        redis_status_error(out, STATUS_BUSY);
+        redis_order_failed(c, what, STATUS_BUSY);
+        redis_outage_error(c, what, out, STATUS_BUSY);
         redis_stats_rejected(c->door, c->last, redis_written_since(out, at));
         redis_outcome_now(c, redis_written_since(out, at));
         conn_end_bytes(c->conn);
@@ -204,25 +209,42 @@ static bool replay(struct redis_client *c, const struct redis_command *what,
     return true;
 }
 
+/* Returns true for a write or message, unless its EXEC has committed. */
+static bool has_effect(const struct redis_client *c,
+                       const struct redis_command *what)
+{
+    if (redis_multi_is_replying(c) && c->multi->writes)
+        return false;
+    return what->flags & REDIS_WRITE || what->start == redis_publish_command ||
+           what->start == redis_spublish_command;
+}
+
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
                   const struct redis_args *a, struct redis_plan plan)
 {
     struct redis_cmd *cmd;
 
+    if (what->first == 1 && a->n > 1)
+        redis_share_note_key(c, redis_arg(a, 1));
     if (c->pipeline.batch && redis_batch_covers(c))
         return replay(c, what, a);
     if (redis_refuses(c->door))
-        return redis_say_error(c, "CLUSTERDOWN this node is stopping: not "
-                                  "executed");
+        return redis_outage_refuse(c, "this node is stopping: not executed");
     if (!may_start(c, what, a, plan))
         return false;
+    if (redis_order_is_broken(c) && has_effect(c, what))
+        return redis_outage_refuse(c, "not executed: an earlier write of this "
+                                      "pipeline failed");
     if (c->pipeline.unsettled.size &&
         what->flags & (REDIS_READONLY | REDIS_WRITE | REDIS_PUBSUB)) {
         enum redis_order order = redis_order_settle(c);
-        if (order != REDIS_ORDER_GO)
-            return order == REDIS_ORDER_REFUSE &&
-                   redis_say_error(c, "CLUSTERDOWN not executed: the outcome "
-                                      "of an earlier write is still unknown");
+        if (order == REDIS_ORDER_WAIT)
+            return false;
+        if (order == REDIS_ORDER_REFUSE) {
+            redis_order_failed(c, what, STATUS_UNAVAILABLE);
+            return redis_outage_refuse(c, "not executed: the outcome of an "
+                                          "earlier write is still unknown");
+        }
     }
     if (c->door->stopping.ms && plan.alone && what->flags & REDIS_BLOCKING) {
         /* The node is stopping: disconnect, do not block. */
@@ -231,11 +253,11 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
     }
     cmd = redis_cmd_new(c, what);
     if (!cmd)
-        return refuse_busy(c) && refused(c, what);
+        return refuse_busy(c, what) && refused(c, what);
     cmd->muted = redis_is_muted(c);
     redis_stats_start(cmd, a);
     if (c->door->kept > budget(BUDGET_REDIS_ARGUMENTS)) {
-        redis_status_error(redis_begin(cmd), STATUS_BUSY);
+        redis_command_error(cmd, redis_begin(cmd), STATUS_BUSY);
         redis_end(cmd);
         return refused(c, what);
     }

@@ -1,17 +1,53 @@
-/* order.c - holds back an ordered connection after a write whose outcome is
- * unknown.
+/* order.c - holds back an ordered connection after a write has failed through
+ * an outage.
  *
- * A copy of that write may still be in flight. Later commands on any key and
- * database therefore wait until the group has answered the no-op that cancels
- * the write (void.c). */
+ * Writes that arrived before its error may depend on it, so they are refused.
+ *
+ * If its outcome is unknown, a copy of it may still be in flight. Later
+ * commands on any key and database therefore wait until the group has answered
+ * the no-op that cancels the write (void.c). */
 #include "node/front/redis/pipeline/pipeline.h"
 
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/reply/outage.h"
 #include "node/front/redis/retry_private.h"
 
 enum {
     HOLD_MS = 5000,    /* longest hold; as long as for a leaderless group */
     REFUSE_MS = 1000, /* after a timeout, refuse commands for this long */
+    RECORD_BYTES = 16384, /* TLS may hold a part of one record uncounted */
 };
+
+/* Returns the input bytes that have arrived, read or not. With TLS, this is an
+ * upper bound until all are read. */
+static uint64_t arrived(const struct redis_client *c)
+{
+    struct stream *s = conn_stream(c->conn);
+    size_t unread;
+
+    /* An HTTP request has arrived as a whole. */
+    if (c->over_http || conn_closing(c->conn))
+        return UINT64_MAX;
+    unread = s->ops->look ? s->ops->look(s).unread : 0;
+    return conn_received(c->conn) + unread +
+           (unread && s->ops->identity ? RECORD_BYTES : 0);
+}
+
+void redis_order_failed(struct redis_client *c,
+                        const struct redis_command *what, enum status why)
+{
+    /* A command inside the reply of an EXEC does not undo the transaction. */
+    if (c->pipeline.ordered && what->flags & REDIS_WRITE &&
+        redis_is_outage(why) && !redis_multi_is_replying(c))
+        c->pipeline.refuse_until = arrived(c);
+}
+
+void redis_order_drained(struct redis_client *c)
+{
+    uint64_t end = arrived(c);
+
+    c->pipeline.refuse_until = MIN_OF(c->pipeline.refuse_until, end);
+}
 
 /* Saves an operation's first written key and stops the iteration. One key
  * suffices to find the write again. */

@@ -33,6 +33,7 @@ struct redis_pipeline {
     instant publishes_until;
     struct buf unsettled;      /* writes with an unknown outcome: order.c */
     instant held_since;        /* start of the wait for `unsettled`, or 0 */
+    uint64_t refuse_until;     /* writes before this offset are refused */
 };
 
 /* ---- batch.c ---- */
@@ -68,6 +69,13 @@ void redis_pipeline_release(struct redis_client *c);
 
 /* Records that an ordered connection has abandoned the write `o`. */
 void redis_order_gave_up(struct redis_cmd *cmd, const struct operation *o);
+
+/* Call when the command `what` fails. If an outage has stopped a write of an
+ * ordered connection, the writes that have arrived so far will be refused. */
+void redis_order_failed(struct redis_client *c,
+                        const struct redis_command *what, enum status why);
+/* Call when writes are being refused and all input that was read is taken. */
+void redis_order_drained(struct redis_client *c);
 
 enum redis_order { REDIS_ORDER_GO, REDIS_ORDER_WAIT, REDIS_ORDER_REFUSE };
 /* Decides whether the client's abandoned writes allow a command to start. On

@@ -6,6 +6,7 @@
 
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/reply/outage.h"
 #include "node/front/redis/sentinel/sentinel.h"
 
 enum { NAMES_BYTES_MAX = 8 << 20 }; /* limit for PUBSUB NUMSUB's arguments */
@@ -26,7 +27,7 @@ bool redis_fail_without_messages(struct redis_cmd *cmd)
 
     if (st == STATUS_OK)
         return false;
-    redis_status_error(redis_begin(cmd), st);
+    redis_command_error(cmd, redis_begin(cmd), st);
     redis_end(cmd);
     return true;
 }
@@ -136,7 +137,7 @@ static void join(struct redis_client *c, const struct redis_args *a,
     const char *fault = fault_of(t, space, a);
 
     if (st != STATUS_OK) {
-        redis_status_error(out, st);
+        redis_outage_error(c, c->last, out, st);
         return;
     }
     if (fault) {

@@ -19,6 +19,7 @@ static enum meter_outcome outcome_of_error(struct slice reply)
         {"-ASK ", METER_REDIRECTED},
         {"-REDIRECT ", METER_REDIRECTED},
         {"-CLUSTERDOWN ", METER_FAILED},
+        {"-LOADING ", METER_FAILED},
         {"-TRYAGAIN not executed: the user", METER_REJECTED}, /* a limit */
         {"-TRYAGAIN ", METER_FAILED},
         {"-UNKNOWN ", METER_FAILED},

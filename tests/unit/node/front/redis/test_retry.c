@@ -34,7 +34,8 @@ static void begin(struct queue *q, struct redis_cmd *cmd, const char *key)
 
 static struct queue *queue_of(const char *a, const char *b)
 {
-    static struct loop loop;
+    static struct node node;
+    static struct loop loop = {.node = &node};
     static struct redis door = {.l = &loop, .seed = 5};
     static struct queue q;
 
@@ -398,11 +399,14 @@ static bool is_repeated(const struct buf *error)
  * written since. */
 static void only_what_was_not_executed_is_repeated(void **state)
 {
-    struct redis_cmd half = {.part_of = two_keys, .changed = true};
-    struct redis_cmd nothing = {.part_of = two_keys};
+    static const struct redis_command write = {.flags = REDIS_WRITE};
+    struct redis_cmd nothing = {.client = &queue_of("a", "b")->client,
+                                .what = &write, .part_of = two_keys};
+    struct redis_cmd half = nothing;
     struct buf b = {0};
 
     (void)state;
+    half.changed = true;
     for (unsigned wire = 1; status_known(wire); wire++) {
         enum status st = (enum status)wire;
         enum retry retry = status_retry(st);

@@ -23,6 +23,7 @@ struct asked {
 
 static struct world {
     uv_loop_t uv;
+    struct node node;
     struct loop loop;
     struct redis door;
     struct redis_client client;
@@ -129,6 +130,7 @@ static void begin(uint32_t keys)
     assert_int_equal(uv_timer_init(&w.uv, &w.loop.turns.timer), 0);
     w.door.retry.data = w.client.door = &w.door;
     w.door.l = &w.loop;
+    w.loop.node = &w.node;
     w.door.round = 1;
     w.client.told = 4096;
     TAILQ_INIT(&w.door.retrying);

@@ -1,0 +1,192 @@
+/* share.c - see share.h. */
+#include "node/front/redis/commands/share.h"
+
+#include "node/front/redis/admin/cluster.h"
+#include "proto/op/scan.h"
+#include "proto/slot.h"
+
+enum {
+    HOME_TAGS = SHARE_TAGS / 2, /* lower tags depend only on the homes */
+    FORMING_MS = 10000,
+};
+
+struct share_group {
+    uint64_t ownership; /* 0 if it has no slots */
+    uint32_t home, master, stand_in;
+    bool was_here;      /* this node has been its master */
+};
+
+struct redis_shares {
+    uint64_t epoch;
+    uint64_t homes;     /* hash of each slot's home */
+    uint64_t displaced; /* hash of stand-ins and this node's other groups */
+    bool has_lost;      /* some group has `was_here` and another master */
+    instant homes_settle, stand_ins_settle;
+    instant forms_until;
+    struct share_group groups[GROUP_COUNT_MAX]; /* by ID (map_group.h) */
+};
+
+static struct share_group *group_of(struct redis_shares *s, uint32_t id)
+{
+    return &s->groups[id % GROUP_COUNT_MAX];
+}
+
+static uint64_t hash_pair(uint64_t a, uint32_t b)
+{
+    return redis_key_hash(a, slice_of(&b, sizeof b));
+}
+
+uint32_t redis_share_home(const struct cluster_map *map,
+                          const struct map_group *g)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_node *m = map_node_find(map, g->replicas[i].node);
+        if (m && m->redis_address[0] && g->replicas[i].state != REPLICA_LEAVING)
+            return m->id;
+    }
+    return 0;
+}
+
+/* Returns the loop's state, with the homes of the current map. */
+static struct redis_shares *shares_of(struct redis *d)
+{
+    const struct cluster_map *map = shard_map(d->l->shard);
+    struct redis_shares *s = d->shares;
+    uint64_t homes = 0;
+
+    if (!s) {
+        s = d->shares = xcalloc(1, sizeof *s);
+        s->forms_until = instant_add(node_now(), MS(FORMING_MS));
+    }
+    if (s->epoch == map->epoch)
+        return s;
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        struct share_group *g = group_of(s, map->groups[i].id);
+        g->home = redis_share_home(map, &map->groups[i]);
+        g->ownership = 0;
+    }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        struct share_group *g = group_of(s, map->owner[slot]);
+        uint64_t hash = scan_ownership_of((uint16_t)slot);
+        g->ownership ^= hash;
+        homes += hash * g->home;
+    }
+    if (s->homes && s->homes != homes)
+        s->homes_settle = instant_add(node_now(), MS(SHARE_SETTLE_MS));
+    s->homes = homes;
+    s->epoch = map->epoch;
+    return s;
+}
+
+static bool is_master(struct redis_shares *s, const struct cluster_map *map,
+                      uint32_t node)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (group_of(s, map->groups[i].id)->master == node)
+            return true;
+    return false;
+}
+
+/* Returns true from this node's start until all leaders are at home. Stand-ins
+ * do not count then, or most new clusters would begin by repeating keys. */
+static bool is_forming(struct redis_shares *s, const struct shard *shard)
+{
+    const struct cluster_map *map = shard_map(shard);
+
+    if (instant_reached(node_now(), s->forms_until))
+        return false;
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        uint32_t id = map->groups[i].id, home = group_of(s, id)->home;
+        if (home && shard_leader_node(shard, id) != home)
+            return true;
+    }
+    s->forms_until = (instant){0};
+    return false;
+}
+
+void redis_share_update(struct redis *d)
+{
+    const struct cluster_map *map;
+    struct redis_shares *s;
+    bool forming;
+
+    if (!d->l->shard)
+        return;
+    map = shard_map(d->l->shard);
+    s = shares_of(d);
+    forming = is_forming(s, d->l->shard);
+    s->displaced = 0;
+    s->has_lost = false;
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        struct share_group *g = group_of(s, map->groups[i].id);
+        g->master = g->home && g->ownership
+                        ? redis_master_of(d->l, &map->groups[i])
+                        : 0;
+        g->was_here |= !forming && g->master == d->l->node->id;
+        s->has_lost |= g->was_here && g->master != d->l->node->id;
+    }
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        struct share_group *g = group_of(s, map->groups[i].id);
+        if (g->stand_in && g->stand_in != g->master) {
+            s->stand_ins_settle = instant_add(node_now(), MS(SHARE_SETTLE_MS));
+            g->stand_in = 0;
+        }
+        if (!g->master || g->master == g->home)
+            continue;
+        if (!forming && !g->stand_in && !is_master(s, map, g->home))
+            g->stand_in = g->master;
+        if (g->stand_in || g->master == d->l->node->id)
+            s->displaced ^= hash_pair(g->ownership, g->master);
+    }
+}
+
+static unsigned home_tag(const struct redis_shares *s)
+{
+    return instant_reached(node_now(), s->homes_settle)
+               ? 1 + (unsigned)(s->homes % (HOME_TAGS - 1))
+               : 0;
+}
+
+static unsigned current_tag(const struct redis_shares *s)
+{
+    if (!home_tag(s) || !instant_reached(node_now(), s->stand_ins_settle))
+        return 0;
+    return s->displaced
+               ? HOME_TAGS + (unsigned)((s->homes ^ s->displaced) % HOME_TAGS)
+               : home_tag(s);
+}
+
+unsigned redis_share_tag(const struct redis_client *c)
+{
+    struct redis *d = c->door;
+
+    if (!redis_is_clustered(c) || redis_home(d->l, c->database) ||
+        !instant_reached(node_now(), c->stale_map_until))
+        return 0;
+    redis_share_update(d);
+    return current_tag(d->shares);
+}
+
+bool redis_share_is_current(struct redis *d, unsigned tag)
+{
+    redis_share_update(d);
+    return tag == home_tag(d->shares) || tag == current_tag(d->shares);
+}
+
+void redis_share_note_key(struct redis_client *c, struct slice key)
+{
+    const struct loop *l = c->door->l;
+    struct redis_shares *s = c->door->shares;
+    const struct share_group *g;
+
+    if (!s || !s->has_lost || !l->shard || !redis_is_clustered(c))
+        return;
+    g = group_of(s, shard_map(l->shard)->owner[slot_of(key)]);
+    if (g->was_here && g->master != l->node->id && g->home != l->node->id)
+        c->stale_map_until = instant_add(node_now(), MS(SHARE_SETTLE_MS));
+}
+
+uint64_t redis_share_ownership(struct redis *d, uint32_t group)
+{
+    return group_of(shares_of(d), group)->ownership;
+}

@@ -1,0 +1,40 @@
+/* share.h - the keys that a node lists for a Redis Cluster client.
+ *
+ * Such a client takes the masters from a slot map, and lists them one after
+ * another while leaders change. A node's SHARE is therefore the groups whose
+ * master it is, and also those whose HOME (preferred leader) it is. A home that
+ * leads nothing is missing from the slot map, and the masters of its groups
+ * STAND IN for it.
+ *
+ * A client can thus miss a key only if its slot gets another home, or a
+ * stand-in ends. For SHARE_SETTLE_MS after either, every node lists all keys. A
+ * SCAN cursor carries a TAG, a hash of the shares. If the tag is outdated, the
+ * scan starts again over all keys, so a scan may last for any time.
+ *
+ * Each event loop observes the shares by itself. */
+#ifndef NODE_FRONT_REDIS_COMMANDS_SHARE_H
+#define NODE_FRONT_REDIS_COMMANDS_SHARE_H
+
+#include "node/front/redis/redis.h"
+
+enum { SHARE_SETTLE_MS = 30000, SHARE_TAGS = 1024 };
+
+/* Observes the map and the leaders. Call it at every tick. */
+void redis_share_update(struct redis *d);
+/* Returns the tag, below SHARE_TAGS, for a listing that starts now. 0 means
+ * that it must cover all keys. */
+unsigned redis_share_tag(const struct redis_client *c);
+/* Returns true if a scan with this nonzero tag may continue. */
+bool redis_share_is_current(struct redis *d, unsigned tag);
+/* Call it with a command's first key. Nodes send no MOVED, so a client may keep
+ * a slot map that lacks a master. If the key's group has left this node, the
+ * connection lists all keys for SHARE_SETTLE_MS. */
+void redis_share_note_key(struct redis_client *c, struct slice key);
+
+/* Returns the ID of the group's home, or 0 if no replica has a Redis port. */
+uint32_t redis_share_home(const struct cluster_map *map,
+                          const struct map_group *g);
+/* Returns the scan_page.ownership that the map gives this group. */
+uint64_t redis_share_ownership(struct redis *d, uint32_t group);
+
+#endif

@@ -1,0 +1,142 @@
+/* test_share.c - the groups that node 1 lists for a Redis Cluster client. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/commands/share.h"
+#include "tests/unit/node/front/redis/staged.h"
+
+/* Node n is the home of the groups n and n + 3. */
+static struct map_node nodes[3];
+static struct map_group groups[7];
+static uint32_t leaders[7];
+static struct redis_client *client;
+
+uint32_t leader(const void *shard, uint32_t group)
+    __asm__("__wrap_shard_leader_node");
+
+uint32_t leader(const void *shard UNUSED, uint32_t group)
+{
+    return leaders[group];
+}
+
+static int begin(void **state)
+{
+    staged_begin(state);
+    for (uint32_t i = 0; i < ARRAY_LEN(nodes); i++)
+        nodes[i] = (struct map_node){.id = i + 1, .redis_address = "n:1"};
+    for (uint32_t i = 1; i < ARRAY_LEN(groups); i++) {
+        leaders[i] = (i - 1) % 3 + 1;
+        groups[i] = (struct map_group){.id = i, .n_replicas = 1,
+                                       .replicas = {{.node = leaders[i]}}};
+    }
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        staged.map.owner[slot] = 1 + slot % 6;
+    staged.node.id = 1;
+    staged.map.nodes = nodes;
+    staged.map.n_nodes = ARRAY_LEN(nodes);
+    staged.map.groups = groups;
+    staged.map.n_groups = ARRAY_LEN(groups);
+    client = staged_client();
+    client->port = REDIS_PORT_CLUSTER;
+    return 0;
+}
+
+static void assert_lists(const char *expected)
+{
+    char listed[ARRAY_LEN(groups)] = "";
+
+    for (unsigned i = 1; i < ARRAY_LEN(groups); i++)
+        if (!redis_share_tag(client) || redis_sees_group(client, &groups[i]))
+            listed[strlen(listed)] = (char)('0' + i);
+    assert_string_equal(listed, expected);
+}
+
+static void assert_lists_all_until_settled(const char *share)
+{
+    assert_lists("123456");
+    staged.now.ms += SHARE_SETTLE_MS - 1;
+    assert_lists("123456");
+    staged.now.ms++;
+    assert_lists(share);
+}
+
+/* Breaks if an election hides keys, or restarts every scan. */
+static void a_home_lists_its_groups_whoever_leads(void **state UNUSED)
+{
+    unsigned tag = redis_share_tag(client);
+
+    leaders[1] = 2;
+    leaders[3] = 1;
+    assert_lists("134");
+    assert_true(redis_share_is_current(staged.door, tag));
+    leaders[3] = 3;
+    assert_lists("14");
+}
+
+/* Breaks if a client whose slot map lacks node 3 misses its keys. */
+static void all_keys_are_listed_after_a_node_returns(void **state UNUSED)
+{
+    unsigned before = redis_share_tag(client), during;
+
+    leaders[3] = leaders[6] = 2;
+    assert_lists("14");
+    during = redis_share_tag(client);
+    assert_true(redis_share_is_current(staged.door, during));
+    leaders[3] = leaders[6] = 3;
+    assert_true(redis_share_is_current(staged.door, before));
+    assert_lists_all_until_settled("14");
+    assert_false(redis_share_is_current(staged.door, during));
+}
+
+/* Breaks if keys escape to a node that the client has already scanned. */
+static void all_keys_are_listed_after_a_home_changes(void **state UNUSED)
+{
+    unsigned tag = redis_share_tag(client);
+
+    staged.map.epoch++;
+    assert_lists("14");
+    staged.map.owner[2] = 2;
+    staged.map.epoch++;
+    assert_lists_all_until_settled("14");
+    assert_false(redis_share_is_current(staged.door, tag));
+    leaders[2] = groups[2].replicas[0].node = 1;
+    staged.map.epoch++;
+    assert_lists_all_until_settled("124");
+}
+
+/* Breaks if redis-py misses keys for good after a node's restart. */
+static void a_client_that_lacks_a_master_gets_all_keys(void **state UNUSED)
+{
+    assert_lists("14");
+    leaders[3] = leaders[6] = 1;
+    assert_lists("1346");
+    leaders[3] = leaders[6] = 3;
+    assert_lists_all_until_settled("14");
+    redis_share_note_key(client, slice_str("b")); /* group 1 */
+    assert_lists("14");
+    redis_share_note_key(client, slice_str("foo")); /* group 3 */
+    assert_lists_all_until_settled("14");
+}
+
+/* Breaks if the first elections make a new cluster repeat keys. */
+static void a_new_cluster_lists_each_key_once(void **state UNUSED)
+{
+    leaders[3] = leaders[6] = 1;
+    assert_lists("1346");
+    leaders[3] = leaders[6] = 3;
+    assert_lists("14");
+}
+
+#define SHARES(test) cmocka_unit_test_setup_teardown(test, begin, staged_end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SHARES(a_home_lists_its_groups_whoever_leads),
+        SHARES(all_keys_are_listed_after_a_node_returns),
+        SHARES(all_keys_are_listed_after_a_home_changes),
+        SHARES(a_client_that_lacks_a_master_gets_all_keys),
+        SHARES(a_new_cluster_lists_each_key_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,47 @@
+/* test_outage.c - which client gets which error during an outage. */
+#include "node/front/redis/reply/outage.h"
+#include "tests/unit/node/front/redis/answering.h"
+
+static void assert_code(enum status why, const char *code)
+{
+    struct buf out = {0};
+
+    redis_outage_error(client, redis_command_find(slice_str("set")), &out, why);
+    assert_memory_equal(out.data, code, strlen(code));
+    buf_release(&out);
+}
+
+/* Breaks if a client repeats a write that may have been executed. */
+static void only_unexecuted_commands_get_loading(void **state UNUSED)
+{
+    staged.node.o.redis_loading = true;
+    assert_begins("set b 1");
+    staged.now.ms += REDIS_GIVE_UP_MS;
+    refuse(0, STATUS_UNAVAILABLE);
+    staged_hears(client, "-LOADING not executed: no leader can be reached\r\n");
+    assert_code(STATUS_TIMEOUT, "-LOADING ");
+    assert_code(STATUS_CANCELLED, "-LOADING ");
+    assert_code(STATUS_UNKNOWN, "-UNKNOWN ");
+    assert_code(STATUS_READONLY, "-READONLY ");
+    assert_code(STATUS_DISK_FULL, "-OOM ");
+}
+
+/* Breaks if the default changes, or a cluster client stops retrying. */
+static void other_clients_keep_their_errors(void **state UNUSED)
+{
+    assert_code(STATUS_UNAVAILABLE, "-CLUSTERDOWN ");
+    staged.node.o.redis_loading = client->over_http = true;
+    assert_code(STATUS_UNAVAILABLE, "-CLUSTERDOWN ");
+    client->over_http = false;
+    client->port = REDIS_PORT_CLUSTER;
+    assert_code(STATUS_TIMEOUT, "-TRYAGAIN ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ANSWERING(only_unexecuted_commands_get_loading),
+        ANSWERING(other_clients_keep_their_errors),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
