@@ -122,6 +122,8 @@ class Queue(Writer):
         self.done.touch()
         self.held = False
         self.environment["TARGET"] = str(self.done)
+        if name == "Celery":
+            self.environment["SETUP"] += "\n" + example(c, "Celery reconnects")
 
     def start(self, stack):
         super().start(stack)

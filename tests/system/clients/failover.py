@@ -19,7 +19,9 @@ else:
     send = functools.partial(example["client"].rpush, TARGET)
 
 if sys.argv[1:] == ["work"]:
-    example["app"].worker_main(["-q", "worker", "--concurrency", "1"])
+    # The guide tells users to start workers with --without-mingle.
+    example["app"].worker_main(
+        ["-q", "worker", "--without-mingle", "--concurrency", "1"])
 for line in sys.stdin:
     try:
         send(int(line))

@@ -6,9 +6,10 @@ import shutil
 
 import login
 from applications import Queue, Writer, example, running
-from cluster import Cluster, authority_of, expect, free_base_port
+from cluster import Cluster, authority_of, expect, free_base_port, wait_until
 from harness import skip, test
 from redis_api.test_redis import node_modules
+from resp import Resp
 
 
 @contextlib.contextmanager
@@ -107,3 +108,23 @@ def haproxy_and_cluster_clients_survive_outages():
 def haproxy_and_cluster_clients_survive_outages_with_tls_and_a_login():
     """Breaks if HAProxy's health check fails over TLS or needs a login."""
     without_sentinel(secure=True)
+
+
+@test(full=True, plain="its worker is given a plain URL")
+def celery_survives_the_loss_of_the_majority():
+    """Breaks if a worker exits on an outage's error, or stops taking jobs."""
+    with Cluster(groups=3, options=["--redis-outage-error=loading"]) as c, \
+            contextlib.ExitStack() as processes:
+        queue = Queue(c, "Celery", "failover.py", example(c, "Celery outages"))
+        queue.start(processes)
+        queue.wait_for_progress("at first")
+        r = Resp(c.nodes[1].redis_port)
+        with queue.idle():
+            for n in 2, 3:
+                c.nodes[n].kill()
+            wait_until(lambda: b"errorstat_LOADING" in r.ask("INFO"), 60,
+                       "the worker gets LOADING")
+            for n in 2, 3:
+                c.nodes[n].start().wait_ready()
+            c.wait_healthy()
+        queue.wait_for_progress("after the outage")
