@@ -125,6 +125,7 @@ add_library(coat_front STATIC
   front/redis/pubsub/notify.c front/redis/pubsub/notify_flags.c
   front/redis/pubsub/notify_set.c front/redis/pubsub/publish.c
   front/redis/pubsub/pubsub.c front/redis/pubsub/push.c
+  front/redis/pubsub/holdback.c front/redis/pubsub/reporter.c
   front/redis/tracking/access.c front/redis/tracking/command.c
   front/redis/feed/feed.c front/redis/feed/requests.c
   front/redis/tracking/invalidate.c

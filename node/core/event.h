@@ -52,6 +52,7 @@
 #include "proto/base/status.h"
 #include "proto/base/time.h"
 #include "proto/map/map.h"
+#include "proto/op/handover.h"
 #include "proto/op/operation.h"
 #include "raft/group.h"
 
@@ -500,6 +501,9 @@ struct effect {
         struct {
             uint32_t keyspace;
             struct slice messages; /* as in struct script_task */
+            /* This shard's position after them, and another shard's messages
+             * that must be delivered first. Either may be zeroed. */
+            struct message_mark mark, after;
         } publish;
         struct {
             uint64_t token;

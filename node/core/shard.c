@@ -191,6 +191,7 @@ void shard_free(struct shard *s)
     wait_script_free(s->evaluation_order);
     coordinators_free(s->coordinators);
     removals_release(&s->removals);
+    buf_release(&s->script_order.others);
     chains_release(&s->chains);
     backlog_expire(&s->backlog, INSTANT_NEVER);
     wait_slot_free(s->waiting);

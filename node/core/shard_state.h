@@ -4,6 +4,7 @@
 
 #include "node/core/order/backlog.h"
 #include "node/core/order/chains.h"
+#include "node/core/order/script_order.h"
 #include "node/core/peer/peers.h"
 #include "node/core/peer/rejoin.h"
 #include "node/core/receivers.h"
@@ -108,6 +109,7 @@ struct shard {
     struct wait_script *evaluation_order; /* wait_script.h */
     struct coordinators *coordinators; /* txn/coordinator.h */
     struct removals removals;
+    struct script_order script_order;
     struct slot_hints owners;      /* of slots */
     struct backlog backlog;
     struct rejoin rejoin;

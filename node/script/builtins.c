@@ -323,10 +323,11 @@ static int seed(lua_State *L)
  * from the same value. */
 static int read_clock(lua_State *L)
 {
-    const struct script_context *c = sandbox_of(L)->context;
+    struct script_context *c = sandbox_of(L)->context;
     uint64_t elapsed_ms = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
 
-    lua_pushnumber(L, (double)(c->clock_ms + elapsed_ms) / 1000);
+    lua_pushnumber(L,
+                   (double)(script_context_time(c) + elapsed_ms * 1000) / 1e6);
     return 1;
 }
 

@@ -61,6 +61,9 @@ struct frontend {
     bool (*peer_message)(struct loop *l, uint32_t node, struct slice bytes);
     /* Handles EFFECT_PUBLISH, on the group's loop. May be NULL. */
     void (*publish)(struct loop *l, const struct effect *e);
+    /* Returns the scope (script/subscribers.h) of a keyspace's messages. May be
+     * NULL. */
+    uint32_t (*message_scope)(struct loop *l, uint32_t keyspace);
     /* Runs a server command, such as INFO, for a script, then calls
      * script_query_done(). May be NULL. */
     void (*query)(struct loop *l, struct script_query *q);

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "node/script/interpreter.h"
+#include "node/script/subscribers.h"
 #include "proto/call/function.h"
 
 enum {
@@ -22,6 +23,7 @@ enum {
 
 struct inline_scripts {
     struct interpreter *lua;
+    struct subscribers *subscribers;
     bool has_stack;
     uint64_t batch_us;
     uint64_t turn_us;                   /* time spent in this loop iteration */
@@ -48,6 +50,11 @@ struct inline_scripts *inline_scripts_new(uint64_t batch_us)
         !getrlimit(RLIMIT_STACK, &stack) && stack.rlim_cur >= STACK_NEEDED;
     s->batch_us = batch_us;
     return s;
+}
+
+void inline_scripts_use(struct inline_scripts *s, struct subscribers *t)
+{
+    s->subscribers = t;
 }
 
 void inline_scripts_free(struct inline_scripts *s)
@@ -128,7 +135,8 @@ static uint64_t attempt(struct inline_scripts *s, struct script_run *r,
                         .began_us = clock_us(CLOCK_MONOTONIC)};
     struct script_context_tools tools = {
         .read = read_record, .walk = no_walk, .arg = &a, .spent_ms = no_ms,
-        .killed = must_stop, .on_loop = true};
+        .killed = must_stop, .on_loop = true, .scope = r->scope,
+        .count_subscribers = subscribers_count, .subscribers = s->subscribers};
 
     interpreter_set_tools(s->lua, &tools);
     script_run_run(r, &tools);

@@ -27,10 +27,13 @@ enum inline_outcome {
 };
 
 struct inline_scripts;
+struct subscribers;
 
 /* Creates a loop's script runner. A batch of scripts may take `batch_us` of CPU
  * time. */
 struct inline_scripts *inline_scripts_new(uint64_t batch_us);
+/* Borrows the table from which PUBLISH gets its reply. */
+void inline_scripts_use(struct inline_scripts *s, struct subscribers *t);
 /* Accepts NULL. */
 void inline_scripts_free(struct inline_scripts *s);
 

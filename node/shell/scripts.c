@@ -10,8 +10,10 @@
 #include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
+#include "node/script/subscribers.h"
 #include "node/shell/cold/read_batches.h"
 #include "node/shell/cold/script_prefetch.h"
+#include "node/shell/frontend.h"
 #include "node/shell/inline_scripts.h"
 #include "node/shell/libraries.h"
 #include "node/shell/node.h"
@@ -60,6 +62,7 @@ struct scripts {
     bool stopped;
     atomic_uint kills;
     struct sources *sources;
+    struct subscribers *subscribers;
     struct libraries *libraries;
     struct per_loop {
         struct inline_scripts *scripts; /* made when it is first needed */
@@ -90,12 +93,19 @@ struct scripts *scripts_new(void)
     pool_init(&s->slow, s);
     s->sources = sources_new(budget(BUDGET_SCRIPT_SOURCES));
     s->libraries = libraries_new();
+    s->subscribers =
+        subscribers_new(budget(BUDGET_SUBSCRIPTIONS) / 2, uv_hrtime());
     return s;
 }
 
 struct sources *scripts_sources(const struct scripts *s)
 {
     return s->sources;
+}
+
+struct subscribers *scripts_subscribers(const struct scripts *s)
+{
+    return s->subscribers;
 }
 
 struct libraries *scripts_libraries(const struct scripts *s)
@@ -192,6 +202,9 @@ static void work(struct job *j, struct interpreter *lua)
                                          .scratch_max = memory->scratch};
     struct read_batches batches = {0};
 
+    tools.scope = j->script_run->scope;
+    tools.count_subscribers = subscribers_count;
+    tools.subscribers = j->from->node->scripts->subscribers;
     interpreter_set_tools(lua, &tools);
     interpreter_use_libraries(lua, j->libraries);
     j->begun = node_now();
@@ -341,8 +354,10 @@ static bool run_inline(struct loop *l, struct store *store,
     if (l->node->o.script_threads_only ||
         instant_reached(node_now(), r->deadline))
         return false;
-    if (!p->scripts)
+    if (!p->scripts) {
         p->scripts = inline_scripts_new(INLINE_SCRIPTS_BATCH_US);
+        inline_scripts_use(p->scripts, l->node->scripts->subscribers);
+    }
     outcome = inline_scripts_run(p->scripts, r, node_now_us().us,
                                  store_reader_read, &reader);
     store_reader_release(&reader);
@@ -369,11 +384,19 @@ void scripts_turn(struct loop *l)
         inline_scripts_turn(own(l)->scripts);
 }
 
+static void set_message_scope(struct loop *l, struct script_run *r)
+{
+    for (unsigned i = 0; i < l->node->o.n_doors; i++)
+        if (l->node->o.doors[i]->message_scope)
+            r->scope = l->node->o.doors[i]->message_scope(l, r->keyspace);
+}
+
 void scripts_evaluate(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
     struct job *j;
 
+    set_message_scope(l, e->evaluate.script_run);
     if (store && run_inline(l, store, e->evaluate.script_run))
         return;
     j = xmalloc(sizeof *j);

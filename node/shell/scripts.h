@@ -16,6 +16,7 @@ struct libraries;
 struct loop;
 struct scripts;
 struct sources;
+struct subscribers;
 
 enum { SCRIPTS_THREADS = 4 }; /* maximum per pool (quick and slow) */
 
@@ -35,6 +36,8 @@ unsigned scripts_kill(struct scripts *s);
 
 /* Returns the node's cache of script sources. */
 struct sources *scripts_sources(const struct scripts *s);
+/* The node's copy of the cluster's subscription counts. */
+struct subscribers *scripts_subscribers(const struct scripts *s);
 /* The node's copy of the function libraries. */
 struct libraries *scripts_libraries(const struct scripts *s);
 

@@ -12,7 +12,8 @@
  *            named records. Replies:
  *              OK             the records (struct lock_record), a prefix of
  *                             those named; struct lock_grant. A cut number
- *                             may precede them: lock_cut_encode()
+ *                             may precede them: lock_cut_encode(). Before that
+ *                             may come a handover (handover.h)
  *              NOT_MET        another round holds locks; the value is its id
  *              STALE_REQUEST  this number has finished; `version` is the
  *                             highest that has
@@ -23,6 +24,7 @@
  *            chunk releases the locks. With no chunks it is an abort. The
  *            reply's `argument` is the next chunk plus 1, or 0 if the round
  *            holds no locks; `version` is 1 if any round does.
+ *            Between nodes, its `key` may be a handover.
  *   RESOLVE  round. Asks the coordinator to finish that round.
  *
  * From a frontend to the coordinator:
@@ -57,6 +59,7 @@
 #define PROTO_OP_ROUND_H
 
 #include "proto/levels.h"
+#include "proto/op/handover.h"
 #include "proto/op/operation.h"
 #include "proto/slot_set.h"
 
@@ -179,6 +182,7 @@ uint64_t lock_cut_take(struct slice *records);
 /* The fields of a successful LOCK reply, apart from the records. */
 struct lock_grant {
     uint64_t clock_ms;
+    uint64_t time_us;               /* from the handover, or 0 */
     uint32_t slots;                 /* number of slots locked in this group */
     bool disk_full;
     uint64_t keys_left, bytes_left; /* room under the keyspace's limits */

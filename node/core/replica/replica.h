@@ -117,6 +117,7 @@ struct replica {
     uint32_t given;            /* how often slots have come for good, or gone */
     struct applying apply;
     struct group_clock clock;
+    struct handover handover; /* order/script_order.h */
     struct proposals proposals;
     uint64_t done_seq;         /* proposals up to it are decided and applied */
     struct reads reads;

@@ -120,11 +120,10 @@ void replies_on_result(void *arg, const struct waiter *w,
     if (spread_holds(a->shard, a->replica, w, &r))
         return;
     if (result.messages.size) {
-        struct effect *e =
-            effects_add(a->fx, EFFECT_PUBLISH, a->replica->group);
-        e->publish.keyspace = w->keyspace;
-        e->publish.messages =
-            machine_bytes(applying_step(&a->replica->apply), result.messages);
+        script_order_publish(
+            a->shard, a->replica->group, w->keyspace,
+            machine_bytes(applying_step(&a->replica->apply), result.messages),
+            a->fx);
         r.argument |= EXEC_PUBLISHED;
     }
     add_hint(a->shard, a->replica->group, &r);

@@ -105,6 +105,7 @@ void script_batch_run(struct shard *s, struct replica *r,
         .disk_full = s->nearly_full, .slow = first->slow,
         .deadline = first->held->q.deadline, .n = batch->n,
         .tasks = xcalloc(batch->n, sizeof(struct script_task))};
+    h->time_us = script_order_time(s, h->clock_ms, r->handover.time_us);
     memcpy(h->slots, r->slots, sizeof h->slots);
     note_locks(r, batch);
     for (unsigned i = 0; i < batch->n; i++) {
@@ -318,6 +319,8 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
     batch->state = READY;
     wake(s, 0);
     count_large_replies(s, h);
+    if (r)
+        script_order_time_used(r, h->next_us);
     if (r && !script_batch_is_spoiled(batch) && h->done < batch->n) {
         struct script_request *next = batch->members[h->done];
         dismiss(s, batch, h->done);
@@ -367,19 +370,6 @@ static void confirmed(struct shard *s, struct script_batch *batch,
     script_batch_end(s, batch);
 }
 
-static void publish(const struct script_batch *batch, unsigned i,
-                    struct effects *fx)
-{
-    const struct script_task *t = &batch->script_run.tasks[i];
-    struct effect *e;
-
-    if (!t->messages.size)
-        return;
-    e = effects_add(fx, EFFECT_PUBLISH, batch->queue->group);
-    e->publish.keyspace = batch->script_run.keyspace;
-    e->publish.messages = buf_slice(&t->messages);
-}
-
 static void decided(struct shard *s, struct script_batch *batch, unsigned i,
                     const struct reply *r, struct effects *fx)
 {
@@ -396,7 +386,9 @@ static void decided(struct shard *s, struct script_batch *batch, unsigned i,
         count_try(s, x);
     batch->broken |= !executed;
     if (executed)
-        publish(batch, i, fx);
+        script_order_publish(s, batch->queue->group, batch->script_run.keyspace,
+                             buf_slice(&batch->script_run.tasks[i].messages),
+                             fx);
     if (x->answered || (again && x->tries < TRIES_MAX))
         return;
     if (again || r->status == STATUS_NO_KEYSPACE ||

@@ -101,7 +101,12 @@ void txn_participant_send(struct shard *s, const struct coordinator *c,
                           struct effects *fx)
 {
     static const struct session none;
+    const struct handover h = {p->time_us, s->script_order.published};
+    uint8_t room[HANDOVER_BYTES];
     const struct operation o = {.op = op, .argument = p->group,
+                                .key = op == OP_COMMIT && p->commit.chunks
+                                           ? handover_encode(h, room)
+                                           : slice_str(""),
                                 .value = buf_slice(&s->coordinators->value)};
     const struct routed q = {.from = coordinator_origin(s, &p->ticket),
                              .keyspace = c->keyspace, .operation = &o,
@@ -189,6 +194,8 @@ static void on_looked_up(struct shard *s, struct txn_participant *p,
         return;
     }
     txn_participant_commit(s, p, &c);
+    /* A stored decision has no microseconds. */
+    p->time_us = script_order_time(s, c.clock_ms + 1, 0);
     buf_append(&p->found, item.bytes.data, item.bytes.size);
 }
 

@@ -78,6 +78,7 @@ struct txn_participant {
     /* The COMMIT to send, without its operations. commit.chunk is the next
      * chunk. */
     struct commit commit;
+    uint64_t time_us;       /* for its handover */
     struct buf segments;    /* writes to commit; empty after a lookup */
     size_t segment;         /* offset of the next chunk in `segments` */
     struct buf found;       /* the COMMIT that was looked up */
@@ -125,6 +126,7 @@ struct txn_round {
     /* Group clock time at which the last pass ran, which the next pass may
      * reuse; 0 if it must not. */
     uint64_t time_ms;
+    uint64_t time_us;       /* TIME of that pass's first script */
     char skew[160];         /* why a participant was excluded; empty: none */
     struct {
         /* The round's fetch, counted from 1, that takes the locks because all
@@ -289,7 +291,7 @@ void pass_time_granted(const struct shard *s, struct txn_participant *p,
                        uint64_t clock_ms);
 /* Returns the time at which the round's transactions are run next. `own_ms` is
  * the coordinator's group clock. Participants whose clocks are too far off are
- * dropped from the round and sent an abort. */
+ * dropped from the round and sent an abort. Also sets the round's `time_us`. */
 uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
                           uint64_t own_ms);
 

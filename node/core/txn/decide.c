@@ -349,6 +349,7 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
         first = commit_of(round, p->number);
         first.cut = round->cut;
         txn_participant_commit(s, p, &first);
+        p->time_us = round->run.next_us;
         p->is_awaited = !round->run.large;
         if (round->run.large) {
             p->segments = round->run.writes[p->number];
@@ -357,14 +358,9 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
             segments_join(share_of(round, p->number), executed, &p->segments);
         }
     }
-    for (unsigned i = 0; i < executed; i++) {
-        struct effect *e;
-        if (!round->run.tasks[i].messages.size)
-            continue;
-        e = effects_add(fx, EFFECT_PUBLISH, c->group);
-        e->publish.keyspace = c->keyspace;
-        e->publish.messages = buf_slice(&round->run.tasks[i].messages);
-    }
+    for (unsigned i = 0; i < executed; i++)
+        script_order_publish(s, c->group, c->keyspace,
+                             buf_slice(&round->run.tasks[i].messages), fx);
     s->counts.rounds++;
     s->counts.transactions += executed;
     round->state = TXN_COMMITTING;

@@ -332,6 +332,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
     }
     if (r->status == STATUS_OK) {
         struct slice records = r->value;
+        const struct handover handover = handover_take(&records);
         uint64_t cut = lock_cut_take(&records);
         if (!PLANTED(GRANT_CUT_IGNORED))
             round->cut = MAX_OF(round->cut, cut);
@@ -339,6 +340,8 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
          * after it is applied. */
         p->commit_ticket = 0;
         g->grant = lock_grant_of(&r->operation);
+        g->grant.time_us = handover.time_us;
+        script_order_follow(s, handover.published);
         pass_time_granted(s, p, g->grant.clock_ms);
         round->fetched += r->value.size;
         p->has_granted = true;
@@ -435,6 +438,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         .slow = round->slow, .deadline = INSTANT_NEVER,
         .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
         .n = round->n, .tasks = xcalloc(round->n, sizeof(struct script_task))};
+    run->time_us = round->time_us;
     for (unsigned i = 0; i < round->n; i++)
         run->tasks[i] = (struct script_task){
             .operation = &round->members[i]->request.operation,

@@ -326,6 +326,9 @@ static enum status check_lock_read(const struct replica *r, struct read *x,
     out->cut = k && request.mode != LOCK_PEEK ? k->last_cut : 0;
     if (request.mode == LOCK_PEEK)
         return STATUS_OK;
+    out->handover = r->handover;
+    if (r->handover.time_us <= r->applied_clock_ms * 1000)
+        out->handover.time_us = 0; /* the grant's clock implies it */
     x->locked = k ? (uint16_t)slot_set_count(&k->slots) : 0;
     return k && !k->chunk && k->changed <= r->applied &&
                    (round_id_equal(k->round, request.round) ||
@@ -382,13 +385,19 @@ bool participant_commit(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx)
 {
     const size_t waiting = r->proposals.waiting;
+    struct operation o = *q->operation;
+    const struct handover handover = handover_take(&o.key);
+    struct routed logged = *q;
     struct commit c;
     struct lock *k;
 
     if (s->stopping || commit_decode(q->operation->value, &c) != STATUS_OK)
         return false;
     clock_saw(&r->clock, c.clock_ms);
-    propose_write(s, r, q, fx);
+    script_order_time_used(r, handover.time_us);
+    script_order_follow(s, handover.published);
+    logged.operation = &o;
+    propose_write(s, r, &logged, fx);
     k = locks_held(&r->machine.locks, q->keyspace);
     if (k && round_id_equal(k->round, c.round) && c.chunk + 1 >= c.chunks &&
         r->proposals.waiting > waiting)

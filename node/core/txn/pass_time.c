@@ -104,6 +104,20 @@ static uint64_t latest_clock(struct shard *s, struct coordinator *c,
     return latest;
 }
 
+/* Returns the first TIME after those that the participants' scripts read. */
+static uint64_t earliest_time_us(const struct coordinator *c)
+{
+    uint64_t us = 0;
+
+    for (unsigned i = 0; i < c->n_participants; i++) {
+        const struct txn_participant *p = &c->participants[i];
+        if (takes_part(p))
+            us = MAX_OF(
+                us, remote_group(c->round->remote, p->number)->grant.time_us);
+    }
+    return us;
+}
+
 /* Returns true if the transactions should be rerun with the same time as
  * before. A script that derives key names from the time would otherwise never
  * finish. */
@@ -117,7 +131,8 @@ static bool keeps_time(const struct txn_round *round)
         return true;
     return stalls >= STALLS_BEFORE_PINNING && round->n == 1
                ? !remote_may_revive(round->remote, round->time_ms)
-               : remote_is_same_at(round->remote, round->time_ms);
+               : remote_is_same_at(round->remote, round->time_ms) &&
+                     !remote_has_later_time(round->remote, round->time_us);
 }
 
 uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
@@ -126,7 +141,9 @@ uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
     struct txn_round *round = c->round;
     uint64_t latest = latest_clock(s, c, own_ms);
 
-    if (latest < round->time_ms || !keeps_time(round))
-        round->time_ms = latest;
+    if (latest >= round->time_ms && keeps_time(round))
+        return round->time_ms;
+    round->time_ms = latest;
+    round->time_us = script_order_time(s, latest, earliest_time_us(c));
     return round->time_ms;
 }

@@ -324,6 +324,9 @@ static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
     c->taken += size;
     if (c->taken == c->seen && redis_order_is_broken(c))
         redis_order_drained(c);
+    /* The end of the iteration would be after SUBSCRIBE's reply has left. */
+    if (c->subscriber.all && (!size || size == bytes.size))
+        redis_reporter_turn(c->door);
     return size;
 }
 
@@ -473,6 +476,7 @@ static void *make(struct loop *l)
     redis_deliveries_init(&d->deliveries);
     redis_command_table_init(&d->stats.commands);
     d->publishing = redis_publishing_new();
+    d->reporter = redis_reporter_new(&d->channels, rng_next(&d->rng));
     d->everywhere = redis_broadcast_new(rng_next(&d->rng));
     d->notifier = redis_notifier_new(rng_next(&d->rng));
     d->sentinel = redis_sentinel_new(l);
@@ -495,6 +499,7 @@ static void turn(struct loop *l)
     redis_deliveries_turn(d);
     redis_notify_turn(d);
     redis_publish_turn(d);
+    redis_reporter_turn(d);
     redis_tracking_turn(d);
     redis_monitor_turn(d);
     if (d->hurry)
@@ -523,6 +528,8 @@ static void tick(struct loop *l)
     redis_notify_tick(d);
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
+    redis_broadcast_holdback_tick(d);
+    redis_reporter_tick(d);
     redis_stats_tick(d);
     redis_role_tick(d);
     redis_sentinel_tick(d->sentinel);
@@ -572,6 +579,7 @@ const struct frontend redis_frontend = {
     .reading = redis_reading,
     .peer_message = redis_on_peer_message,
     .publish = redis_eval_publish,
+    .message_scope = redis_eval_message_scope,
     .query = redis_query,
     .turn = turn,
     .wants_turn = wants_turn,

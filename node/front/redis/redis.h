@@ -376,6 +376,7 @@ struct redis {
     struct channels channels; /* pubsub_private.h, as are these five: */
     struct deliveries deliveries;
     struct publishing *publishing;
+    struct reporter *reporter;
     struct broadcasts *everywhere;
     struct notifier *notifier;
     LIST_HEAD(, notify_job) notify_jobs;

@@ -7,6 +7,7 @@
 
 #include "node/machine/calls/scratch_host.h"
 #include "node/machine/standby/replay_state.h"
+#include "proto/op/handover.h"
 #include "proto/slot_set.h"
 
 /* A read request, and the group state that it needs besides records. */
@@ -24,6 +25,7 @@ struct read_call {
     struct open_slot open;    /* of a standby; must not be read */
     struct call_piece *piece; /* part of the reply to produce; NULL: all */
     uint64_t cut;          /* OP_LOCK: the cut number of the locks, or 0 */
+    struct handover handover; /* precedes the records of a LOCK */
 };
 
 /* Returns true if the command reports a TTL, and so needs `now_ms`. */

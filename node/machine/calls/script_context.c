@@ -265,16 +265,25 @@ static void echo(struct script_context *c, const struct slice *words,
         fail(answer, "ERR wrong number of arguments for 'ping' command");
 }
 
+uint64_t script_context_time(struct script_context *c)
+{
+    if (!c->time_us)
+        return c->clock_ms * 1000;
+    c->next_us = c->time_us + 1;
+    return c->time_us;
+}
+
 static void answer_time(struct script_context *c, const struct slice *words,
                         uint32_t n, struct buf *answer)
 {
+    const uint64_t us = script_context_time(c);
     char text[24];
 
     (void)words, (void)n;
     answer_begin(answer, ANSWER_ARRAY, 2);
-    snprintf(text, sizeof text, "%" PRIu64, c->clock_ms / 1000);
+    snprintf(text, sizeof text, "%" PRIu64, us / 1000000);
     answer_bytes(answer, slice_str(text));
-    snprintf(text, sizeof text, "%" PRIu64, c->clock_ms % 1000 * 1000);
+    snprintf(text, sizeof text, "%" PRIu64, us % 1000000);
     answer_bytes(answer, slice_str(text));
 }
 
@@ -287,8 +296,18 @@ static bool may_publish(const struct script_context *c, struct slice channel)
                : eval_may(c->eval, USE_WRITE, channel);
 }
 
-/* Queues a PUBLISH or SPUBLISH and replies 0: the message is sent only after
- * the commit, so its receivers cannot be counted. */
+static int64_t subscribers_of(const struct script_context_tools *t,
+                              const struct slice *words)
+{
+    if (!t->subscribers)
+        return 0;
+    return (int64_t)t->count_subscribers(
+        t->subscribers, t->scope, call_word_is(words[0], "SPUBLISH"), words[1]);
+}
+
+/* Queues a PUBLISH or SPUBLISH. The message is sent only after the commit, so a
+ * script gets the number of subscribers that are known now. Outside a script,
+ * the client's node counts the receivers. */
 static void publish(struct script_context *c, const struct slice *words,
                     uint32_t n, struct buf *answer)
 {
@@ -312,7 +331,7 @@ static void publish(struct script_context *c, const struct slice *words,
         return;
     }
     exec_message_append(message, c->messages);
-    answer_integer(answer, 0);
+    answer_integer(answer, c->step ? subscribers_of(c->tools, words) : 0);
 }
 
 /* Checks the sender's rights for PUBSUB; other commands pass. As outside of
@@ -505,6 +524,7 @@ static void run_step(struct script_context *c, const struct operation *o,
         c->tools->run(c->tools->interpreter, c, &script, answer);
         c->step = NULL;
         script_scan_end(c);
+        c->time_us += c->time_us != 0;
     } else if (w.kind->number == CALL_MESSAGE) {
         const struct slice words[] = {
             slice_str(call_word_is(w.words[1], "1") ? "SPUBLISH" : "PUBLISH"),

@@ -50,6 +50,12 @@ struct script_context_tools {
      * INCOMPLETE before anything that may take long or cannot be undone. */
     bool on_loop;
 
+    /* Returns the reply to a PUBLISH, which is 0 without `subscribers`. */
+    uint64_t (*count_subscribers)(void *subscribers, uint32_t scope,
+                                  bool sharded, struct slice channel);
+    void *subscribers;
+    uint32_t scope;
+
     void *interpreter;
     /* Runs an EVAL_SCRIPT and appends its reply, unless the context stops. */
     void (*run)(void *interpreter, struct script_context *c,
@@ -71,6 +77,10 @@ struct script_context {
     struct scratch_host *scratch;
     uint32_t keyspace;
     uint64_t clock_ms;
+    /* The current script's TIME; each further script gets one more. If 0, all
+     * get `clock_ms`. */
+    uint64_t time_us;
+    uint64_t next_us;        /* the last `time_us` that was read plus 1, or 0 */
     struct rng rng;
     unsigned level;          /* feature level; see struct script_run */
     bool slow;
@@ -126,6 +136,9 @@ enum script_context_access {
 enum script_context_access script_context_allows(const struct script_context *c,
                                                  const struct slice *words,
                                                  uint32_t n);
+
+/* Returns the script's TIME in microseconds. */
+uint64_t script_context_time(struct script_context *c);
 
 /* Checks the time limit and SCRIPT KILL. Returns false if the context has
  * stopped. */

@@ -325,10 +325,12 @@ void script_run_run(struct script_run *r,
                                         .read_only = r->read_only,
                                         .level = r->level,
                                         .keyspace = r->keyspace,
+                                        .time_us = r->time_us,
                                         .clock_ms = r->clock_ms};
     rng_init(&x.context.rng, r->seed);
     while (r->done < r->n && run_task(&x, &r->tasks[r->done]))
         continue;
+    r->next_us = x.context.next_us;
     scratch_host_free(x.scratch);
     buf_release(&x.context.calls);
     buf_release(&x.context.value);

@@ -71,12 +71,14 @@ struct script_task {
 
 struct script_run {
     uint32_t keyspace;
+    uint32_t scope;                /* of its messages; set by the shell */
     uint64_t default_ttl_ms;
     uint8_t slots[SLOT_COUNT / 8]; /* bitmap of the group's slots */
     bool replays;                  /* the view may have an open slot */
     bool has_locks;
     struct slot_set locked;        /* valid only if `has_locks` */
-    uint64_t clock_ms;             /* the time that the scripts see */
+    uint64_t clock_ms;             /* the time that the commands see */
+    uint64_t time_us;              /* see struct script_context */
     uint64_t applied_clock_ms;     /* group clock of the state being read */
     uint64_t seed;
     unsigned level;                /* the cluster's feature level, if it lacks
@@ -94,6 +96,7 @@ struct script_run {
 
     /* Results. The first `done` tasks have finished and have `exec` set. */
     unsigned done;
+    uint64_t next_us; /* see struct script_context */
     bool logged;      /* the results must be logged before replying */
     bool
         /* Not all tasks are read-only scripts, so a read lease must not be

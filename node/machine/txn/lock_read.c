@@ -127,6 +127,7 @@ enum status lock_read_run(const struct read_call *l, enum read_call_where where,
 {
     bool loop = where == READ_CALL_ON_LOOP;
     struct reading x = {.l = l, .out = out};
+    uint8_t room[HANDOVER_BYTES];
     struct lock_request request;
     struct lock_item item;
     enum status st = lock_request_decode(l->operation.value, &request);
@@ -135,6 +136,7 @@ enum status lock_read_run(const struct read_call *l, enum read_call_where where,
     if (loop && request.items.size > LOOP_ITEMS_BYTES)
         return STATUS_INCOMPLETE;
     x.peeks = request.mode == LOCK_PEEK;
+    buf_append(out, room, handover_encode(l->handover, room).size);
     lock_cut_encode(l->cut, out);
     for (unsigned n = 0; st == STATUS_OK && lock_item_read(&r, &item); n++) {
         size_t before = out->size;

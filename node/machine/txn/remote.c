@@ -581,8 +581,10 @@ static bool keep(struct remote *t, struct remote_row *row,
         return true;
     if (record->bytes.size)
         memcpy(copy, record->bytes.data, record->bytes.size);
-    if (row->state != PRESENT && row->group != NO_GROUP)
+    if (row->state != PRESENT && row->group != NO_GROUP) {
         row->locked_ms = t->groups[row->group].grant.clock_ms;
+        row->locked_us = t->groups[row->group].grant.time_us;
+    }
     row->state = PRESENT;
     row->data = copy;
     row->have = (uint32_t)record->bytes.size;

@@ -111,6 +111,10 @@ bool remote_may_revive(const struct remote *t, uint64_t time_ms);
  * expires between then and the last lock. Implies !remote_may_revive(). */
 bool remote_is_same_at(const struct remote *t, uint64_t time_ms);
 
+/* Returns true if a script whose TIME was `time_us` or later may have written a
+ * fetched key. */
+bool remote_has_later_time(const struct remote *t, uint64_t time_us);
+
 /* Adds the slots of the queued keys to `slots`. Returns true if any was new. */
 bool remote_wants_other_slots(const struct remote *t, struct slot_set *slots);
 

@@ -25,7 +25,9 @@ struct remote_row {
     bool peeked;         /* it is, or was, read without a lock */
     bool is_tree;
     union {
-        uint64_t locked_ms; /* for a data key: its group's clock at the fetch */
+        struct { /* for a data key: its group's grant at the fetch */
+            uint64_t locked_ms, locked_us;
+        };
         struct { /* valid if `is_tree` */
             struct remote_row *key; /* the owning key, or NULL */
             uint32_t pages, pass;

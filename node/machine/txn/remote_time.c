@@ -48,3 +48,13 @@ bool remote_is_same_at(const struct remote *t, uint64_t time_ms)
     }
     return true;
 }
+
+bool remote_has_later_time(const struct remote *t, uint64_t time_us)
+{
+    for (size_t at = 0; at < t->all.size; at += sizeof(struct remote_row *)) {
+        const struct remote_row *row = row_at(&t->all, at);
+        if (is_locked_key(t, row) && row->locked_us > time_us)
+            return true;
+    }
+    return false;
+}

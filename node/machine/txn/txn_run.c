@@ -373,7 +373,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     x.context = (struct script_context){
         .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
         .clock_ms = r->clock_ms, .run_call = predict_call, .lists_any = true,
-        .read_only = r->read_only,
+        .read_only = r->read_only, .time_us = r->time_us,
         .memory_max = r->slow ? MAX_OF(2 * most,
                                        script_context_slow_memory(tools))
                               : 0,
@@ -385,6 +385,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     remote_pass(r->remote);
     for (; x.task < r->n && run_task(&x, &r->tasks[x.task], &answer); x.task++)
         buf_clear(&answer);
+    r->next_us = x.context.next_us;
     scratch_host_free(x.context.scratch);
     scratch_host_free(x.nothing);
     predict_free(x.predictor);

@@ -5,6 +5,7 @@
  *   r  read the counter
  *   w  write the value read, plus one
  *   p  publish
+ *   m  read the time in microseconds
  *   s  run so long that the script needs a slow script context
  *   i  increment the counter
  *   x  if the result was 1, expire the counter in 5 ms
@@ -187,7 +188,7 @@ static void timed(struct playing *p, struct script_context *c, bool many,
 
     expire[2] = eval_word(&words);
     p->spent_ms += many ? 2 : DELAY_MS;
-    read_named(c, slice_str("at"), c->clock_ms);
+    read_named(c, slice_str("at"), script_context_time(c));
     for (unsigned i = 0; many && i < 6 && !p->run->lacks; i++)
         read_named(c, expire[1], c->clock_ms % 100 * 6 + i);
     if (!p->run->lacks)
@@ -229,6 +230,8 @@ static void run(void *arg, struct script_context *c, const struct eval *script,
             p->spent_ms += DELAY_MS;
         else if (source.data[i] == 'i')
             n = command(c, "incr", key, NULL);
+        else if (source.data[i] == 'm')
+            n = (int64_t)script_context_time(c);
         else if (source.data[i] == 'h')
             n = command(c, "hlen", key, NULL);
         else if (source.data[i] == 'x')
@@ -272,5 +275,5 @@ void scripts_carry_out(struct cluster *c, struct sim_loop *l,
     if (e->type == EFFECT_EVALUATE)
         evaluate(c, l, e);
     else
-        c->count.published++;
+        c->count.published += e->publish.messages.size != 0;
 }

@@ -100,6 +100,9 @@ def messages_of_a_named_keyspace_reach_its_readers():
         outside.ask("SSUBSCRIBE", "news")
         outside.ask("PSUBSCRIBE", "*")
         same({event(ours), event(theirs)}, {"data: subscribe,news,1"})
+        # This query follows the report of the subscription to all nodes.
+        with closing(redis_as(c.nodes[2], "root")) as r:
+            r.ask("PUBSUB", "NUMPAT")
         for verb in ("PUBLISH", "SPUBLISH"):
             for i, (path, *commands) in enumerate([
                     ("/pipeline", [verb, "news"]),
@@ -113,7 +116,7 @@ def messages_of_a_named_keyspace_reach_its_readers():
                     ("/pipeline", ["INCR", "a"], [verb, "news"])]):
                 commands[-1].append(i)
                 same(post(h, SHOP + path, commands).json()[-1],
-                     {"result": int(commands[-1][0] == "PUBLISH")})
+                     {"result": int(verb == "PUBLISH")})
                 if verb == "PUBLISH":
                     same(event(ours), f"data: message,news,{i}")
         fails(post(h, SHOP + "/publish/__keyevent@0__:del/a"), 403, "NOPERM")

@@ -236,23 +236,37 @@ bool redis_eval_is_alone(const struct redis_client *c,
            !redis_home(c->door->l, c->database);
 }
 
-void redis_eval_publish(struct loop *l, const struct effect *e)
+static unsigned database_of(struct loop *l, uint32_t keyspace)
 {
     const struct map_keyspace *k =
-        map_keyspace_find(shard_map(l->shard), e->publish.keyspace);
-    struct reader r = reader_of(e->publish.messages);
+        map_keyspace_find(shard_map(l->shard), keyspace);
     unsigned database;
 
     /* This node's map may lag behind the group and lack the keyspace. Its ID is
      * enough to reach the subscribers of a named keyspace. */
     if (!k || k->state != KEYSPACE_ACTIVE ||
         !redis_database_named(l, slice_str(k->name), &database))
-        database = REDIS_DATABASES + e->publish.keyspace;
+        return REDIS_DATABASES + keyspace;
+    return database;
+}
+
+uint32_t redis_eval_message_scope(struct loop *l, uint32_t keyspace)
+{
+    return redis_message_scope(database_of(l, keyspace));
+}
+
+void redis_eval_publish(struct loop *l, const struct effect *e)
+{
+    const unsigned database = database_of(l, e->publish.keyspace);
+    struct reader r = reader_of(e->publish.messages);
+
+    redis_publish_begin(redis_of(l), e);
     while (reader_left(&r)) {
         bool sharded = reader_u8(&r);
         struct slice channel = eval_word(&r);
         redis_publish(redis_of(l), database, sharded, channel, eval_word(&r));
     }
+    redis_publish_end(redis_of(l), e);
 }
 
 /* ---- broadcasts to all nodes ---- */

@@ -57,6 +57,7 @@ bool redis_eval_continues(struct redis_cmd *cmd,
 /* Publishes the messages of a script or transaction. A callback of `struct
  * frontend`. */
 void redis_eval_publish(struct loop *l, const struct effect *e);
+uint32_t redis_eval_message_scope(struct loop *l, uint32_t keyspace);
 /* Handles a broadcast SCRIPT KILL or SCRIPT FLUSH on this loop. Returns the
  * number of scripts killed. */
 uint32_t redis_script_asked(struct redis *d, enum broadcast_message_kind kind);

@@ -22,6 +22,7 @@
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/info.h"
 #include "node/front/redis/commands/script.h"
+#include "node/front/redis/pubsub/holdback.h"
 #include "node/front/redis/pubsub/slow_peers.h"
 #include "node/front/redis/sentinel/report.h"
 #include "node/front/redis/sentinel/sentinel.h"
@@ -56,6 +57,7 @@ struct broadcast_job {
     /* Only the main loop accesses these fields. */
     TAILQ_ENTRY(broadcast_job) in_open; /* link in `open` or `waiting` */
     struct buf others;        /* combined replies of other nodes */
+    struct holdback_item order;
     bool toured;
     instant asked;
     unsigned n_awaited;
@@ -73,6 +75,7 @@ struct broadcasts {
     bool starting;
     uint64_t last_id;
     struct slow_peers lateness;
+    struct holdback holdback;
 };
 
 struct broadcasts *redis_broadcast_new(uint64_t seed)
@@ -143,6 +146,11 @@ static uint32_t count_of(struct redis *d, enum broadcast_message_kind kind,
     return ch ? ch->count : 0;
 }
 
+static bool has_marks(const struct broadcast_message_row *row)
+{
+    return row->silent && row->text.size == 2 * (size_t)MESSAGE_MARK_BYTES;
+}
+
 /* Processes one row of a query. Returns false if work remains. */
 static bool answer_row(struct redis *d, struct broadcast_job *x,
                        const struct broadcast_message_row *row)
@@ -168,8 +176,13 @@ static bool answer_row(struct redis *d, struct broadcast_job *x,
     case BROADCAST_MESSAGE_CLIENT_END:
         count = redis_clients_end(d, row->text);
         break;
+    case BROADCAST_MESSAGE_SUBSCRIBERS:
+        count = x->from && !d->l->index &&
+                !redis_reporter_receive(d, x->from, row->text);
+        break;
     case BROADCAST_MESSAGE_PUBLISH:
-        whole = redis_push(d, &x->delivery, row, row->name, &count);
+        whole = has_marks(row) ||
+                redis_push(d, &x->delivery, row, row->name, &count);
         break;
     default:
         count = count_of(d, x->question.kind, row);
@@ -279,6 +292,41 @@ static void begin_tour(struct loop *l, struct broadcast_job *x)
     run_tour(l, &x->post);
 }
 
+static void tour_released(struct loop *l)
+{
+    struct holdback_item *item;
+
+    while ((item = holdback_next(&redis_of(l)->everywhere->holdback)))
+        begin_tour(l, CONTAINER_OF(item, struct broadcast_job, order));
+}
+
+/* Like begin_tour(), but messages wait for those of earlier commits. */
+static void tour_in_order(struct loop *l, struct broadcast_job *x)
+{
+    struct reader r = reader_of(x->question.body);
+    struct broadcast_message_row row;
+    struct message_mark after;
+
+    if (x->question.kind != BROADCAST_MESSAGE_PUBLISH ||
+        !broadcast_message_next(&r, &row) || !has_marks(&row)) {
+        begin_tour(l, x);
+        return;
+    }
+    x->order.mark = message_mark_get(row.text.data);
+    after = message_mark_get(row.text.data + MESSAGE_MARK_BYTES);
+    if (after.number && (after.node == l->node->id ||
+                         links_can_send_message(l->node, after.node)))
+        x->order.after = after;
+    holdback_add(&redis_of(l)->everywhere->holdback, &x->order);
+    tour_released(l);
+}
+
+void redis_broadcast_holdback_tick(struct redis *d)
+{
+    holdback_tick(&d->everywhere->holdback);
+    tour_released(d->l);
+}
+
 /* Returns true if the query must wait for this node's reply. No query waits for
  * a node whose replies are long overdue (slow_peers.h). PUBLISH and INFO may
  * also skip a node that the failure detector suspects. */
@@ -326,7 +374,7 @@ static void start(struct redis *d, struct broadcast_job *x)
     d->everywhere->out_bytes += x->bytes.size;
     if (!x->near && d->l->shard)
         send_to_others(d, x);
-    begin_tour(d->l, x);
+    tour_in_order(d->l, x);
 }
 
 static void start_waiting(struct redis *d)
@@ -441,7 +489,7 @@ bool redis_on_peer_message(struct loop *l, uint32_t node, struct slice bytes)
     buf_append(&x->bytes, bytes.data, bytes.size);
     x->question = q;
     x->question.body.data = x->bytes.data + BROADCAST_MESSAGE_HEADER_BYTES;
-    begin_tour(l, x);
+    tour_in_order(l, x);
     return true;
 }
 

@@ -226,6 +226,8 @@ void channels_join(struct channels *t, struct subscriber *who, enum space space,
     who->count[space]++;
     who->all++;
     t->bytes += sizeof *s;
+    if (t->on_change)
+        t->on_change(t->arg, s, 1);
 }
 
 static void cancel(struct channels *t, struct subscription *s)
@@ -240,6 +242,8 @@ static void cancel(struct channels *t, struct subscription *s)
     s->subscriber->count[ch->space]--;
     s->subscriber->all--;
     t->bytes -= sizeof *s;
+    if (t->on_change)
+        t->on_change(t->arg, s, -1);
     free(s);
     if (!--ch->count)
         channel_free(t, ch);

@@ -32,6 +32,7 @@ struct subscription {
     struct topic *channel;
     struct subscriber *subscriber;
     uint64_t number; /* increases with each new subscription */
+    uint32_t scope;  /* for on_change() */
 };
 
 /* A channel or pattern that has subscribers. */
@@ -75,6 +76,9 @@ struct channels {
     /* Subscriptions ever made; numbers the next one. */
     uint64_t joined;
     struct channels_walk walk;
+    /* Called when a subscription begins (1) or ends (-1). May be NULL. */
+    void (*on_change)(void *arg, struct subscription *s, int change);
+    void *arg;
 };
 
 void channels_init(struct channels *t, uint64_t seed);

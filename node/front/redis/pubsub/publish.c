@@ -12,6 +12,7 @@
 enum {
     BATCH_BYTES = 256 << 10, /* a single message may exceed this limit */
     BATCH_ROWS = 1024,
+    AT_MARK = BROADCAST_MESSAGE_HEADER_BYTES + BROADCAST_MESSAGE_ROW_BYTES,
 };
 #define NOBODY UINT64_MAX
 
@@ -25,6 +26,9 @@ struct publishing {
     STAILQ_HEAD(, batch_of_messages) waiting;
     struct batch_of_messages *open; /* the batch being filled, or NULL */
     size_t bytes;                   /* size of all unacknowledged messages */
+    /* This loop's position in the messages of commits. Once it names a node,
+     * every batch carries it, so that none overtakes a delayed one. */
+    struct message_mark mark;
 };
 
 struct publishing *redis_publishing_new(void)
@@ -35,23 +39,72 @@ struct publishing *redis_publishing_new(void)
     return p;
 }
 
+static void append(struct redis *d, const struct broadcast_message_row *row,
+                   uint64_t id)
+{
+    struct publishing *p = d->publishing;
+
+    broadcast_message_add(&p->open->question, row);
+    buf_u64(&p->open->ids, id);
+    p->bytes += broadcast_message_row_size(row);
+    redis_hurry(d);
+}
+
+static void begin_batch(struct redis *d, struct message_mark after)
+{
+    struct publishing *p = d->publishing;
+    uint8_t marks[2 * MESSAGE_MARK_BYTES] = {0};
+    const struct broadcast_message_row row = {
+        .text = slice_of(marks, sizeof marks), .silent = true};
+
+    p->open = xcalloc(1, sizeof *p->open);
+    broadcast_message_begin(&p->open->question, BROADCAST_MESSAGE_PUBLISH);
+    STAILQ_INSERT_TAIL(&p->waiting, p->open, next);
+    if (!p->mark.node)
+        return;
+    message_mark_put(marks, p->mark);
+    message_mark_put(marks + MESSAGE_MARK_BYTES, after);
+    append(d, &row, NOBODY);
+}
+
 static void add(struct redis *d, const struct broadcast_message_row *row,
                 uint64_t id)
 {
-    struct publishing *p = d->publishing;
-    struct batch_of_messages *b = p->open;
-    size_t size = broadcast_message_row_size(row);
+    const struct batch_of_messages *b = d->publishing->open;
 
-    if (!b || b->question.size + size > BATCH_BYTES ||
-        b->ids.size == BATCH_ROWS * sizeof id) {
-        b = p->open = xcalloc(1, sizeof *b);
-        broadcast_message_begin(&b->question, BROADCAST_MESSAGE_PUBLISH);
-        STAILQ_INSERT_TAIL(&p->waiting, b, next);
+    if (!b || b->ids.size == BATCH_ROWS * sizeof id ||
+        b->question.size + broadcast_message_row_size(row) > BATCH_BYTES)
+        begin_batch(d, (struct message_mark){0});
+    append(d, row, id);
+}
+
+/* A wait begins a new batch. Otherwise it would delay earlier messages, for
+ * which the awaited ones may in turn wait. */
+void redis_publish_begin(struct redis *d, const struct effect *e)
+{
+    struct publishing *p = d->publishing;
+
+    if (!p->mark.node && e->publish.mark.node) {
+        p->mark = e->publish.mark;
+        p->mark.number = 0;
+        p->open = NULL;
     }
-    broadcast_message_add(&b->question, row);
-    buf_u64(&b->ids, id);
-    p->bytes += size;
-    redis_hurry(d);
+    if (e->publish.after.number && p->bytes <= budget(BUDGET_PUBLISHED))
+        begin_batch(d, e->publish.after);
+}
+
+void redis_publish_end(struct redis *d, const struct effect *e)
+{
+    struct publishing *p = d->publishing;
+
+    if (!e->publish.mark.node)
+        return;
+    p->mark = e->publish.mark;
+    /* Announce the mark even if its messages were dropped. */
+    if (!p->open && p->bytes <= budget(BUDGET_PUBLISHED))
+        begin_batch(d, (struct message_mark){0});
+    if (p->open)
+        message_mark_put(p->open->question.data + AT_MARK, p->mark);
 }
 
 /* Returns an error if the message cannot be accepted, else NULL. */

@@ -6,10 +6,11 @@
  *   broadcast.c   sends a query (broadcast_message.h) to all loops of all nodes
  *   deliveries.c  processes queries in order, a limited amount per iteration
  *   push.c        delivers a message to this loop's subscribers
+ *   reporter.c    reports subscription counts, for PUBLISH in scripts
  *   notify.c      turns the groups' key events into messages
  *   notify_set.c  CONFIG SET notify-keyspace-events
  *
- * Messages are not stored, and nodes do not know each other's subscribers. Once
+ * Messages are not stored, and go to all nodes whatever their subscribers. Once
  * its SUBSCRIBE is acknowledged, a client therefore receives later messages
  * without any coordination between nodes.
  *
@@ -53,7 +54,26 @@ redis_start redis_publish_command, redis_spublish_command;
  * logged as messages_lost. */
 void redis_publish(struct redis *d, unsigned database, bool sharded,
                    struct slice channel, struct slice message);
+/* Call these before and after publishing the messages of an EFFECT_PUBLISH. */
+void redis_publish_begin(struct redis *d, const struct effect *e);
+void redis_publish_end(struct redis *d, const struct effect *e);
 void redis_publish_turn(struct redis *d);
+
+/* ---- reporter.c ---- */
+
+/* A named keyspace's messages stay inside it; others can reach anybody. */
+static inline uint32_t redis_message_scope(unsigned database)
+{
+    return database >= REDIS_DATABASES ? database : 0;
+}
+
+struct reporter *redis_reporter_new(struct channels *channels, uint64_t seed);
+/* Applies a report from `node`. Returns false if a snapshot is needed. */
+bool redis_reporter_receive(struct redis *d, uint32_t node,
+                            struct slice report);
+/* Sends what is due. Do not call this while a reply is being written. */
+void redis_reporter_turn(struct redis *d);
+void redis_reporter_tick(struct redis *d);
 
 /* ---- broadcast.c ---- */
 
@@ -83,6 +103,8 @@ bool redis_broadcast_is_full(const struct redis *d);
 /* Handles a query or reply from another node; a `struct frontend` callback. */
 bool redis_on_peer_message(struct loop *l, uint32_t node, struct slice bytes);
 void redis_broadcast_tick(struct redis *d);
+/* Call every 100 ms, and at no other time. */
+void redis_broadcast_holdback_tick(struct redis *d);
 
 /* ---- push.c ---- */
 

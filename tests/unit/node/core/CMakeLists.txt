@@ -28,7 +28,7 @@ coat_unit_tests(
 coat_unit_tests(
   standby/open_reads
   txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
-  txn/short_round txn/round_cut txn/upload standby/demotion
+  txn/short_round txn/round_cut txn/upload standby/demotion order/script_order
   standby/fence_keeper
   LIBS coat_sim coat_caller)
 coat_unit_tests(

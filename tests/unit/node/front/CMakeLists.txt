@@ -31,7 +31,7 @@ coat_unit_tests(
   redis/commands/block_args redis/commands/cursor
   redis/pipeline/rule
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
-  redis/pubsub/slow_peers
+  redis/pubsub/holdback redis/pubsub/slow_peers
   redis/sentinel/names redis/sentinel/report redis/sentinel/view
   redis/sentinel/watcher redis/sentinel/assignments
   redis/feed/feed redis/feed/feed_order

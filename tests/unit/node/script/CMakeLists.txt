@@ -2,7 +2,7 @@
 add_library(coat_lua_rig STATIC lua_rig.c)
 target_link_libraries(coat_lua_rig PUBLIC coat_script coat_caller)
 foreach(what interpreter sandbox builtins patterns values redis_api json msgpack
-    structs shebang sha sources library)
+    structs shebang sha sources subscribers library)
   coat_unit_test(unit_node_script_${what} SOURCES test_${what}.c
     LIBS coat_lua_rig)
 endforeach()

@@ -4,6 +4,7 @@
 
 #include "node/front/doors.h"
 #include "node/front/redis/pubsub/broadcast_message.h"
+#include "proto/op/handover.h"
 #include "tests/unit/node/front/redis/listening.h"
 
 static void connect_as(struct peer_test *f, struct ask *bulk, uint32_t knows)
@@ -22,7 +23,8 @@ static struct broadcast_message next_mail(struct ask *p)
 
     do
         assert_true(ask_receive(p));
-    while (p->h.type != MESSAGE_MAIL);
+    while (p->h.type != MESSAGE_MAIL ||
+           p->payload.data[0] == BROADCAST_MESSAGE_SUBSCRIBERS);
     assert_int_equal(broadcast_message_decode(p->payload, &q), STATUS_OK);
     return q;
 }
@@ -73,6 +75,44 @@ static void a_message_of_another_node_is_given_and_counted(void **state)
     ask_close(&p);
 }
 
+static void send_marked(struct ask *p, struct message_mark mark,
+                        struct message_mark after, const char *text)
+{
+    uint8_t marks[2 * MESSAGE_MARK_BYTES];
+    struct buf b = {0};
+
+    message_mark_put(marks, mark);
+    message_mark_put(marks + MESSAGE_MARK_BYTES, after);
+    broadcast_message_begin(&b, BROADCAST_MESSAGE_PUBLISH);
+    broadcast_message_add(
+        &b, &(struct broadcast_message_row){
+                .text = slice_of(marks, sizeof marks), .silent = true});
+    broadcast_message_add(
+        &b, &(struct broadcast_message_row){.name = slice_str("c"),
+                                            .text = slice_str(text)});
+    send_mail(p, &b);
+}
+
+/* Breaks if messages are delivered in the order of their arrival. */
+static void a_message_waits_for_that_of_an_earlier_commit(void **state)
+{
+    struct peer_test *f = *state;
+    const struct message_mark first = {f->hello.node, 0, 1};
+    struct ask p;
+    int fd;
+
+    connect_as(f, &p, HELLO_KNOWS);
+    fd = talk_open();
+    talk_send(fd, "subscribe c\r\n");
+    hears(fd, "subscribe c :1");
+    send_marked(&p, (struct message_mark){first.node, 1, 2}, first, "second");
+    send_marked(&p, first, (struct message_mark){0}, "first");
+    hears(fd, "message c first");
+    hears(fd, "message c second");
+    talk_close(fd);
+    ask_close(&p);
+}
+
 /* Breaks if an unresponsive node blocks all publishers, or is sent no further
  * messages. */
 static void a_silent_node_is_not_waited_for_until_it_answers(void **state)
@@ -89,7 +129,7 @@ static void a_silent_node_is_not_waited_for_until_it_answers(void **state)
     talk(fd, "publish x 2\r\n", ":0\r\n");
     q = next_mail(&p);
     answer(&p, &q, 5); /* too late */
-    assert_int_equal(next_mail(&p).id, q.id + 1);
+    assert_int_equal(next_mail(&p).kind, BROADCAST_MESSAGE_PUBLISH);
     daemon_wait_said(f->d, "messages_answered");
     talk_close(fd);
     ask_close(&p);
@@ -146,6 +186,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_message_of_another_node_is_given_and_counted),
         cmocka_unit_test(a_silent_node_is_not_waited_for_until_it_answers),
+        cmocka_unit_test(a_message_waits_for_that_of_an_earlier_commit),
         cmocka_unit_test(a_malformed_broadcast_ends_the_connection),
     };
     const struct CMUnitTest earlier[] = {
