@@ -373,7 +373,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     x.context = (struct script_context){
         .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
         .clock_ms = r->clock_ms, .run_call = predict_call, .lists_any = true,
-        .read_only = r->read_only, .time_us = r->time_us,
+        .read_only = r->read_only, .time_us = r->time_us, .level = r->level,
         .memory_max = r->slow ? MAX_OF(2 * most,
                                        script_context_slow_memory(tools))
                               : 0,

@@ -243,7 +243,8 @@ static inline bool round_pass(void)
     w.run = (struct script_run){
         .clock_ms = NOW, .seed = w.id.number, .bytes_max = w.run.bytes_max,
         .slow = w.run.slow, .remote = w.run.remote, .tasks = w.tasks, .n = w.n,
-        .writes_max = w.run.writes_max, .default_ttl_ms = w.run.default_ttl_ms};
+        .writes_max = w.run.writes_max, .default_ttl_ms = w.run.default_ttl_ms,
+        .level = w.run.level};
     for (unsigned i = 0; i < w.n; i++)
         w.tasks[i] = (struct script_task){.operation = &w.asked[i],
                                           .sender = w.senders[i]};

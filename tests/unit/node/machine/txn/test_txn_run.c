@@ -175,6 +175,26 @@ static void long_answers_need_level_7_and_a_flag(void **state UNUSED)
     assert_false(sets_answer_aside(6, EVAL_LONG_REPLY, 21 << 20));
     assert_false(sets_answer_aside(7, 0, 21 << 20));
 }
+static void run_xdelex(void *arg UNUSED, struct script_context *c,
+                       const struct eval *script UNUSED, struct buf *answer)
+{
+    const struct slice words[] = {slice_str("xdelex"), slice_str("s"),
+                                  slice_str("ids"), slice_str("1"),
+                                  slice_str("1-1")};
+
+    script_context_command(c, words, ARRAY_LEN(words), false, answer);
+}
+
+/* Would break: a script across groups commits a command that the replicas of an
+ * earlier release cannot apply. */
+static void a_script_cannot_use_commands_above_the_level(void **state UNUSED)
+{
+    w.run.level = LEVEL_OF_ROUNDS;
+    w.script = run_xdelex;
+    add_script("any", "");
+    round_run();
+    assert_non_null(strstr(said(0), "all nodes to be upgraded"));
+}
 
 /* Would break: a slow node refuses a valid MSET or RESTORE as too large. */
 static void plain_commands_may_run_longer_than_scripts(void **state UNUSED)
@@ -199,6 +219,7 @@ int main(void)
         ROUNDS_TEST(a_large_one_has_a_round_of_its_own),
         ROUNDS_TEST(plain_commands_may_run_longer_than_scripts),
         ROUNDS_TEST(long_answers_need_level_7_and_a_flag),
+        ROUNDS_TEST(a_script_cannot_use_commands_above_the_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
