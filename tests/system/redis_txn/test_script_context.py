@@ -74,10 +74,10 @@ def publish_in_a_script_counts_subscribers():
         counted([1, 0, 0])
 
 
-@test(full=True)
+@test(full=True, alone="a message that is 0.8 s late can be overtaken")
 def messages_of_scripts_arrive_in_commit_order():
     """Breaks if the messages of a group's leader and of the coordinator
-    overtake each other. Assumes that no node stalls for a second."""
+    overtake each other."""
     with Cluster(nodes=3, groups=3) as c:
         c.wait_homes()
         listeners = [Resp(node.redis_port) for node in c.nodes.values()]

@@ -272,7 +272,10 @@ static void run_tour(struct loop *to, struct post *p)
         (struct delivery){.work = answer_here, .done = visit_next_loop};
     x->rows = reader_of(x->question.body);
     x->row = 0;
-    if (x->question.kind < BROADCAST_MESSAGE_KILL) {
+    /* If periodic reports overtook messages, their replies would hide from
+     * slow_peers.h that this node's deliveries have stalled. */
+    if (x->question.kind < BROADCAST_MESSAGE_KILL ||
+        x->question.kind == BROADCAST_MESSAGE_SUBSCRIBERS) {
         redis_deliver(redis_of(to), &x->delivery);
         return;
     }
@@ -300,6 +303,17 @@ static void tour_released(struct loop *l)
         begin_tour(l, CONTAINER_OF(item, struct broadcast_job, order));
 }
 
+/* Returns false for messages of an unreachable node, or from before this node's
+ * start. */
+static bool may_arrive(struct node *n, struct message_mark mark)
+{
+    const uint64_t up_ms = node_now().ms - n->started_ms;
+
+    return (up_ms > MESSAGE_MARK_LIFE_MS ||
+            mark.number / 1000 + up_ms >= node_wall_ms()) &&
+           (mark.node == n->id || links_can_send_message(n, mark.node));
+}
+
 /* Like begin_tour(), but messages wait for those of earlier commits. */
 static void tour_in_order(struct loop *l, struct broadcast_job *x)
 {
@@ -314,8 +328,7 @@ static void tour_in_order(struct loop *l, struct broadcast_job *x)
     }
     x->order.mark = message_mark_get(row.text.data);
     after = message_mark_get(row.text.data + MESSAGE_MARK_BYTES);
-    if (after.number && (after.node == l->node->id ||
-                         links_can_send_message(l->node, after.node)))
+    if (after.number && may_arrive(l->node, after))
         x->order.after = after;
     holdback_add(&redis_of(l)->everywhere->holdback, &x->order);
     tour_released(l);
