@@ -31,9 +31,9 @@
  *  - The library retries a request until its timeout expires. A write has an
  *    id, so however often it is sent, it is executed at most once. If time runs
  *    out before an answer came the write ends COAT_UNKNOWN: it may have been
- *    executed, or may be executed in the next 30 s, but never twice. With
- *    the option at_most_once writes carry no id, and are repeated only if they
- *    were certainly not executed.
+ *    executed, or may still be after a read has missed it. Repeat it only with
+ *    a condition such as COAT_IF_VERSION. With the option at_most_once, writes
+ *    carry no id, and are resent only if they were certainly not executed.
  *  - Writes to one key on one lane (see struct coat_call) are executed in the
  *    order in which they were submitted; there is no need to wait between them.
  *    If an earlier write was refused, and a later one has been executed, the
@@ -105,7 +105,7 @@ const char *coat_version(void);
 enum coat_retry {
     COAT_RETRY_NO,     /* it was executed, or would be refused again */
     COAT_RETRY_SAFE,   /* yes: it was not executed */
-    COAT_RETRY_UNSAFE, /* it may have been executed: read the key first */
+    COAT_RETRY_UNSAFE, /* it may have been executed, or may still be */
 };
 
 /* The name of a status ("NOT_FOUND"), a phrase for people ("not found"), and
@@ -312,7 +312,7 @@ void coat_client_counters(const struct coat_client *client,
  *   COAT_TIMEOUT          no answer in time; a write was not executed. If a
  *                         node has refused the request, the status is its last
  *                         reason: COAT_BUSY, COAT_UNAVAILABLE, ...
- *   COAT_UNKNOWN          of a write: it may have been executed
+ *   COAT_UNKNOWN          a write may have been executed, or may still be
  *   COAT_NO_KEYSPACE      the client's keyspace does not exist
  *   COAT_QUOTA            the write would exceed the keyspace's limits
  *   COAT_DISK_FULL        a disk is nearly full; deletes still work

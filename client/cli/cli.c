@@ -125,7 +125,9 @@ enum exit_code exit_code_of(enum coat_status status)
 static const char *advice(enum coat_status status)
 {
     static const char look[] =
-        "the request may have been executed: check its effect before you retry";
+        "the request may have been executed, or may still be, even if a read "
+        "shows no effect: unless running it twice is harmless, follow "
+        "\"Repeating a write\" in docs/concepts.md";
     static const char reach[] =
         "check -e and `coatcheck status`, or increase --timeout";
     static const char nobody[] =

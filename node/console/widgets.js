@@ -48,7 +48,7 @@ export function failure(error) {
   return h("div", { class: "notice bad", role: "alert", "data-key": "failure" },
     h("p", {}, capital(message)),
     error instanceof ApiError && error.maybeExecuted &&
-      h("p", {}, "The request may have been executed."));
+      h("p", {}, "The request may have been executed, or may still be."));
 }
 
 /**

@@ -69,7 +69,7 @@ function formatReply(args, reply) {
 
 /** @param {any} error */
 function formatError(error) {
-  const unknown = "The command may have been executed.";
+  const unknown = "The command may have been executed, or may still be.";
   if (error.name === "AbortError") return `Stopped waiting. ${unknown}`;
   const maybe = error instanceof ApiError && error.maybeExecuted;
   return `(error) ${error.message}${maybe ? ` ${unknown}` : ""}`;

@@ -6,7 +6,8 @@
 #include "proto/base/bytes.h"
 
 #define UPSTASH_LOST                                                           \
-    "UNKNOWN the reply was lost: the command may or may not have been executed"
+    "UNKNOWN the reply was lost: the command may or may not have been "        \
+    "executed, and may still be"
 
 enum upstash_kind {
     UPSTASH_COMMAND,     /* {"result":...} */

@@ -124,7 +124,8 @@ void redis_status_error(struct buf *out, enum status why)
     default:
         snprintf(text, sizeof text,
                  status_retry(why) == RETRY_UNSAFE
-                     ? "UNKNOWN %s: it may or may not have been executed"
+                     ? "UNKNOWN %s: it may or may not have been executed, and "
+                       "may still be"
                      : "ERR %s",
                  status_text(why));
     }

@@ -242,7 +242,7 @@ static void an_unknown_outcome_exits_with_5(void **state)
     r = RUN("-e", e, "set", "k", "v");
     assert_int_equal(r->code, 5);
     assert_one_line(r->err);
-    assert_has(r->err, "may have been executed");
+    assert_has(r->err, "may have been executed, or may still be");
     free(r);
     nodes_stop(t);
 }
