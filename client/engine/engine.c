@@ -646,10 +646,12 @@ void engine_on_tick(uv_timer_t *timer)
 {
     struct coat_client *c = timer->data;
 
+    if (catch_up_skips(c))
+        return;
     sleep_count_ticks(c);
     c->sleep.until = 0;
     c->ticks++;
-    calls_expire(&c->calls, engine_now(c), on_deadline, c);
+    calls_expire(&c->calls, c->catch_up.horizon, on_deadline, c);
     if (c->reported) /* a session's loop may not run again for a long time */
         conn_set_flush(c->set);
     c->reported = false;

@@ -13,6 +13,7 @@
  * sleep.c      an idle client skips ticks
  * outcome/     tells nodes how requests ended, for their metrics
  * primary/     follows the primary when clusters change roles
+ * timing/      keeps a late loop or a user's limits from failing requests
  * client.c     the public functions
  *
  * Callbacks of the caller run only from loop callbacks, at points where no list
@@ -30,6 +31,7 @@
 #include "client/engine/primary/primary.h"
 #include "client/engine/request.h"
 #include "client/engine/routes.h"
+#include "client/engine/timing/catch_up.h"
 #include "client/options.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
@@ -198,6 +200,7 @@ struct coat_client {
     bool reported; /* a request's end was reported since the last tick */
     uint64_t ticks;
     struct sleep sleep;
+    struct catch_up catch_up;
     instant submitted_at;  /* see engine_read_clock() */
     uint64_t away_ms;      /* in all, that its loop did not run: session.c */
     atomic_bool cancelled; /* coat_session_cancel() */

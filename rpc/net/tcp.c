@@ -322,9 +322,12 @@ static size_t dialled_under_way(struct tcp *t)
 /* The kernel gives up on its peer: nothing else has to be known. */
 static struct stream_look dialled_look(struct stream *s)
 {
+    const struct stream_look look = tcp_look(s);
+
     return (struct stream_look){.unsent = SIZE_MAX,
+                                .unread = look.unread,
                                 .under_way = dialled_under_way(tcp_of(s)),
-                                .round_trip_us = tcp_look(s).round_trip_us};
+                                .round_trip_us = look.round_trip_us};
 }
 
 static const struct stream_ops dialled_ops = {
