@@ -21,7 +21,7 @@ add_library(coat_client STATIC
   engine/outcome/reporter.c
   engine/primary/choice.c engine/primary/primary.c engine/primary/probe.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
-  engine/settle.c engine/sleep.c engine/timing/catch_up.c
+  engine/settle.c engine/sleep.c engine/timing/catch_up.c engine/timing/pacer.c
   stream/cursor.c stream/flow.c stream/listing.c stream/merge.c
   stream/scan.c stream/scan_tools.c
   stream/watch.c stream/watch_moves.c stream/watch_positions.c

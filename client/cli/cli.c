@@ -20,8 +20,8 @@ static const struct command commands[] = {
      .heading = "Read and write keys"},
     {"get", "read a value", cmd_get},
     {"del", "delete keys", cmd_del},
-    {"mget", "read many keys", cmd_mget},
-    {"mset", "write many keys", cmd_mset},
+    {"mget", "read many keys", cmd_mget, .bulk = true},
+    {"mset", "write many keys", cmd_mset, .bulk = true},
     {"incr", "add to a number", cmd_incr},
     {"append", "append to a value", cmd_append},
     {"expire", "set when a key expires", cmd_expire},
@@ -30,19 +30,20 @@ static const struct command commands[] = {
     {"run", "run a Redis command: hashes, sets, lists ...", cmd_run},
     {"txn", "run an if-then-else transaction", cmd_txn},
     {"scan", "list keys by prefix, pattern or range", cmd_scan,
-     .heading = "List and watch keys"},
-    {"count", "count keys", cmd_count},
+     .bulk = true, .heading = "List and watch keys"},
+    {"count", "count keys", cmd_count, .bulk = true},
     {"watch", "print changes as they happen", cmd_watch},
     {"lock", "take a lock, or run a command under one", cmd_lock,
      .heading = "Locks and keyspaces"},
     {"unlock", "release a lock", cmd_unlock},
     {"keyspace", "create, alter, drop and list keyspaces", cmd_keyspace},
     {"load", "import JSON lines, CSV, TSV or a Redis RDB file", cmd_load,
-     .heading = "Import, export and backup"},
-    {"dump", "export keys as JSON lines", cmd_dump},
-    {"backup", "back up the cluster into a directory", cmd_backup},
+     .bulk = true, .heading = "Import, export and backup"},
+    {"dump", "export keys as JSON lines", cmd_dump, .bulk = true},
+    {"backup", "back up the cluster into a directory", cmd_backup,
+     .bulk = true},
     {"archive", "back up the cluster continuously", cmd_archive},
-    {"restore", "restore a cluster or one keyspace", cmd_restore},
+    {"restore", "restore a cluster or one keyspace", cmd_restore, .bulk = true},
     {"user", "add, change, remove and list users", cmd_user,
      .heading = "Users and security"},
     {"role", "define what users may do", cmd_role},
@@ -213,6 +214,9 @@ int cli_fail_advising(struct cli *cli, const char *what,
     const char *text = coat_status_text(status);
     bool says_it, more;
 
+    /* "nothing was done: " would be true only of the last request. */
+    if (cli->changed && !strncmp(hint, "nothing was ", 12) && strchr(hint, ':'))
+        hint = strchr(hint, ':') + 2;
     /* The advice says the same in the words of the command line. */
     if (!strcmp(detail, detail_or_usual((enum status)status, NULL)))
         detail = "";
@@ -632,6 +636,7 @@ int cli_main(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     snprintf(name, sizeof name, "coatcheck %s", p.command->name);
     behind_command = cli;
+    cli->bulk = p.command->bulk;
     if (!p.at) { /* no command: the shell */
         char *alone[] = {name, NULL};
         return p.command->run(cli, 1, alone);

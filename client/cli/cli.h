@@ -69,6 +69,8 @@ struct cli {
     const char *user, *password_file; /* as the options say, ... */
     struct login login;   /* ... and what has become of them: password.h */
     bool denied;          /* a node would not tell its status */
+    bool bulk;            /* it slows down under its user's limits: pacer.h */
+    bool changed;         /* an earlier request may have changed something */
     FILE *out;            /* results; stdout */
     FILE *err;            /* one line per error; stderr */
     bool out_is_terminal, err_is_terminal, in_is_terminal;
@@ -80,6 +82,7 @@ struct command {
     const char *summary;
     int (*run)(struct cli *cli, int argc, char **argv);
     const char *heading; /* of the section of --help that starts here, if any */
+    bool bulk;
 };
 
 int cmd_set(struct cli *cli, int argc, char **argv);

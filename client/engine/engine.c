@@ -231,7 +231,7 @@ bool engine_may_send(struct coat_client *c, struct request *r,
     }
     if (!request_is_write(r)) {
         if (!request_is_ordered_read(r) || may_read(c, r, l))
-            return true;
+            return !pacer_holds(c, r);
         request_move(r, REQUEST_PARKED, &c->readers);
         return false;
     }
@@ -239,7 +239,7 @@ bool engine_may_send(struct coat_client *c, struct request *r,
         settle_first(c, r))
         return false;
     if (order_may_send(&c->order, &r->order, l))
-        return true;
+        return !pacer_holds(c, r);
     request_move(r, REQUEST_PARKED, &c->parked);
     return false;
 }
@@ -282,7 +282,7 @@ void engine_dispatch(struct coat_client *c, struct request *r)
 
 void engine_run(struct coat_client *c)
 {
-    while (c->ready.first && !c->closing)
+    while (!c->closing && (c->ready.first || pacer_releases(c)))
         engine_dispatch(c, c->ready.first);
 }
 
@@ -545,6 +545,8 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
         return;
     }
     reporter_replied(r, o->status);
+    if (pacer_takes(c, r, o))
+        return;
     if (o->clock && r->by) {
         identity_told(r->by, engine_now(c), o->clock);
         identity_told(&c->identities.time, engine_now(c), o->clock);

@@ -32,6 +32,7 @@
 #include "client/engine/request.h"
 #include "client/engine/routes.h"
 #include "client/engine/timing/catch_up.h"
+#include "client/engine/timing/pacer.h"
 #include "client/options.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
@@ -201,6 +202,7 @@ struct coat_client {
     uint64_t ticks;
     struct sleep sleep;
     struct catch_up catch_up;
+    struct pacer pacer;
     instant submitted_at;  /* see engine_read_clock() */
     uint64_t away_ms;      /* in all, that its loop did not run: session.c */
     atomic_bool cancelled; /* coat_session_cancel() */

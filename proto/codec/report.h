@@ -20,6 +20,10 @@ enum report_event {
     REPORT_RETRY = 3, /* ... a further attempt */
     /* A request that no node has counted has ended. */
     REPORT_ENDED = 4,
+    /* The connection has no unanswered request. Once the user's rate refuses
+     * one, the node refuses all until the next such report, so that none
+     * overtakes it. */
+    REPORT_DRAINED = 5,
 };
 
 struct client_report {

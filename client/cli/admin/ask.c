@@ -216,6 +216,13 @@ static void on_error(struct ask_leg *leg, const struct frame_header *header,
         fail(leg, error.status, error.detail);
 }
 
+static struct slice detail_of(struct slice operate_reply)
+{
+    struct operate_reply m;
+
+    return operate_reply_decode(operate_reply, &m) ? slice_str("") : m.detail;
+}
+
 static void on_frame(struct dialer *d, const struct frame_header *header,
                      struct slice payload)
 {
@@ -235,7 +242,7 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         if (header->type == MESSAGE_OPERATE_REPLY && a->goes_on(payload))
             put_question(leg, false);
         else
-            fail(leg, STATUS_UNAVAILABLE, slice_str(""));
+            fail(leg, STATUS_UNAVAILABLE, detail_of(payload));
     } else if (header->id != QUESTION_ID || header->type != a->type + 1) {
         fail(leg, STATUS_BAD_MESSAGE, slice_str("unexpected reply"));
     } else {

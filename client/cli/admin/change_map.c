@@ -104,6 +104,8 @@ int change_map(struct cli *cli, struct change_map *m)
                 m->unknown_epoch = MAX_OF(m->unknown_epoch, m->change.epoch);
         }
         survey_release(&s);
+        if (!code && a.status && meta_request_await_rate(cli, a.why))
+            end = meta_request_now() + cli->timeout;
         if (code || !meta_request_may_retry(&a) || meta_request_now() >= end)
             break;
         meta_request_pause(PAUSE_MS);
@@ -114,6 +116,7 @@ int change_map(struct cli *cli, struct change_map *m)
         code = meta_request_fail(cli, m->what, &a);
     if (!code && m->dry_run && !m->check_only)
         code = plan_show(cli, m->what, buf_slice(&a.value));
+    cli->changed |= !code && !m->dry_run;
     m->id = a.argument;
     m->epoch = code == CHANGED_ALREADY ? m->change.epoch : a.version;
     m->same = m->epoch == m->change.epoch;

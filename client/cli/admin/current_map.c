@@ -122,6 +122,11 @@ struct cluster_map *current_map(struct cli *cli,
         ask_any(asks, n, MS(MIN_OF(try_ms, end - now)), has_map, MS(0));
         for (unsigned i = 0; i < n && !map; i++)
             map = map_of(&asks[i]);
+        for (unsigned i = 0; i < n && !map; i++)
+            if (meta_request_await_rate(cli, asks[i].detail)) {
+                end = meta_request_now() + ms;
+                break;
+            }
         ask_release(asks, n);
         try_ms = MIN_OF(2 * try_ms, ms);
         if (!map)

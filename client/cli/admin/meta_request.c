@@ -3,6 +3,7 @@
 
 #include <time.h>
 
+#include "proto/auth/over_limit.h"
 #include "proto/codec/codec.h"
 #include "rpc/types.h"
 
@@ -80,6 +81,16 @@ void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
     buf_release(&payload);
 }
 
+bool meta_request_await_rate(const struct cli *cli, const char *why)
+{
+    enum { WAIT_MS = 500 }; /* each attempt is a new login */
+
+    if (!cli->bulk || strstr(why, OVER_RATE_PREFIX) != why)
+        return false;
+    meta_request_pause(WAIT_MS);
+    return true;
+}
+
 int meta_request_fail(struct cli *cli, const char *what,
                       const struct meta_request_answer *a)
 {
@@ -102,10 +113,10 @@ int meta_request_fail(struct cli *cli, const char *what,
         /* An endpoint has just returned the map, so the usual advice to check
          * the endpoints would mislead. */
         return cli_error(cli, EXIT_UNAVAILABLE,
-                         "%s: the meta group has no reachable leader; nothing "
-                         "was done. It needs a majority of its nodes: see "
-                         "`coatcheck status`, and start the nodes that are "
-                         "down", what);
+                         "%s: the meta group has no reachable leader%s. It "
+                         "needs a majority of its nodes: see `coatcheck "
+                         "status`, and start the nodes that are down",
+                         what, cli->changed ? "" : "; nothing was done");
     } else if (a->status == STATUS_BUSY) {
         /* Replace the default advice for BUSY, which assumes overload; here the
          * cluster's state is the cause. */

@@ -38,5 +38,8 @@ int meta_request_fail(struct cli *cli, const char *what,
 uint64_t meta_request_now(void);
 /* Sleeps between two attempts. */
 void meta_request_pause(unsigned ms);
+/* Sleeps and returns true if a bulk command was refused for its user's rate,
+ * according to the detail `why`. The caller then restarts its timeout. */
+bool meta_request_await_rate(const struct cli *cli, const char *why);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "client/cli/backup/backup_proof.h"
 #include "client/cli/backup/backup_session.h"
+#include "client/cli/backup/page_size.h"
 #include "client/cli/progress.h"
 #include "client/session.h"
 #include "client/stream/flow.h"
@@ -26,7 +27,6 @@ enum {
     REST_FACTOR = 4,
     ASK_MS = 60000,       /* request timeout; allows for an election */
     DROP_VIEWS_MS = 1000,
-    PAGE_BYTES_MIN = 4096,
 };
 
 enum state {
@@ -73,6 +73,7 @@ struct backup_job {
     instant failing_since; /* first failure to pause all groups, or 0 */
     instant not_before; /* for rate limiting and backoff */
     struct progress progress;
+    struct page_size page;
     int code;           /* exit code */
     bool over;
 };
@@ -109,15 +110,6 @@ static void fail_file(struct backup_job *x)
 
 static void on_answer(const struct coat_reply *reply, void *user);
 
-/* Returns the page size to request; 0: the default. With a rate limit it is a
- * second of data, so that frequent requests keep the read view alive. */
-static uint32_t page_bytes(const struct backup_create *t)
-{
-    uint64_t bytes = MAX_OF(t->rate, (uint64_t)PAGE_BYTES_MIN);
-
-    return t->rate ? (uint32_t)MIN_OF(bytes, (uint64_t)BACKUP_PAGE_BYTES) : 0;
-}
-
 static void ask(struct source *s, enum backup_what what)
 {
     struct backup_job *x = s->of;
@@ -126,7 +118,7 @@ static void ask(struct source *s, enum backup_what what)
         .what = what, .group = s->file.row.group,
         .view = holds ? s->hold : s->view.id,
         .known = holds ? s->view.version : s->known,
-        .at = buf_slice(&s->at), .bytes = page_bytes(x->t)};
+        .at = buf_slice(&s->at), .bytes = page_size_of(&x->page, x->t->rate)};
     struct buf value = {0}, payload = {0};
     struct operate_request m = {
         .operation = {.op = OP_BACKUP, .key = slice_str("-")}};
@@ -365,6 +357,9 @@ static void on_answer(const struct coat_reply *reply, void *user)
             drop_view(s);
         return;
     }
+    if (s->what == BACKUP_PAGE && x->client->pacer.active)
+        page_size_adapt(&x->page,
+                        instant_since(engine_now(x->client), s->requested_at));
     if (reply->status == COAT_NOT_FOUND)
         lost(s);
     else if (reply->status == COAT_INVALID) /* the group was removed */

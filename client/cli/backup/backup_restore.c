@@ -137,6 +137,7 @@ static void send_out(struct target *t, struct page *p)
                                       .items = buf_slice(&p->content.items)};
 
     p->sent = true;
+    x->g->cli->changed = true;
     p->done = false;
     t->out++;
     (void)submit(t, &a, on_page, t);

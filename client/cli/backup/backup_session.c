@@ -17,9 +17,11 @@ struct coat_session *backup_session(struct cli *cli, const char *what,
     o.fail_fast = 1;
     o.attempt_timeout = ATTEMPT_MS;
     s = session_connect(&o, true, error, sizeof error);
-    if (s)
-        session_client(s)->settings.fail_fast = false;
-    else
+    if (!s) {
         *code = cli_fail(cli, what, COAT_CONNECTION, error);
+        return NULL;
+    }
+    session_client(s)->settings.fail_fast = false;
+    session_client(s)->pacer.enabled = true;
     return s;
 }

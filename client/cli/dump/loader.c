@@ -29,10 +29,12 @@ int loader_connect(struct loader *l, uint64_t window)
         o.timeout = TIMEOUT_MS;
     o.fail_fast = 1; /* until a node has replied */
     l->client = coat_client_new(&l->loop, &o, error, sizeof error);
-    if (l->client) /* another primary may lack the rows loaded so far */
-        l->client->primary.pinned = true;
-    return l->client ? EXIT_DONE
-                     : cli_error(l->cli, EXIT_USAGE, "load: %s", error);
+    if (!l->client)
+        return cli_error(l->cli, EXIT_USAGE, "load: %s", error);
+    /* Another primary may lack the rows loaded so far. */
+    l->client->primary.pinned = true;
+    l->client->pacer.enabled = true;
+    return EXIT_DONE;
 }
 
 /* Waits for the cluster map. The client's timer keeps waking the event loop
@@ -241,6 +243,7 @@ void loader_on_reply(struct loader *l, enum coat_status status)
 {
     struct coat_client *c = l->client;
 
+    l->cli->changed |= !status;
     if (status != COAT_CONNECTION)
         c->settings.fail_fast = false;
     if (!status && !l->checkpoint.cluster[0] && c->routes.map)

@@ -354,6 +354,7 @@ static int delete_range(struct keys *k, const struct del_args *a)
     struct coat_scan_options o = range_scan(&a->range);
     struct cli *cli = k->cli;
     uint64_t count = 0;
+    char what[64] = "del";
     enum coat_status rv =
         coat_delete_range_wait(k->session, &o, a->dry_run, &count);
 
@@ -366,7 +367,10 @@ static int delete_range(struct keys *k, const struct del_args *a)
         fprintf(cli->out, "%" PRIu64 " %s\n", count,
                 a->dry_run ? "would be deleted" : "deleted");
     }
-    return rv ? cli_fail(cli, "del", rv, coat_session_detail(k->session))
+    if (count && !a->dry_run)
+        snprintf(what, sizeof what, "del: stopped after %" PRIu64 " keys",
+                 count);
+    return rv ? cli_fail(cli, what, rv, coat_session_detail(k->session))
               : EXIT_DONE;
 }
 
@@ -473,7 +477,10 @@ int cmd_del(struct cli *cli, int argc, char **argv)
     struct keys k;
     int code;
 
-    if (cli_parse(cli, &del_argp, argc, argv, &a) || !keys_open(&k, cli))
+    if (cli_parse(cli, &del_argp, argc, argv, &a))
+        return EXIT_USAGE;
+    cli->bulk = cli->changed = a.n != 1;
+    if (!keys_open(&k, cli))
         return EXIT_USAGE;
     if (!a.n) {
         code = delete_range(&k, &a);

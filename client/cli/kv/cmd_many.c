@@ -153,6 +153,7 @@ int cmd_mset(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &mset_argp, argc, argv, &a) ||
         !keys_open(&k, cli))
         return EXIT_USAGE;
+    cli->changed = a.n > 2;
     for (size_t i = 0; i < a.n / 2; i += AT_ONCE)
         code = worse(code, mset_some(&k, &a, i,
                                      MIN_OF(a.n / 2 - i, (size_t)AT_ONCE),

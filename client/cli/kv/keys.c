@@ -20,6 +20,8 @@ bool keys_open_pinned(struct keys *k, struct cli *cli)
     k->session = session_new(&o, error, sizeof error);
     if (!k->session)
         (void)cli_error(cli, EXIT_USAGE, "%s", error);
+    else
+        session_client(k->session)->pacer.enabled = cli->bulk;
     return k->session != NULL;
 }
 
@@ -42,6 +44,7 @@ static bool open_lasting(struct keys *k, struct cli *cli, bool pinned)
     if (!k->session) /* the first request says why */
         return pinned ? keys_open_pinned(k, cli) : keys_open(k, cli);
     session_client(k->session)->settings.fail_fast = false;
+    session_client(k->session)->pacer.enabled = cli->bulk;
     return true;
 }
 

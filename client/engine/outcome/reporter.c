@@ -1,6 +1,7 @@
 /* reporter.c - see reporter.h. */
 #include "client/engine/outcome/reporter.h"
 
+#include "proto/auth/over_limit.h"
 #include "proto/codec/report.h"
 #include "proto/levels.h"
 
@@ -50,6 +51,10 @@ void reporter_sending(struct link *l, struct request *r, instant now)
     if (!l->reports)
         l->reports = send_report(l, UINT64_MAX, m);
     send_unsent(l);
+    if (l->client->pacer.enabled && !l->sent.count &&
+        l->client->routes.map->level >= LEVEL_OF_PACING)
+        (void)send_report(l, UINT64_MAX,
+                          (struct client_report){.event = REPORT_DRAINED});
     if (r->attempts || r->op == REQUEST_VOID)
         m.event = REPORT_RETRY;
     else if (instant_since(now, r->began).ms >= LATE_MS)

@@ -345,5 +345,5 @@ const char *limiter_refusal(enum pacing_verdict verdict)
 {
     return verdict == PACING_OVER_CONNECTIONS
                ? OVER_LIMIT_PREFIX " of connections to this node is reached"
-               : OVER_LIMIT_PREFIX " of requests or bytes a second is reached";
+               : OVER_RATE_PREFIX " a second is reached";
 }

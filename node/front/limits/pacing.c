@@ -158,6 +158,8 @@ static void decide_limited(struct pacing *p, struct allowance *a,
 
     if (queued && p->backlog_refusal) {
         reserve_overhead(p, a, p->backlog_refusal, REFUSAL_NS, now);
+    } else if (r->follows_refusal) {
+        reserve_overhead(p, a, PACING_OVER_RATE, REFUSAL_NS, now);
     } else if (waited < PACING_BURST && awaits_replies(p, a, r)) {
         p->until = now + MAX_OF(waited, PACING_MS);
     } else if (joined && (patient || wait <= excess(deadline, now))) {

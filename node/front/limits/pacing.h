@@ -51,6 +51,7 @@ struct pacing_request {
     uint64_t timeout; /* a native client's, which shortens the delay; or 0 */
     /* The connection's unanswered requests, and the likely size of a reply. */
     uint64_t in_flight, reply_bytes;
+    bool follows_refusal; /* it would overtake a refused request */
 };
 
 enum pacing_verdict {

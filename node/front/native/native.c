@@ -18,6 +18,7 @@
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/resources/threads.h"
+#include "proto/backup/backup.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "rpc/listener.h"
@@ -323,6 +324,21 @@ static bool starts_watch(const struct frame_header *h, struct slice payload)
             m.type == MESSAGE_WATCH);
 }
 
+/* Only a backup's pages are limited. Delaying its other requests would prolong
+ * its pause of all writes, or let its views expire. */
+static bool controls_backup(const struct client *c, const struct operation *o)
+{
+    struct backup_request m;
+
+    if (!(c->pass.who->rights & (RIGHT_OPERATE | RIGHT_ADMIN)))
+        return false;
+    if (o->op == OP_ACCESS_READ)
+        return true;
+    return o->op == OP_BACKUP &&
+           backup_request_decode(o->value, &m) == STATUS_OK &&
+           m.what != BACKUP_PAGE;
+}
+
 /* Applies the user's limits. Returns false if the frame was postponed or
  * refused. Requests about the cluster are exempt, so that clients can route and
  * an admin can always lift a limit. */
@@ -338,7 +354,8 @@ static bool within_limits(struct client *c, const struct frame_header *h,
     bool manages = c->pass.who->rights & RIGHT_ADMIN &&
                    (q.operation.op == OP_ACCESS ||
                     q.operation.op == OP_ACCESS_READ);
-    bool limited = data ? !manages : asks && starts_watch(h, payload);
+    bool limited = data ? !manages && !controls_backup(c, &q.operation)
+                        : asks && starts_watch(h, payload);
 
     verdict = limiter_admit(c->pass.limiter, (struct pacing_request){
         .kind = limited ? PACING_REFUSABLE
@@ -346,6 +363,7 @@ static bool within_limits(struct client *c, const struct frame_header *h,
                         : PACING_NOTICE,
         .bytes = FRAME_HEADER_SIZE + payload.size,
         .timeout = h->remaining.ms * PACING_MS,
+        .follows_refusal = c->drains && c->over_rate,
         .in_flight = c->under_way,
         .reply_bytes = c->usual});
     if (verdict == PACING_WAIT)
@@ -353,6 +371,7 @@ static bool within_limits(struct client *c, const struct frame_header *h,
     limiter_next(c->pass.limiter);
     if (verdict == PACING_START)
         return true;
+    c->over_rate |= verdict == PACING_OVER_RATE;
     if (data && st != STATUS_OK) {
         on_data(c, h, &q, st, why);
     } else if (data) {
@@ -470,7 +489,7 @@ static struct client *welcome(struct native *d, struct stream *stream,
 
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
     c->in_process = memory_is_stream(stream);
-    c->reports = false;
+    c->reports = c->drains = false;
     c->announced = 0;
     if (!c->in_process) /* it is no client of the node */
         conn_count_in(c->conn, &d->l->meter.frontends[FRONTEND_NATIVE].traffic);

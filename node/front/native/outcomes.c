@@ -33,6 +33,9 @@ void native_on_report(struct client *c, uint64_t id, struct slice payload)
         return;
     if (m.event == REPORT_ERRORS) {
         c->reports = true;
+    } else if (m.event == REPORT_DRAINED) {
+        c->drains = true;
+        c->over_rate = false;
     } else if (m.event == REPORT_LATE || m.event == REPORT_RETRY) {
         c->announced = m.event;
         c->announced_id = id;

@@ -2,6 +2,7 @@
 import json
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import wire
 from cluster import Cluster, expect, wait_until
@@ -179,6 +180,70 @@ def a_refused_write_has_a_known_outcome():
         log_in(c, "app")
         ran = c.cli("--timeout", "5000", "set", "k", "v")
         expect(ran.code == 4 and "user's limit" in ran.err, ran.err)
+
+
+@test(ci=True, plain=OWN_USERS)
+def a_range_delete_slows_down_and_finishes():
+    """Breaks if the wait for the limit counts toward the timeout."""
+    with one_node() as c:
+        root = redis_as(limited(c, "--requests", "30"), "root")
+        root.pipeline([["SET", f"k{i}", "v"] for i in range(200)])
+        log_in(c, "app")
+        done(c, "--timeout", "5000", "del", "--prefix", "k",
+             words="200 deleted")
+
+
+@test(full=True, plain=OWN_USERS)
+def bulk_commands_outlast_a_debt():
+    """Breaks if one of them gives up after its timeout."""
+    with one_node() as c:
+        node = c.nodes[1]
+        add(c, "app", "admin")
+        done(c, "user", "limit", "app", "--bytes", "16K")
+        log_in(c, "app")
+        dump, backup = c.folder + "/dump.jsonl", c.folder + "/backup"
+        for command in (["mset", "a", "1", "b", "2"], ["mget", "a", "b"],
+                        ["scan"], ["count"], ["dump", dump], ["load", dump],
+                        ["backup", backup], ["del", "a", "b"],
+                        ["restore", backup, "--only=default", "--into=old"]):
+            expect(redis_as(node, "app").ask("SET", "large", LARGE) == "OK",
+                   "a debt of 6 s")
+            if command[0] != "backup":  # whose last page leaves a debt too
+                redis_as(node, "root").ask("DEL", "large")
+            said = done(c, "--timeout", "5000", *command).err
+            expect("limit" not in said and "confirm" not in said, said)
+
+
+@test(full=True, plain=OWN_USERS)
+def a_limited_load_keeps_the_order_of_a_keys_writes():
+    """Breaks if a write that was still in the client's buffers overtakes a
+    refused one, which ends the load."""
+    with one_node() as c:
+        limited(c, "--bytes", "2M")
+        path = c.folder + "/rows.jsonl"
+        with open(path, "w") as f:
+            for i in range(100, 200):
+                print(json.dumps({"key": "k", "value": str(i) * 50_000}),
+                      file=f)
+        log_in(c, "app")
+        done(c, "load", path)
+        expect(c.get("k") == b"199" * 50_000, "the last row")
+
+
+@test(full=True, plain=OWN_USERS)
+def a_limited_user_takes_a_consistent_backup():
+    """Breaks if the limit delays the requests that pause all groups."""
+    with one_node() as c:
+        add(c, "saver", "admin")
+        done(c, "user", "limit", "saver", "--requests", "1")
+        log_in(c, "saver")
+        root = redis_as(c.nodes[1], "root")
+        with ThreadPoolExecutor() as pool:
+            job = pool.submit(done, c, "backup", "--consistent",
+                              c.folder + "/backup")
+            while not job.done():
+                root.pipeline([["INCR", key] for key in "abcd"])
+            job.result()
 
 
 @test(full=True, plain=OWN_USERS)

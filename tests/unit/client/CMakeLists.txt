@@ -59,7 +59,7 @@ coat_unit_tests(
   engine/map_fetch engine/order engine/request engine/retry engine/routes
   engine/failover engine/fallback engine/settle engine/sleep
   engine/outcome/reporter engine/primary/primary
-  engine/timing/catch_up
+  engine/timing/catch_up engine/timing/pacer
   stream/cursor stream/flow stream/listing stream/merge
   stream/scan stream/scan_tools
   stream/watch stream/watch_moves stream/watch_positions stream/watch_tools

@@ -247,6 +247,25 @@ static void an_unknown_outcome_exits_with_5(void **state)
     nodes_stop(t);
 }
 
+/* Breaks if a command that has deleted a key says that nothing was done. */
+static void a_partial_delete_is_not_denied(void **state UNUSED)
+{
+    struct nodes *t = nodes_prepare(1);
+    struct run *r;
+
+    fake_put(&t->f, "a", "v");
+    fake_put(&t->f, "b", "v");
+    t->f.nodes[0].mode = FAKE_REFUSE;
+    t->f.nodes[0].refusal = STATUS_DISK_FULL;
+    t->f.nodes[0].refusals = 1;
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "del", "a", "b");
+    assert_has(r->out, "1 deleted");
+    assert_has(r->err, "; delete keys or add disk space");
+    free(r);
+    nodes_stop(t);
+}
+
 /* Broken: a refusal would look like an absence. */
 static void a_refusal_exits_with_4_and_an_absence_with_3(void **state)
 {
@@ -309,6 +328,7 @@ int main(void)
         cmocka_unit_test(only_files_are_replaced_and_keep_what_they_are),
         cmocka_unit_test(a_value_can_come_from_a_file),
         cmocka_unit_test(an_unknown_outcome_exits_with_5),
+        cmocka_unit_test(a_partial_delete_is_not_denied),
         cmocka_unit_test(a_refusal_exits_with_4_and_an_absence_with_3),
         cmocka_unit_test(no_other_file_is_touched),
         cmocka_unit_test(an_open_stream_is_written_where_it_stands),
