@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "client/view/top.h"
+
 static int newest_first(const void *x, const void *y)
 {
     const struct slow_row *a = x, *b = y;
@@ -150,5 +152,6 @@ json_t *slow_json(const struct cluster_activity *a)
     }
     json_object_set_new(j, "requests", slow_rows_json(a));
     json_object_set_new(j, "missing_nodes", missing);
+    top_json_add_delays(j, a);
     return j;
 }

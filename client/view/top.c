@@ -66,9 +66,29 @@ static json_t *row_json(const struct top_row *r)
     return j;
 }
 
+void top_json_add_delays(json_t *j, const struct cluster_activity *a)
+{
+    struct top_report t = top_of_cluster(a, NULL);
+    json_t *users = json_array();
+
+    for (unsigned i = 0; i < t.n; i++) {
+        const struct top_row *r = &t.rows[i];
+        json_t *one;
+        if (!r->delayed)
+            continue;
+        one = json_object();
+        json_set_bytes(one, "user", r->name);
+        json_object_set_new(one, "delayed_per_second", rate_json(r->delayed));
+        set_number(one, "mean_delay_us", r->delay_ms * 1000 / r->delayed);
+        json_array_append_new(users, one);
+    }
+    json_object_set_new(j, "delayed_users", users);
+    top_release(&t);
+}
+
 json_t *top_json(const struct cluster_activity *a)
 {
-    json_t *missing = json_array();
+    json_t *j = json_object(), *missing = json_array();
 
     for (unsigned i = 0; i < a->n_nodes; i++) {
         const struct node_activity *n = &a->nodes[i];
@@ -82,7 +102,9 @@ json_t *top_json(const struct cluster_activity *a)
         json_set_bytes(one, "error", slice_str(trouble));
         json_array_append_new(missing, one);
     }
-    return json_pack("{so}", "missing_nodes", missing);
+    json_object_set_new(j, "missing_nodes", missing);
+    top_json_add_delays(j, a);
+    return j;
 }
 
 void top_json_add(json_t *j, const struct top_report *t, enum top_kind kind,

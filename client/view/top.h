@@ -20,5 +20,7 @@ json_t *top_json(const struct cluster_activity *a);
 /* Adds the first `limit` rows of `kind` to it, as "keys", "users" and so on. */
 void top_json_add(json_t *j, const struct top_report *t, enum top_kind kind,
                   unsigned limit);
+/* Adds "delayed_users": those whose requests wait for their limits. */
+void top_json_add_delays(json_t *j, const struct cluster_activity *a);
 
 #endif

@@ -127,6 +127,8 @@ static const struct field top_fields[] = {
     NUMBER(10, struct top_row, requests),
     NUMBER(11, struct top_row, bytes_in),
     NUMBER(12, struct top_row, bytes_out),
+    NUMBER(13, struct top_row, delayed),
+    NUMBER(14, struct top_row, delay_ms),
 };
 
 void top_encode(const struct top_report *t, struct buf *out)

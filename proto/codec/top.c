@@ -88,6 +88,8 @@ void top_merge(struct top_report *t)
         last->requests += r->requests;
         last->bytes_in += r->bytes_in;
         last->bytes_out += r->bytes_out;
+        last->delayed += r->delayed;
+        last->delay_ms += r->delay_ms;
     }
     t->n = (unsigned)(last - t->rows) + 1;
 }
@@ -104,7 +106,7 @@ void top_trim(struct top_report *t)
     top_sort(t, TOP_BY_REQUESTS);
     for (unsigned i = 0; i < t->n; i++) {
         const struct top_row *r = &t->rows[i];
-        if (ranks[r->kind]++ < TOP_ROWS ||
+        if (ranks[r->kind]++ < TOP_ROWS || r->delayed ||
             by_bytes(r, &last_by_bytes[r->kind]) <= 0)
             t->rows[kept++] = *r;
     }

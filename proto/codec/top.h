@@ -24,6 +24,7 @@ struct top_row {
     struct slice name, keyspace, user;
     uint64_t keyspace_id, size, checksum, slot, group;
     uint64_t requests, bytes_in, bytes_out; /* per 1,000 seconds */
+    uint64_t delayed, delay_ms;             /* likewise */
 };
 
 /* Zeroed is empty. */
@@ -40,7 +41,8 @@ void top_release(struct top_report *t);
 void top_merge(struct top_report *t);
 /* Sorts by kind, and then the busiest first. */
 void top_sort(struct top_report *t, enum top_order order);
-/* Keeps the rows that are among the first TOP_ROWS in either order. */
+/* Keeps the rows that are among the first TOP_ROWS in either order, and those
+ * of delayed users. */
 void top_trim(struct top_report *t);
 /* Hides the keys that `viewer` may not read; all if it is NULL. */
 void top_hide(struct top_report *t, const struct holder *viewer);

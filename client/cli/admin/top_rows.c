@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "client/cli/admin/slow_rows.h"
 #include "client/cli/report.h"
 #include "client/cli/words.h"
 #include "proto/auth/rights.h"
@@ -107,6 +108,24 @@ void top_rows_print(const struct cluster_activity *a, struct top_choice choice,
         fprintf(out, "no requests for any %s were reported\n",
                 top_kind_names[choice.kind]);
     report_release(&table);
+    top_release(&t);
+}
+
+void top_rows_print_delays(const struct cluster_activity *a, FILE *out)
+{
+    struct top_report t = rows_of(a, TOP_BY_REQUESTS);
+    char mean[MICROS_TEXT_SIZE];
+
+    for (unsigned i = 0; i < t.n; i++) {
+        const struct top_row *r = &t.rows[i];
+        if (!r->delayed)
+            continue;
+        micros_format(1000 * (double)r->delay_ms / (double)r->delayed, mean);
+        fputs("user ", out);
+        text_escape_controls(r->name, out);
+        fprintf(out, " is at its limit: %.*f requests/s wait %s on average\n",
+                r->delayed < 10000, (double)r->delayed / 1000, mean);
+    }
     top_release(&t);
 }
 

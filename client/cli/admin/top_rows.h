@@ -15,5 +15,7 @@ void top_rows_print(const struct cluster_activity *a, struct top_choice choice,
                     FILE *out);
 json_t *top_rows_json(const struct cluster_activity *a,
                       struct top_choice choice);
+/* Prints a line for each user whose requests wait for its limits. */
+void top_rows_print_delays(const struct cluster_activity *a, FILE *out);
 
 #endif

@@ -2,6 +2,7 @@
 #include <argp.h>
 
 #include "client/cli/admin/slow_rows.h"
+#include "client/cli/admin/top_rows.h"
 #include "client/cli/parse.h"
 
 enum { KEY_LIMIT = 300, LIMIT_DEFAULT = 50, LIMIT_MAX = 100000 };
@@ -38,6 +39,7 @@ static void print_table(struct cli *cli, const struct cluster_activity *a)
 {
     slow_rows_print(a, false, cli->out);
     fflush(cli->out);
+    top_rows_print_delays(a, cli->err);
     for (unsigned i = 0; i < a->n_nodes; i++)
         if (a->nodes[i].status != STATUS_OK)
             cli_error(cli, EXIT_UNAVAILABLE, "slow: node %u (%s) is missing "
@@ -59,7 +61,7 @@ int cmd_slow(struct cli *cli, int argc, char **argv)
         code = cli_fail(cli, "slow", COAT_NOT_INITIALISED, "");
     if (!code) {
         cluster_activity_ask(
-            &s, (struct activity_request){.slow_max = (uint32_t)limit},
+            &s, (struct activity_request){(uint32_t)limit, .top = true},
             MS(cli->timeout), &a);
         code = cluster_activity_check(cli, "slow", &a);
     }

@@ -199,6 +199,7 @@ static void print_tables(const struct top *t,
         strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
     fprintf(out, "%s  %u of %u nodes answered\n", when, t->now.n_answered,
             t->now.n_nodes);
+    top_rows_print_delays(&t->now, out);
     if (t->by) {
         top_rows_print(&t->now, t->choice, out);
     } else {
@@ -284,6 +285,7 @@ static void print_json(const struct cli *cli, const struct top *t,
     json_object_set_new(j, "nodes", nodes);
     json_object_set_new(j, "keyspaces", busy);
     json_object_set_new(j, "slow", slow_rows_json(&t->now));
+    top_json_add_delays(j, &t->now);
     json_print_line(j, cli->out);
 }
 
@@ -321,7 +323,7 @@ static void follow_map(const struct cli *cli, struct top *t)
 static void sample(const struct cli *cli, struct top *t)
 {
     unsigned ms = cli->timeout_given ? cli->timeout : ANSWER_MS;
-    const struct activity_request q = {t->by ? 0 : SLOW_SHOWN, t->by};
+    const struct activity_request q = {t->by ? 0 : SLOW_SHOWN, true};
 
     follow_map(cli, t);
     cluster_activity_release(&t->before);

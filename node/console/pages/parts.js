@@ -2,7 +2,7 @@
 
 import { setParams } from "../api.js";
 import { h, patch } from "../dom.js";
-import { bytes, capital, plural } from "../format.js";
+import { bytes, capital, duration, plural } from "../format.js";
 import { icon } from "../icons.js";
 import {
   badge, card, empty, loading, muted, prose, shellCommand, spread,
@@ -142,3 +142,14 @@ export function moveProgress(move, more) {
       move.pass ? `, pass ${move.pass}` : null),
     more);
 }
+
+/**
+ * @typedef {{user: string, delayed_per_second: number, mean_delay_us: number}}
+ *   DelayedUser
+ */
+
+/** @param {DelayedUser[]} users */
+export const delayNotices = (users = []) => users.map((row) =>
+  h("p", { class: "notice warn" }, `User ${row.user} is at its limit: ` +
+    `${row.delayed_per_second.toFixed(1)} requests/s wait ` +
+    `${duration(row.mean_delay_us / 1000)} on average.`));

@@ -8,14 +8,15 @@ import {
   badge, empty, failure, field, inline, loading, muted, prose, segmented,
   select, spread, table,
 } from "../widgets.js";
-import { Choices, live, nodeOptions } from "./parts.js";
+import { Choices, delayNotices, live, nodeOptions } from "./parts.js";
 
 /**
  * @typedef {{node: number, id: string, ended_ms: string, duration_us: number,
  *   sync_us: number, protocol: string, command?: string, arguments?: string[],
  *   arguments_base64?: string[], keyspace?: string, user?: string,
  *   client?: string, error?: string, retried?: string}} SlowRequest
- * @typedef {{requests: SlowRequest[], missing_nodes: {node: number}[]}} SlowLog
+ * @typedef {{requests: SlowRequest[], missing_nodes: {node: number}[],
+ *   delayed_users?: import("./parts.js").DelayedUser[]}} SlowLog
  */
 
 /** @param {SlowRequest} request */
@@ -61,12 +62,13 @@ function requestTable(rows) {
 }
 
 /** @param {SlowLog} log @param {Choices} choices */
-function results({ requests, missing_nodes }, choices) {
+function results({ requests, missing_nodes, delayed_users }, choices) {
   const rows = matching(requests, choices);
   const missing = missing_nodes.map(({ node }) => node);
   return [
     missing.length > 0 && h("p", { class: "notice warn" },
       `The requests of ${named("node", missing)} could not be read.`),
+    ...delayNotices(delayed_users),
     h("section", { class: "card stack tight" }, requests.length ? [
       spread(muted(`${rows.length} of the latest `,
         plural(requests.length, "slow request")),

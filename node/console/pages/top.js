@@ -7,7 +7,7 @@ import { poll } from "../poll.js";
 import {
   card, empty, failure, loading, muted, segmented, table,
 } from "../widgets.js";
-import { Choices, live } from "./parts.js";
+import { Choices, delayNotices, live } from "./parts.js";
 
 /**
  * @typedef {import("../dom.js").Child} Child
@@ -16,6 +16,7 @@ import { Choices, live } from "./parts.js";
  *   user: string, requests_per_second: number, bytes_in_per_second: number,
  *   bytes_out_per_second: number}} Row
  * @typedef {{keys: Row[], users: Row[], keyspaces: Row[], groups: Row[],
+ *   delayed_users?: import("./parts.js").DelayedUser[],
  *   missing_nodes: {node: number, error: string}[]}} Report
  * @typedef {[string, (row: Row) => Child, string?]} Column
  */
@@ -66,6 +67,7 @@ function results(report, choices) {
     ...report.missing_nodes.map(({ node, error }) =>
       h("p", { class: "notice warn" },
         `The clients of node ${node} are not included: ${error}.`)),
+    ...delayNotices(report.delayed_users),
     card(title,
       muted("Over the last 5 to 10 seconds. Busy nodes estimate from samples."),
       rows.length ? table(title, rows, (r) => rows.indexOf(r), [

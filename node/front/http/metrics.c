@@ -158,6 +158,11 @@ SOURCE(logins)
         expose(x, LABELS("result", names[i]), s->v->meter.logins[i]);
 }
 
+SOURCE(limit_delay)
+{
+    expose_us(x, NULL, s->v->meter.limit_delay_us);
+}
+
 NUMBER(log_dropped, v->log_drops.lines)
 NUMBER(audit_dropped, v->log_drops.audit_lines)
 NUMBER(denied, v->meter.denied)
@@ -470,6 +475,8 @@ static const struct metric metrics[] = {
      "Requests denied for lack of a login or a right."},
     {"coatcheck_limit_delayed_total", "counter", limit_delayed,
      "Requests that waited because of their user's limits."},
+    {"coatcheck_limit_delay_seconds_total", "counter", limit_delay,
+     "Time that requests waited because of their user's limits."},
     {"coatcheck_limit_refused_total", "counter", limit_refused,
      "Requests refused because of their user's limits."},
     {"coatcheck_log_lines_dropped_total", "counter", log_dropped,

@@ -45,6 +45,7 @@ struct limiter {
     uint64_t charged;       /* the connection's output so far, in bytes */
     uint64_t active_until;  /* see limiter_is_active() */
     uint64_t output_until;  /* see limiter_delay_output() */
+    uint64_t waits_since;   /* of the current request, or 0 */
     unsigned surplus_ticks; /* time spent above the connection limit */
     bool delayed, refused;  /* the current request is in these metrics */
     bool ended;             /* counted toward ENDED_MAX */
@@ -260,6 +261,26 @@ void limiter_tick(struct authorizer *g)
 
 /* ---- requests ---- */
 
+/* A pipelined request has also waited for the delayed ones before it. */
+static uint64_t arrival_of(const struct limiter *m, uint64_t now)
+{
+    const struct pacing *p = &m->pacing;
+    bool pipelined = p->backlog && p->bytes && now < m->active_until &&
+                     !m->login->events->per_request;
+
+    return pipelined ? p->backlog_since : now;
+}
+
+static void record_delay(struct limiter *m, uint64_t now)
+{
+    struct loop *l = m->login->guard->l;
+    uint64_t us = (now - m->waits_since) / 1000;
+
+    l->meter.limit_delay_us += us;
+    top_meter_delay(&l->top, slice_str(m->account->user), us);
+    m->waits_since = 0;
+}
+
 enum pacing_verdict limiter_admit(struct limiter *m, struct pacing_request r)
 {
     struct meter *meter = &m->login->guard->l->meter;
@@ -270,6 +291,8 @@ enum pacing_verdict limiter_admit(struct limiter *m, struct pacing_request r)
     unlock(m);
     if (verdict == PACING_WAIT) {
         meter->limit_delayed += !m->delayed && r.kind != PACING_NOTICE;
+        if (!m->delayed && r.kind != PACING_NOTICE && r.kind != PACING_CONTROL)
+            m->waits_since = arrival_of(m, now);
         m->delayed = true;
         m->active_until = m->pacing.until + ACTIVE_SECONDS * PACING_SECOND;
         conn_postpone(m->login->conn);
@@ -278,6 +301,8 @@ enum pacing_verdict limiter_admit(struct limiter *m, struct pacing_request r)
         return verdict;
     }
     uv_timer_stop(&m->timer); /* the frontend may have resumed it first */
+    if (m->waits_since)
+        record_delay(m, now);
     if (verdict != PACING_START) {
         meter->limit_refused += !m->refused;
         m->refused = true;
@@ -289,7 +314,7 @@ void limiter_next(struct limiter *m)
 {
     pacing_next(&m->pacing);
     m->delayed = m->refused = false;
-    m->output_until = 0;
+    m->output_until = m->waits_since = 0;
     if (!m->login->events->per_request)
         return;
     pacing_leave(&m->pacing, lock(m));

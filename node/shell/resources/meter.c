@@ -111,6 +111,7 @@ void meter_merge(struct meter *to, const struct meter *from)
         to->logins[i] += from->logins[i];
     to->denied += from->denied;
     to->limit_delayed += from->limit_delayed;
+    to->limit_delay_us += from->limit_delay_us;
     to->limit_refused += from->limit_refused;
     to->scripts_on_loop += from->scripts_on_loop;
     to->scripts_on_threads += from->scripts_on_threads;

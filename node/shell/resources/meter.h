@@ -53,6 +53,7 @@ struct meter {
     uint64_t logins[METER_LOGINS];
     uint64_t denied; /* requests refused for lack of a login or a right */
     uint64_t limit_delayed, limit_refused; /* requests, by users' limits */
+    uint64_t limit_delay_us;
     uint64_t notifications_missing; /* gaps in keyspace notifications */
     uint64_t scripts_on_loop, scripts_on_threads; /* completed script runs */
     uint64_t script_fallbacks; /* script batches moved from loop to thread */

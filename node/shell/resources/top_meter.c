@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "proto/auth/access.h"
+#include "proto/auth/over_limit.h"
 #include "proto/base/crc.h"
 #include "proto/base/rng.h"
 #include "proto/codec/top.h"
@@ -29,7 +30,7 @@ enum {
 };
 
 struct counts {
-    float requests, bytes_in, bytes_out;
+    float requests, bytes_in, bytes_out, delayed, delay_ms;
 };
 
 struct entry {
@@ -143,7 +144,8 @@ static float share_of(const struct top_tables *t, struct counts c)
 static struct counts sum(struct counts a, struct counts b)
 {
     return (struct counts){a.requests + b.requests, a.bytes_in + b.bytes_in,
-                           a.bytes_out + b.bytes_out};
+                           a.bytes_out + b.bytes_out, a.delayed + b.delayed,
+                           a.delay_ms + b.delay_ms};
 }
 
 static void count_in(struct entry *e, struct counts c)
@@ -282,6 +284,14 @@ void top_meter_record(struct top_meter *m, const struct cluster_map *map,
     t->weights = 0;
 }
 
+void top_meter_delay(struct top_meter *m, struct slice user, uint64_t us)
+{
+    const struct counts c = {.delayed = 1, .delay_ms = (float)us / 1000};
+
+    if (m->tables)
+        count_named(m->tables, TOP_USER, 0, user, c);
+}
+
 /* ---- the report ---- */
 
 /* Names the subject of entry `i`. Returns false if its keyspace was dropped. */
@@ -331,7 +341,12 @@ void top_meter_report(struct top_meter *m, const struct cluster_map *map,
                                 .requests = (uint64_t)(rate * c.requests),
                                 .bytes_in = (uint64_t)(rate * c.bytes_in),
                                 .bytes_out = (uint64_t)(rate * c.bytes_out)};
-            if ((r.requests || r.bytes_out) && describe(t, map, i, &r))
+            if (map->level >= LEVEL_OF_PACING) {
+                r.delayed = (uint64_t)(rate * c.delayed);
+                r.delay_ms = (uint64_t)(rate * c.delay_ms);
+            }
+            if ((r.requests || r.bytes_out || r.delayed) &&
+                describe(t, map, i, &r))
                 top_add(&report, &r);
         }
     top_trim(&report);

@@ -56,6 +56,8 @@ bool top_meter_visit(void *meter, struct slice key);
  * NULL, or if the keyspace does not exist. */
 void top_meter_record(struct top_meter *m, const struct cluster_map *map,
                       struct slice user, const struct slice *keyspace);
+/* Counts a request that has waited for its user's limits. Not sampled. */
+void top_meter_delay(struct top_meter *m, struct slice user, uint64_t us);
 
 /* Appends an encoded TopReport (proto/codec/top.h). */
 void top_meter_report(struct top_meter *m, const struct cluster_map *map,

@@ -318,6 +318,23 @@ def an_admin_can_lift_their_own_limits():
         expect(root.ask("PING") == "PONG", "it is lifted")
 
 
+@test(ci=True, plain=OWN_USERS)
+def top_and_slow_name_a_delayed_user():
+    """Breaks if an operator cannot see why a user's requests are slow."""
+    def under_load(*command, **how):
+        app.pipeline([["PING"]] * 4)
+        return done(c, *command, **how).text
+
+    with one_node() as c:
+        app = redis_as(limited(c, "--requests", "10"), "app")
+        for command in (["top", "--once", "--interval=100ms"], ["slow"],
+                        ["top", "--once", "--by=user"]):
+            under_load(*command, words="user app is at its limit")
+            row, = json.loads(under_load("-ojson", *command))["delayed_users"]
+            expect(row["user"] == "app" and row["mean_delay_us"], f"{row}")
+        expect(metric(c.nodes[1], "coatcheck_limit_delay_seconds_total"), "sum")
+
+
 @test(full=True, plain=OWN_USERS)
 def limits_survive_acl_setuser_and_a_backup():
     """Breaks if a rewrite of the user drops its limits."""
