@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <locale.h>
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -72,6 +73,17 @@ bool parse_duration(const char *text, uint64_t *ms)
             return *ms != 0;
         }
     return false;
+}
+
+bool parse_lifetime(const char *text, uint64_t *ms)
+{
+    if (!parse_duration(text, ms))
+        return false;
+    if (!text[strspn(text, "0123456789.")])
+        fprintf(stderr, "coatcheck: note: %s means %s milliseconds; write %ss "
+                        "for seconds, or %sms to omit this note\n",
+                text, text, text, text);
+    return true;
 }
 
 bool parse_moment(const char *text, uint64_t *ms)

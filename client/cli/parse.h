@@ -1,6 +1,6 @@
 /* parse.h - numbers, durations and moments as people type them.
  *
- * Each gives false for a text that is not wholly one, or out of range. Pure. */
+ * Each gives false for a text that is not wholly one, or out of range. */
 #ifndef CLIENT_CLI_PARSE_H
 #define CLIENT_CLI_PARSE_H
 
@@ -15,6 +15,9 @@ bool parse_double(const char *text, double *out);
 /* "1500", "1500ms", "90s", "1.5h", "30m", "7d" in milliseconds; at least one
  * millisecond, at most 10,000 days. */
 bool parse_duration(const char *text, uint64_t *ms);
+/* The same for a time after which something is lost. Redis and etcd count those
+ * in seconds, so a number without a unit gets a note on standard error. */
+bool parse_lifetime(const char *text, uint64_t *ms);
 
 /* Milliseconds since 1970, as they are or as "2030-01-31T12:00:00Z" (also with
  * a fraction of the second). */

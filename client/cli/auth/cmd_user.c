@@ -154,7 +154,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         a->keep = true;
         return 0;
     case KEY_TTL:
-        if (!parse_duration(arg, &a->ttl))
+        if (!parse_lifetime(arg, &a->ttl))
             argp_error(state, "--ttl must be a time such as 90d, not '%.50s'",
                        arg);
         return 0;

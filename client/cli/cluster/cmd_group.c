@@ -109,7 +109,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
                                        "--weight must be 1 to 1000", state);
         return 0;
     case KEY_LINGER:
-        if (strcmp(arg, "0") != 0 && (!parse_duration(arg, &p->a.linger_ms) ||
+        if (strcmp(arg, "0") != 0 && (!parse_lifetime(arg, &p->a.linger_ms) ||
                                       p->a.linger_ms > GROUP_LINGER_MAX_MS))
             argp_error(state, "--linger must be a time from 0 to 1d, such as "
                        "90s, not '%.50s'", arg);

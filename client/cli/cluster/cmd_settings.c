@@ -69,7 +69,7 @@ static error_t take_after(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_ARG:
         if (c->value)
             argp_error(state, "expected only one TIME");
-        if (!parse_duration(arg, &c->value) ||
+        if (!parse_lifetime(arg, &c->value) ||
             c->value < REPLACE_AFTER_MIN_MS || c->value > REPLACE_AFTER_MAX_MS)
             argp_error(state,
                        "TIME must be 1s to 365d, such as 30m, not '%.50s'",

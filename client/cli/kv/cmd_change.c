@@ -237,12 +237,10 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
         a->with.flags |= COAT_EXPIRE_LT;
         return 0;
     case ARGP_KEY_END:
-        if (a->n == 2 && !parse_duration(a->words[1], &a->with.ttl))
+        if (a->n == 2 && !parse_lifetime(a->words[1], &a->with.ttl))
             argp_error(state,
-                       "TIME must be a time such as 1500 or 90s, not '%s'",
+                       "TIME must be a time such as 1500ms or 90s, not '%s'",
                        a->words[1]);
-        if (a->n == 2)
-            duration_note(state->err_stream, a->words[1], a->with.ttl);
         if (!a->with.ttl && !a->with.deadline)
             argp_error(state, "missing TIME or --deadline");
         if (a->with.ttl && a->with.deadline)

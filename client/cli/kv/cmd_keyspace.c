@@ -79,7 +79,7 @@ static void take_stream(const char *arg, struct argp_state *state,
     a->stream_ms = 0;
     if (!strcmp(arg, "off") || !strcmp(arg, "0"))
         return;
-    if (!parse_duration(arg, &a->stream_ms) ||
+    if (!parse_lifetime(arg, &a->stream_ms) ||
         !keyspace_stream_is_valid(a->stream_ms))
         argp_error(state, "--stream must be a time from 1s to 365d, or off, "
                           "not '%s'", arg);
@@ -138,7 +138,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_TTL:
         k->set |= COAT_KEYSPACE_TTL;
-        if (strcmp(arg, "0") != 0 && !parse_duration(arg, &k->default_ttl))
+        if (strcmp(arg, "0") != 0 && !parse_lifetime(arg, &k->default_ttl))
             argp_error(state,
                        "--default-ttl must be a time such as 30m, not '%s'",
                        arg);

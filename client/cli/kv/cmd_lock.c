@@ -49,7 +49,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
     switch (key) {
     case KEY_TTL:
-        if (!parse_duration(arg, &a->ttl) || a->ttl < 10)
+        if (!parse_lifetime(arg, &a->ttl) || a->ttl < 10)
             argp_error(state, "--ttl must be a time of at least 10ms, not '%s'",
                        arg);
         return 0;

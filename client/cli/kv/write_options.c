@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "client/cli/cli.h"
 #include "client/cli/parse.h"
@@ -108,25 +107,16 @@ static uint64_t wall_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-void duration_note(FILE *err, const char *text, uint64_t ms)
-{
-    if (ms < 1000 && text[strspn(text, "0123456789")] == 0 &&
-        isatty(fileno(err)))
-        fprintf(err, "coatcheck: note: %s means %" PRIu64 " milliseconds; "
-                     "write %ss for seconds\n", text, ms, text);
-}
-
 static error_t take_deadline(int key, char *arg, struct argp_state *state)
 {
     struct coat_write *w = state->input;
 
     switch (key) {
     case KEY_TTL:
-        if (!parse_duration(arg, &w->ttl))
+        if (!parse_lifetime(arg, &w->ttl))
             argp_error(state,
-                       "--ttl must be a time such as 1500 or 90s, not '%s'",
+                       "--ttl must be a time such as 1500ms or 90s, not '%s'",
                        arg);
-        duration_note(state->err_stream, arg, w->ttl);
         return 0;
     case KEY_PAST:
         state->hook = w; /* anything but NULL */

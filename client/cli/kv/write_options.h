@@ -20,8 +20,4 @@ extern const struct argp write_previous;   /* --previous */
 extern const struct argp_child write_children[];
 extern const struct argp_child set_children[];
 
-/* On a terminal: that `text`, a time without a unit, is `ms` milliseconds, if
- * that is less than somebody will have meant. */
-void duration_note(FILE *err, const char *text, uint64_t ms);
-
 #endif

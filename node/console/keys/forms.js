@@ -181,6 +181,6 @@ export function ttlInput(placeholder, initialMs = 0) {
     throw new Error("Enter a time to live such as 90s, 15m, 12h or 7d.");
   }
 
-  const element = field("Time to live (90s, 15m, 12h, 7d)", input);
+  const element = field("Time to live (seconds, or 15m, 12h, 7d)", input);
   return { element, read, edited: () => edited };
 }

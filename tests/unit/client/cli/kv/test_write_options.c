@@ -84,49 +84,31 @@ static void nonsense_is_refused_with_a_reason(void **state)
     EXPECT(2, "", "get", "k", "--ttl", "1s");
 }
 
-/* A command whose standard error is a terminal; what it wrote is in `out`. */
-static struct run *on_a_terminal(const char *words)
+/* Breaks if a user who means seconds loses data without a word, or if one who
+ * has named the unit is bothered. */
+static void a_lifetime_without_a_unit_gets_a_note(void **state UNUSED)
 {
-    char line[100];
-    struct run *r;
-    int master, slave;
-
-    snprintf(line, sizeof line, "exec \"$0\" -e \"$1\" %s 2>&1", words);
-    assert_int_equal(openpty(&master, &slave, NULL, NULL, NULL), 0);
-    r = run_child("/bin/sh",
-                  (const char *const[]){"-c", line, COATCHECK, e, NULL}, NULL,
-                  0, slave);
-    close(slave);
-    r->out_size = read_terminal(master, r->out);
-    return r;
-}
-
-/* Broken: who means seconds would lose the key at once, without a word; or
- * scripts, and who has named the unit, would be bothered. */
-static void a_short_plain_ttl_gets_a_note_on_a_terminal(void **state)
-{
-    static const struct {
-        const char *words;
-        bool noted;
-    } ways[] = {{"set k v --ttl 60", true},
-                {"expire k 60", true},
-                {"set k v --ttl 60ms", false},
-                {"set k v --ttl 1000", false}};
+    static const char *const ways[][4] = {
+        {"set", "k", "v", "--ttl=3600"},
+        {"expire", "k", "3600"},
+        {"txn", "then set k v ttl 3600"},
+        {"txn", "then expire k 3600"},
+        {"lock", "--ttl=3600"},
+        {"token", "create", "--ttl=3600"},
+        {"keyspace", "create", "--default-ttl=3600"},
+        {"keyspace", "alter", "--stream=3600"},
+        {"group", "remove", "--linger=3600"},
+        {"replace-after", "3600"}};
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     for (unsigned i = 0; i < sizeof ways / sizeof *ways; i++) {
-        r = on_a_terminal(ways[i].words);
-        if (ways[i].noted)
-            assert_has(r->out,
-                       "60 means 60 milliseconds; write 60s for seconds");
-        else
-            assert_string_equal(r->out, "ok\r\n");
+        r = RUN("-e", e, ways[i][0], ways[i][1], ways[i][2], ways[i][3]);
+        assert_has(r->err, "3600 means 3600 milliseconds; write 3600s for");
         free(r);
     }
-    r = RUN("-e", e, "set", "k", "v", "--ttl", "60");
+    r = RUN("-e", e, "set", "k", "v", "--ttl", "60ms");
     assert_int_equal(r->code, 0);
     assert_string_equal(r->err, "");
     free(r);
@@ -140,7 +122,7 @@ int main(void)
         cmocka_unit_test(deadlines_are_set_kept_and_dropped),
         cmocka_unit_test(a_deadline_that_is_over_has_to_be_meant),
         cmocka_unit_test(nonsense_is_refused_with_a_reason),
-        cmocka_unit_test(a_short_plain_ttl_gets_a_note_on_a_terminal),
+        cmocka_unit_test(a_lifetime_without_a_unit_gets_a_note),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
