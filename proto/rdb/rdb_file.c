@@ -77,16 +77,20 @@ static bool fail_unknown(struct rdb_file *f, const char *what)
 }
 
 /* Returns true if data follows the end of the file, other than the 40
- * hexadecimal digits that `redis-cli --rdb -` leaves there. */
+ * hexadecimal digits that `redis-cli --rdb -` leaves there, and zeros. */
 static bool has_trailing_data(struct rdb_in *in)
 {
     enum { END_MARK_BYTES = 40 };
+    bool padded = false;
     unsigned n = 0;
 
-    for (; !rdb_at_end(in); n++) {
+    while (!in->error && !rdb_at_end(in)) {
         uint8_t c = rdb_read_u8(in);
 
-        if (n == END_MARK_BYTES || !(is_digit(c) || (c >= 'a' && c <= 'f')))
+        if (!c)
+            padded = true;
+        else if (padded || n++ == END_MARK_BYTES ||
+                 !(is_digit(c) || (c >= 'a' && c <= 'f')))
             return true;
     }
     return n && n != END_MARK_BYTES;

@@ -198,6 +198,9 @@ static void the_end_of_a_file_is_verified(void **state UNUSED)
     assert_ptr_equal(file(BYTES("REDIS0009\0\1a\1v")), rdb_truncated);
     assert_non_null(strstr(file(BYTES("REDIS0009\xff" "12345678")), "checks"));
     assert_non_null(strstr(file(BYTES("REDIS0009\xff" ZEROS "*2")), "append"));
+    assert_string_equal(file(BYTES("REDIS0009\xff" ZEROS ZEROS)), "");
+    assert_non_null(
+        strstr(file(BYTES("REDIS0009\xff" ZEROS ZEROS "*2")), "append"));
     assert_non_null(strstr(file(BYTES("REDIS0050\xff" ZEROS)), "version"));
     assert_string_equal(file(BYTES("REDIS0009\xff" ZEROS "0123456789abcdef0123"
                                    "0123456789abcdef0123")), "");
