@@ -16,6 +16,7 @@
 #include "node/shell/security/initial_admin.h"
 #include "node/shell/security/plaintext_check.h"
 #include "node/shell/systemd.h"
+#include "proto/auth/password_mark.h"
 
 /* For jemalloc. Memory of 8 MiB and more would go back to the system at once;
  * large values and RocksDB's blocks take it again and again, and each time its
@@ -40,6 +41,9 @@ static bool check_password(const char *path)
     if (fault)
         fprintf(stderr, "coatcheckd: initial-admin-password-file: %s: %s\n",
                 path, fault);
+    else if (path[0] && password_has_mark(password))
+        fprintf(stderr, "coatcheckd: warning: %s: " PASSWORD_MARK_WARNING "\n",
+                path);
     return !fault;
 }
 

@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include "client/cli/admin/ask.h"
+#include "client/cli/words.h"
+#include "proto/auth/password_mark.h"
 
 static bool refuse(char *error, const char *text)
 {
@@ -35,6 +37,16 @@ static bool type_in(const char *what, const char *user, char *out, char *error)
     return ok;
 }
 
+static void warn_of_mark(const struct cli *cli, const char *path,
+                         const char *password)
+{
+    if (!password_has_mark(password))
+        return;
+    fputs("coatcheck: warning: ", cli->err);
+    text_escape_controls(slice_str(path), cli->err);
+    fputs(": " PASSWORD_MARK_WARNING "\n", cli->err);
+}
+
 static const char *variable(const char *name)
 {
     const char *value = getenv(name);
@@ -56,8 +68,12 @@ static bool find_secret(struct cli *cli, char *error)
         return take(text, cli->login.secret, error);
     if (!path && fits)
         path = variable("COATCHECK_PASSWORD_FILE");
-    if (path)
-        return login_use_file(&cli->login, path, error) == STATUS_OK;
+    if (path) {
+        if (login_use_file(&cli->login, path, error) != STATUS_OK)
+            return false;
+        warn_of_mark(cli, path, cli->login.secret);
+        return true;
+    }
     if (cli->in_is_terminal || cli->err_is_terminal)
         return type_in("Password", cli->login.user, cli->login.secret, error);
     if (!fits)
@@ -99,8 +115,12 @@ bool password_new(const struct cli *cli, const char *user, const char *path,
     char again[ACCESS_PASSWORD_MAX + 1] = "";
     bool ok;
 
-    if (path)
-        return login_read_file(path, out, error) == STATUS_OK;
+    if (path) {
+        if (login_read_file(path, out, error) != STATUS_OK)
+            return false;
+        warn_of_mark(cli, path, out);
+        return true;
+    }
     if (!cli->in_is_terminal && !cli->err_is_terminal)
         return refuse(error, "cannot prompt for the new password without a "
                              "terminal: use --new-password-file (- is standard "

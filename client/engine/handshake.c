@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "client/engine/engine.h"
+#include "proto/auth/password_mark.h"
 #include "proto/codec/relay.h"
 
 static void mark_ready(struct link *l)
@@ -79,6 +80,10 @@ static void on_login(struct link *l, const struct frame_header *header,
             explicit_bzero(login->previous, sizeof login->previous);
         mark_ready(l);
     } else if (o.status == STATUS_UNAUTHENTICATED) {
+        if (password_has_mark(login->secret) &&
+            !login_met_no_users(header, payload))
+            o.detail = slice_str("the login was refused; the password begins "
+                                 "with a byte-order mark");
         if (login_met_no_users(header, payload))
             skip_node(l, &o);
         else if (!try_previous(l))

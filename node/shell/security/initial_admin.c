@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "proto/auth/password_mark.h"
+#include "proto/base/log.h"
 #include "proto/map/founding.h"
 #include "rpc/tls/secret.h"
 
@@ -40,6 +42,9 @@ const char *initial_admin_document(const char *path, struct buf *out)
                                  .n_users = 1, .users = &admin};
     const char *fault = initial_admin_password(path, password);
 
+    if (!fault && password_has_mark(password))
+        log_warn("admin_password_has_mark", "path=%s why=\"%s\"", path,
+                 PASSWORD_MARK_WARNING);
     if (!fault && secret_hash(slice_str(password), hash) != STATUS_OK)
         fault = "there is not enough memory to hash the password";
     explicit_bzero(password, sizeof password);

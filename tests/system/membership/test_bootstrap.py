@@ -358,3 +358,23 @@ def a_bad_password_file_stops_a_new_node():
                                       capture_output=True, timeout=120)
                 cause = done.stderr.partition(c.password_file)[2]
                 expect(done.returncode and why in cause, done.stderr)
+
+
+@test(ci=True, plain="it makes its own users")
+def a_byte_order_mark_in_a_password_file_gets_a_warning():
+    """Breaks if the mark goes unnoticed, or no longer counts."""
+    with Declared(1, founders=1, admin=True) as c:
+        c.use_password("\ufeffsesame")
+        node = c.nodes[1]
+        checked = subprocess.run(node.arguments() + ["--check-config"],
+                                 text=True, capture_output=True, check=True)
+        expect("byte-order mark" in checked.stderr, checked.stderr)
+        node.start()
+        wait_until(lambda: not c.cli("set", "k", "v").code, 60, "the cluster")
+        c.wait_log(1, "byte-order mark")
+        for command in (["get", "k", "--password-file"],
+                        ["user", "add", "app", "--new-password-file"]):
+            ran = c.cli(*command, c.password_file)
+            expect(not ran.code and "byte-order mark" in ran.err, ran.err)
+        c.use_password("\ufeffwrong", store=False)
+        expect("byte-order mark" in c.cli("get", "k").err, "the library")
