@@ -149,7 +149,8 @@ export class KeyList {
         level.error = result.message;
       else throw result;
       // A level that needs several requests is a search: show its progress.
-      if (isLoading(level)) this.#reloading = false;
+      if (isLoading(level) && level.entries.length < level.wanted)
+        this.#reloading = false;
     }
     this.#reloading = false;
     // Each length is a command, which a user's limits can delay.

@@ -3,7 +3,7 @@
 import { h } from "../dom.js";
 import { bytes, capital, compact, duration } from "../format.js";
 import { toEscaped } from "./bytes.js";
-import { isLoading } from "./tree.js";
+import { isLoading, lacksFolders } from "./tree.js";
 import { typeBadge } from "./types.js";
 
 /** @typedef {import("./tree.js").Row} Row */
@@ -33,6 +33,7 @@ function endOf(level) {
   if (level.error) return `Try again: ${capital(level.error)}`;
   if (level.cursor === null) return "No keys";
   if (isLoading(level)) return "Loading…";
+  if (lacksFolders(level)) return "Show more, and search for more folders";
   return level.wanted ? "Show more" : "Stopped. Continue the search";
 }
 

@@ -1,5 +1,8 @@
 // The loaded part of the key tree. Each open folder is a listing of its own,
 // in which the node skips from one prefix to the next.
+//
+// Folders are shown first. Listings are in byte order, so a second listing
+// searches for the folders that come after the loaded keys.
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /** @typedef {import("./keyspace.js").Entry} Entry */
@@ -12,6 +15,9 @@
  * @property {Entry[]} entries
  * @property {string | null} cursor Null once the listing is complete.
  * @property {number} wanted Loading continues up to this many entries.
+ * @property {Entry[]} later Folders after the last of `entries`.
+ * @property {string | null} laterCursor Null once all of them are known.
+ * @property {number} searches The requests left for finding them.
  * @property {string} error Why the last request failed, or "".
  */
 
@@ -24,10 +30,27 @@ const PAGE_ENTRIES = 100;
 const REQUEST_ENTRIES_MAX = 1000;
 /** Deeper folders open only on request. */
 const AUTO_OPEN_DEPTH = 8;
+/** The search for folders reads every key of a level, so it is bounded. */
+const SEARCHES = 10;
+const PATTERN_BYTES_MAX = 256;
 
 /** @param {Level} level */
-export const isLoading = ({ cursor, entries, wanted, error }) =>
-  cursor !== null && entries.length < wanted && !error;
+const foldersOf = ({ entries, later }) =>
+  [...entries.filter(({ folder }) => folder), ...later];
+
+/** @param {Level} level */
+const lacksEntries = ({ entries, wanted }) => entries.length < wanted;
+
+/** @param {Level} level */
+export const lacksFolders = (level) =>
+  level.laterCursor !== null && foldersOf(level).length < level.wanted;
+
+/** @param {Level} level */
+export const isLoading = (level) => level.cursor !== null && !level.error &&
+  (lacksEntries(level) || lacksFolders(level) && level.searches > 0);
+
+/** @param {Bytes} bytes */
+const literal = (bytes) => bytes.replace(/[*?[\\]/g, "\\$&");
 
 export class KeyTree {
   /** @type {Map<Bytes, Level>} */
@@ -49,7 +72,10 @@ export class KeyTree {
   /** @param {Bytes} prefix @param {number} depth */
   #newLevel(prefix, depth, wanted = PAGE_ENTRIES) {
     /** @type {Level} */
-    const level = { prefix, depth, entries: [], cursor: "", wanted, error: "" };
+    const level = {
+      prefix, depth, entries: [], cursor: "", wanted, error: "", later: [],
+      laterCursor: this.filter.delimiter ? "" : null, searches: SEARCHES,
+    };
     // The node would refuse this listing, so offer the readable prefixes.
     if (!this.keyspace.mayRead(prefix))
       this.add(level, {
@@ -64,7 +90,9 @@ export class KeyTree {
   /** Returns the visible rows, from the top. @returns {Row[]} */
   rows(prefix = this.filter.prefix, depth = 0) {
     const level = this.#levels.get(prefix) ?? this.#newLevel(prefix, depth);
-    const rows = level.entries.flatMap((entry) => [{ level, entry },
+    const entries =
+      [...foldersOf(level), ...level.entries.filter(({ folder }) => !folder)];
+    const rows = entries.flatMap((entry) => [{ level, entry },
       ...this.isOpen(entry) ? this.rows(entry.key, depth + 1) : []]);
     return level.cursor === null && rows.length ? rows : [...rows, { level }];
   }
@@ -80,9 +108,19 @@ export class KeyTree {
   }
 
   /** Requests a level's next entries, for add(). @param {Level} level */
-  fetch({ prefix, cursor, entries, wanted }) {
-    return this.keyspace.scan({ ...this.filter, prefix }, cursor ?? "",
-      Math.min(wanted - entries.length, REQUEST_ENTRIES_MAX));
+  fetch(level) {
+    const { prefix, cursor, laterCursor, entries, wanted } = level;
+    const filter = { ...this.filter, prefix };
+    if (lacksEntries(level))
+      return this.keyspace.scan(filter, cursor ?? "",
+        Math.min(wanted - entries.length, REQUEST_ENTRIES_MAX));
+    // A listing takes one pattern. If it is free, the node skips the keys.
+    const match = `${literal(prefix)}*${literal(filter.delimiter)}*`;
+    return filter.match || match.length > PATTERN_BYTES_MAX
+      ? this.keyspace.scan(filter, laterCursor || cursor || "",
+        REQUEST_ENTRIES_MAX)
+      : this.keyspace.scan({ ...filter, match }, laterCursor ?? "",
+        PAGE_ENTRIES);
   }
 
   /**
@@ -91,11 +129,19 @@ export class KeyTree {
    * @param {Level} level @param {import("./keyspace.js").Listing} listing
    */
   add(level, { entries, cursor, lengths }) {
-    this.lengths = this.lengths.then(() => lengths);
-    level.entries.push(...entries);
-    level.cursor = cursor;
+    if (lacksEntries(level)) {
+      this.lengths = this.lengths.then(() => lengths);
+      level.entries.push(...entries);
+      level.cursor = cursor;
+    } else {
+      level.later.push(...entries.filter(({ folder }) => folder));
+      level.laterCursor = cursor;
+      level.searches--;
+    }
+    const last = level.entries.at(-1)?.key ?? "";
+    level.later = level.later.filter(({ key }) => key > last);
     const [first, second] = level.entries;
-    if (cursor === null && first?.folder && !second &&
+    if (level.cursor === null && first?.folder && !second &&
       level.depth < AUTO_OPEN_DEPTH && !this.expanded.has(first.key))
       this.expanded.set(first.key, true);
   }
@@ -103,6 +149,7 @@ export class KeyTree {
   /** @param {Level} level */
   wantMore(level) {
     level.wanted = level.entries.length + PAGE_ENTRIES;
+    level.searches = SEARCHES;
     level.error = "";
   }
 

@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { allow, fitsWidth, run, screenshot } from "./harness.mjs";
 import { KeysPage, button, redis, shows } from "./keys_page.mjs";
 
-const ROOT = ["<b>x</b>:", "cache:", "img/a.png", "user:", "\\xff\\x00:"];
+const ROOT = ["<b>x</b>:", "cache:", "user:", "\\xff\\x00:", "img/a.png"];
 
 async function folders(keys) {
   const { page } = keys;
   await keys.lists(ROOT);
   await keys.row("cache:").focus();
-  for (const [key, focused] of [["End", ROOT[4]], ["ArrowUp", "user:"],
-    ["ArrowRight", "user:"], ["ArrowRight", "user:"], ["ArrowDown", "user:1:"],
+  for (const [key, focused] of [["End", ROOT[4]], ["ArrowUp", ROOT[3]],
+    ["ArrowUp", "user:"], ["ArrowRight", "user:"], ["ArrowDown", "user:1:"],
     ["Enter", "user:1:"], ["ArrowRight", "user:1:cart"], [" ", "user:1:cart"],
     ["ArrowLeft", "user:1:"]]) {
     await page.keyboard.press(key);
@@ -18,8 +18,8 @@ async function folders(keys) {
     assert.equal(await page.locator(":focus").getAttribute("title"), focused);
   }
   await page.reload();
-  await keys.lists(
-    [...ROOT.slice(0, 4), "user:", "1:", "cart", "name", "2:", ROOT[4]]);
+  await keys.lists([...ROOT.slice(0, 3), "1:", "cart", "name", "2:", "user:",
+    ...ROOT.slice(3)]);
   await shows(keys.rows, "coat");
   await shows(keys.row("user:1:cart"), "2 items");
   assert.match(await keys.row("user:1:name").textContent(), /3 B2 d 0 h$/);
@@ -30,9 +30,9 @@ async function folders(keys) {
   allow(/status of 502/);
   await page.route("**/v1/kv?*",
     (route) => route.fulfill({ status: 502, body: "proxy" }), { times: 1 });
-  await keys.open(ROOT[4]);
+  await keys.open(ROOT[3]);
   await keys.list.getByText("Try again: HTTP 502").click();
-  await keys.lists([...ROOT, "*"]);
+  await keys.lists([...ROOT.slice(0, 4), "*", ROOT[4]]);
 }
 
 async function filters(keys) {
@@ -94,6 +94,18 @@ async function rename(keys) {
   await keys.refused("no longer exists", "Rename", { New: "other" });
 }
 
+/** Folders after many keys are listed at once, and only once. */
+async function laterFolders(keys) {
+  const names = Array.from({ length: 150 }, (_, i) => `[m${100 + i}`);
+  await redis("MSET", ...["[a:1", ...names, "[z:1"].flatMap((k) => [k, ""]));
+  for (const pattern of ["", "*"]) {
+    await keys.page.goto(`/console/#/keys?prefix=[&pattern=${pattern}`);
+    await keys.lists(["[a:", "[z:", ...names.slice(0, 99)]);
+    await keys.list.getByText("Show more").click();
+    await keys.lists(["[a:", "[z:", ...names]);
+  }
+}
+
 await run(async (page) => {
   await redis("EVAL",
     "for i = 1, 500 do redis.call('SET', 'cache:' .. i, i) end", 0);
@@ -103,7 +115,8 @@ await run(async (page) => {
   await redis("HSET", "user:1:cart", "coat", 1, "hat", 2);
   await redis("RPUSH", "user:2:cart", "scarf");
   const keys = await KeysPage.visit(page);
-  for (const step of [folders, filters, longSearch, rename]) await step(keys);
+  for (const step of [folders, filters, longSearch, laterFolders, rename])
+    await step(keys);
   await page.setViewportSize({ width: 360, height: 740 });
   await fitsWidth(page);
 });
