@@ -249,6 +249,8 @@ UNTESTED["node/shell/query/script_query.c"] = \
 
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
+    **{f"client/cli/dump/loader/{name}.c": "cmd_load"
+       for name in ("load_checkpoint", "load_partial", "load_step", "loader")},
     "node/core/history/footprint.c": "trimmer",
     "node/core/history/history_vitals.c": "trimmer",
     "proto/archive/archive_name.c": "archive_file",

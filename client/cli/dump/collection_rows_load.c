@@ -9,7 +9,7 @@
 
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
-#include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/loader/load_partial.h"
 #include "proto/op/operation.h"
 
 enum {

@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "client/cli/dump/load_partial.h"
-#include "client/cli/dump/loader.h"
+#include "client/cli/dump/loader/load_partial.h"
+#include "client/cli/dump/loader/loader.h"
 #include "client/cli/rescue/staging.h"
 
 #define FAILED "failed.jsonl"

@@ -9,7 +9,7 @@
 #include "client/cli/dump/beside.h"
 #include "client/cli/dump/hash_order.h"
 #include "client/cli/dump/library_rows.h"
-#include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/loader/load_partial.h"
 #include "client/cli/dump/rdb/rdb_check.h"
 #include "client/engine/engine.h"
 #include "proto/call/call_level.h"

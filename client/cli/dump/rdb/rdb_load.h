@@ -6,7 +6,7 @@
 #ifndef CLIENT_CLI_DUMP_RDB_RDB_LOAD_H
 #define CLIENT_CLI_DUMP_RDB_RDB_LOAD_H
 
-#include "client/cli/dump/loader.h"
+#include "client/cli/dump/loader/loader.h"
 
 /* Loads the input of `out`, of which nothing may have been consumed. The caller
  * closes the loader and the input. Returns the exit code. */

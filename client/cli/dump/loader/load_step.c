@@ -1,5 +1,5 @@
 /* load_step.c - see load_step.h. */
-#include "client/cli/dump/load_step.h"
+#include "client/cli/dump/loader/load_step.h"
 
 #include "client/cli/dump/collection_types.h"
 

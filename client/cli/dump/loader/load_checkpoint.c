@@ -1,5 +1,5 @@
 /* load_checkpoint.c - see load_checkpoint.h. */
-#include "client/cli/dump/load_checkpoint.h"
+#include "client/cli/dump/loader/load_checkpoint.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* load_partial.c - see load_partial.h. */
-#include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/loader/load_partial.h"
 
 #include <signal.h>
 

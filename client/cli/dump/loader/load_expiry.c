@@ -1,5 +1,5 @@
 /* load_expiry.c - see load_expiry.h. */
-#include "client/cli/dump/load_expiry.h"
+#include "client/cli/dump/loader/load_expiry.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -5,8 +5,8 @@
  * one EXEC (proto/call/exec.h).
  *
  * Pure. */
-#ifndef CLIENT_CLI_DUMP_LOAD_EXPIRY_H
-#define CLIENT_CLI_DUMP_LOAD_EXPIRY_H
+#ifndef CLIENT_CLI_DUMP_LOADER_LOAD_EXPIRY_H
+#define CLIENT_CLI_DUMP_LOADER_LOAD_EXPIRY_H
 
 #include "client/coatcheck.h"
 #include "proto/op/operation.h"

@@ -1,12 +1,12 @@
 /* loader.c - see loader.h. */
-#include "client/cli/dump/loader.h"
+#include "client/cli/dump/loader/loader.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/dump/load_expiry.h"
-#include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/loader/load_expiry.h"
+#include "client/cli/dump/loader/load_partial.h"
 #include "client/engine/engine.h"
 #include "client/operate.h"
 

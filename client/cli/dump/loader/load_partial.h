@@ -3,8 +3,8 @@
  * Replacing a collection takes several commands. If one of them fails, or if
  * the input or the load ends before the last one, the key has neither its old
  * content nor its new content. */
-#ifndef CLIENT_CLI_DUMP_LOAD_PARTIAL_H
-#define CLIENT_CLI_DUMP_LOAD_PARTIAL_H
+#ifndef CLIENT_CLI_DUMP_LOADER_LOAD_PARTIAL_H
+#define CLIENT_CLI_DUMP_LOADER_LOAD_PARTIAL_H
 
 #include "client/cli/cli.h"
 

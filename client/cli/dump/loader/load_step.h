@@ -2,8 +2,8 @@
  *
  * An expired key is not touched, and neither is a hash whose fields have all
  * expired. Pure. */
-#ifndef CLIENT_CLI_DUMP_LOAD_STEP_H
-#define CLIENT_CLI_DUMP_LOAD_STEP_H
+#ifndef CLIENT_CLI_DUMP_LOADER_LOAD_STEP_H
+#define CLIENT_CLI_DUMP_LOADER_LOAD_STEP_H
 
 #include "client/cli/dump/collection_rows.h"
 #include "client/cli/dump/transfer.h"

@@ -7,13 +7,13 @@
  *
  * A failure that concerns only its key can be a *refusal*: the load continues,
  * but the checkpoint stays before that key. Other failures stop the load. */
-#ifndef CLIENT_CLI_DUMP_LOADER_H
-#define CLIENT_CLI_DUMP_LOADER_H
+#ifndef CLIENT_CLI_DUMP_LOADER_LOADER_H
+#define CLIENT_CLI_DUMP_LOADER_LOADER_H
 
 #include <uv.h>
 
 #include "client/cli/dump/cmd_load_args.h"
-#include "client/cli/dump/load_checkpoint.h"
+#include "client/cli/dump/loader/load_checkpoint.h"
 #include "client/cli/file/text_in.h"
 #include "client/cli/progress.h"
 #include "proto/op/operation.h"

@@ -4,8 +4,8 @@
  *   ROWS OFFSET SIZE SUM CLUSTER KEYSPACE
  *
  * Earlier releases wrote and read only the first three fields. */
-#ifndef CLIENT_CLI_DUMP_LOAD_CHECKPOINT_H
-#define CLIENT_CLI_DUMP_LOAD_CHECKPOINT_H
+#ifndef CLIENT_CLI_DUMP_LOADER_LOAD_CHECKPOINT_H
+#define CLIENT_CLI_DUMP_LOADER_LOAD_CHECKPOINT_H
 
 #include "client/cli/cli.h"
 #include "proto/base/bytes.h"

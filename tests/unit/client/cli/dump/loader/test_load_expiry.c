@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "client/cli/dump/load_expiry.h"
+#include "client/cli/dump/loader/load_expiry.h"
 #include "proto/call/calls.h"
 #include "proto/call/exec.h"
 
