@@ -309,8 +309,7 @@ static bool may_arrive(struct node *n, struct message_mark mark)
 {
     const uint64_t up_ms = node_now().ms - n->started_ms;
 
-    return (up_ms > MESSAGE_MARK_LIFE_MS ||
-            mark.number / 1000 + up_ms >= node_wall_ms()) &&
+    return mark.number / 1000 + up_ms >= node_wall_ms() &&
            (mark.node == n->id || links_can_send_message(n, mark.node));
 }
 

@@ -4,6 +4,7 @@
 
 #include "node/front/doors.h"
 #include "node/front/redis/pubsub/broadcast_message.h"
+#include "node/shell/loop.h"
 #include "proto/op/handover.h"
 #include "tests/unit/node/front/redis/listening.h"
 
@@ -97,7 +98,8 @@ static void send_marked(struct ask *p, struct message_mark mark,
 static void a_message_waits_for_that_of_an_earlier_commit(void **state)
 {
     struct peer_test *f = *state;
-    const struct message_mark first = {f->hello.node, 0, 1};
+    const struct message_mark first = {f->hello.node, 0,
+                                       (node_wall_ms() + 10) * 1000};
     struct ask p;
     int fd;
 
@@ -105,10 +107,17 @@ static void a_message_waits_for_that_of_an_earlier_commit(void **state)
     fd = talk_open();
     talk_send(fd, "subscribe c\r\n");
     hears(fd, "subscribe c :1");
-    send_marked(&p, (struct message_mark){first.node, 1, 2}, first, "second");
+    send_marked(&p, (struct message_mark){first.node, 1, first.number + 1},
+                first, "second");
     send_marked(&p, first, (struct message_mark){0}, "first");
     hears(fd, "message c first");
     hears(fd, "message c second");
+    /* A message from before the node's start will never arrive. */
+    send_marked(&p, (struct message_mark){first.node, 2, first.number + 2},
+                (struct message_mark){first.node, 3, 1}, "third");
+    send_marked(&p, first, (struct message_mark){0}, "fourth");
+    hears(fd, "message c third");
+    hears(fd, "message c fourth");
     talk_close(fd);
     ask_close(&p);
 }
