@@ -53,9 +53,10 @@ enum {
     LEVEL_OF_IDLE_CUTS = 8,
     LEVEL_OF_KEYED_SHARES = 8, /* users share the room for idempotency keys */
     LEVEL_OF_MASTER_NAMES = 8, /* sentinels exchange their assignments */
+    LEVEL_OF_PACING = 8, /* REPORT_DRAINED, and the delays in a TopRow */
     /* The requests of standby/standby.h from STANDBY_OBSERVE on. */
     LEVEL_OF_ROLE_RECOVERY = 8,
-    LEVEL_OF_SCRIPT_CONTEXT = 8, /* a script's own time and subscriber counts */
+    LEVEL_OF_SCRIPT_CONTEXT = 8, /* per-script TIME; subscriber counts */
 };
 
 #endif

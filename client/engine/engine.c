@@ -184,8 +184,8 @@ static bool is_overtaken(const struct request *r)
 static void finish_overtaken(struct coat_client *c, struct request *r,
                              struct outcome o)
 {
-    if (!o.status)
-        o.status = STATUS_TIMEOUT; /* its refusal was lost */
+    if (!o.status) /* the pacer took its refusal, or that was lost */
+        o.status = c->pacer.active ? STATUS_BUSY : STATUS_TIMEOUT;
     o.detail = slice_str("not executed: a later write to the same key was or "
                          "may have been executed");
     engine_finish(c, r, &o);

@@ -7,7 +7,4 @@
 /* The same for a rate, which waiting always overcomes. */
 #define OVER_RATE_PREFIX OVER_LIMIT_PREFIX " of requests or bytes"
 
-/* The feature level of REPORT_DRAINED, and of the delays in a TopRow. */
-enum { LEVEL_OF_PACING = 8 };
-
 #endif

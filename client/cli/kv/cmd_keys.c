@@ -479,7 +479,8 @@ int cmd_del(struct cli *cli, int argc, char **argv)
 
     if (cli_parse(cli, &del_argp, argc, argv, &a))
         return EXIT_USAGE;
-    cli->bulk = cli->changed = a.n != 1;
+    cli->bulk = a.n != 1;
+    cli->changed = cli->bulk && !a.dry_run;
     if (!keys_open(&k, cli))
         return EXIT_USAGE;
     if (!a.n) {
