@@ -124,6 +124,7 @@ static void reset_rules(struct acl_edit *e, enum kept kept)
     struct buf rest = {0};
     unsigned n = 0;
 
+    e->all_channels &= kept == KEEP_CHANNELS;
     buf_reserve(&rest, 1);
     while ((kept == KEEP_KEYS && access_rule_next(&r, &rule)) ||
            (kept == KEEP_CHANNELS && access_channel_next(&r, &rule.prefix))) {
@@ -143,9 +144,10 @@ static const char *add_channels(struct acl_edit *e, struct slice pattern)
     if (is(pattern, "*")) {
         reset_rules(e, KEEP_KEYS);
         e->had_channels = false;
+        e->all_channels = true;
         return NULL;
     }
-    if (e->ignores_channels)
+    if (e->ignores_channels || e->all_channels)
         return NULL;
     if (pattern.size > ACCESS_PREFIX_MAX)
         return "A channel pattern has at most 255 bytes";
@@ -332,6 +334,8 @@ const char *acl_edit_warning(const struct acl_edit *e, const struct access *all,
     if (word.data[0] == '&' && e->ignores_channels && !is(word, "&*"))
         return "channel patterns are ignored below feature level 8: run "
                "`coatcheck upgrade`, then set them again";
+    if (word.data[0] == '&' && e->all_channels && !is(word, "&*"))
+        return "the user still has all channels: omit allchannels and &*";
     if (is_among(word, "reset resetchannels") && e->had_channels &&
         !access_user_has_channel_rules(u))
         return "without channel patterns, the user may use every channel that "

@@ -21,6 +21,7 @@ struct acl_edit {
     struct buf commands; /* also has coarse rules that are not stored yet */
     bool ignores_channels; /* set it below LEVEL_OF_CHANNEL_RULES */
     bool had_channels;     /* the user had patterns, and no &* has followed */
+    bool all_channels;     /* this edit has &*, and no reset has followed */
 };
 
 /* If `before` is NULL, starts a new user: disabled and without rights, as in

@@ -91,7 +91,10 @@ static void channels_and_keys_are_reset_separately(void **state UNUSED)
     becomes("&a ~k* resetkeys", "&a|-@all", false);
     becomes("&a ~k* resetchannels &b", "~k*&b|-@all", false);
     becomes("&a ~k* allchannels", "~k*|-@all", false);
-    becomes("&* &a", "&a|-@all", false);
+    becomes("&* &a", "|-@all", false);
+    becomes("allchannels resetkeys &a", "|-@all", false);
+    becomes("&* resetchannels &a", "&a|-@all", false);
+    becomes("&* reset &a", "&a|-@all", false);
     becomes("&a ~k* reset", "|-@all", false);
 }
 
@@ -116,6 +119,8 @@ static void ineffective_rules_get_a_warning(void **state UNUSED)
 {
     assert_true(warns("&a", "resetchannels"));
     assert_false(warns("on", "resetchannels"));
+    assert_true(warns("on", "&* &a"));
+    assert_false(warns("&*", "&a"));
     assert_true(warns("~*", "%R~a*"));
     assert_false(warns("%R~*", "~a*"));
     assert_false(warns("~a*", "~*"));
