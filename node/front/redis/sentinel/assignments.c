@@ -42,12 +42,13 @@ static void assign(struct sentinel_assignments *a, struct slice name,
 {
     uint32_t hash = sentinel_view_hash(name);
     struct sentinel_assignment *old = SORTED_FIND(a->v, a->n, hash, hash);
+    uint32_t lowest = a->has_merged ? 1 : 0;
 
     if (old)
         old->listed = true;
-    if (node && (!old || old->node != node->id))
-        put(a, (struct sentinel_assignment){hash, node->id,
-                                            old ? old->version + 1 : 1, true});
+    if (node && (!old || old->node != node->id || old->version < lowest))
+        put(a, (struct sentinel_assignment){
+                   hash, node->id, old ? old->version + 1 : lowest, true});
 }
 
 const struct sentinel_node *
@@ -106,6 +107,7 @@ void sentinel_assignments_merge(struct sentinel_assignments *a,
 {
     struct reader r = reader_of(encoded);
 
+    a->has_merged = true;
     while (reader_left(&r) >= SENTINEL_ASSIGNMENT_BYTES) {
         struct sentinel_assignment entry = {.hash = reader_u32(&r)};
         entry.node = reader_u32(&r);

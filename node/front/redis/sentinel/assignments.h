@@ -2,7 +2,8 @@
  *
  * Any sentinel with a confirmed view records a move, with the next version. In
  * a merge the higher version wins, and then the higher node id, so sentinels
- * that exchange their assignments converge.
+ * that exchange their assignments converge. Until its first merge, a sentinel
+ * gives new entries version 0, so that after a restart it overrides nobody.
  *
  * A name is identified by its hash, as it is in view.h. Pure. */
 #ifndef NODE_FRONT_REDIS_SENTINEL_ASSIGNMENTS_H
@@ -20,6 +21,7 @@ enum {
 /* Zeroed, it is empty. */
 struct sentinel_assignments {
     unsigned n;
+    bool has_merged;
     uint64_t changes;
     struct sentinel_assignment {
         uint32_t hash, node, version;

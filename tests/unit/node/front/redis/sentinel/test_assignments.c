@@ -71,12 +71,27 @@ static void only_unlisted_names_are_dropped(void **state UNUSED)
     assert_int_equal(master(&a), 3);
 }
 
+/* Breaks if a restarted sentinel takes a name before it has any report. */
+static void an_entry_yields_until_the_first_merge(void **state UNUSED)
+{
+    struct sentinel_assignments a = {0}, b;
+
+    sentinel_assignments_update(&a, &view, NAME);
+    b = a;
+    merge(&a, sentinel_view_hash(NAME), 1, 1);
+    assert_int_equal(master(&a), 1);
+    sentinel_assignments_merge(&b, slice_str(""));
+    sentinel_assignments_update(&b, &view, NAME);
+    assert_int_equal(b.v[0].version, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_order_of_merges_does_not_matter),
         cmocka_unit_test(a_rebalance_returns_a_name_to_its_home),
         cmocka_unit_test(only_unlisted_names_are_dropped),
+        cmocka_unit_test(an_entry_yields_until_the_first_merge),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
