@@ -341,8 +341,17 @@ static void add_tick(struct fitness_state *f, const struct event *e,
     t->ticks++;
 }
 
+static bool holds_replicas(const struct cluster_map *map, uint32_t node)
+{
+    for (unsigned i = 0; i < map->n_groups; i++)
+        if (map_replica_on(&map->groups[i], node))
+            return true;
+    return false;
+}
+
 /* Measures for how long this node hears no majority of the nodes that have ever
- * reported. It counts ticks, so that its own stalls add little. */
+ * reported. It counts ticks, so that its own stalls add little. A silent node
+ * without replicas may be dead for good, and is ignored. */
 static void measure_cut_off(const struct shard *s)
 {
     struct fitness_state *f = s->jobs->fitness;
@@ -350,8 +359,13 @@ static void measure_cut_off(const struct shard *s)
 
     for (unsigned i = 0; i < f->n_reports; i++) {
         duration age = instant_since(s->now, f->reports[i].received);
-        if (map_node_find(s->map, f->reports[i].node))
-            votes += age.ms < OVERDUE_MS ? 1 : -1;
+        const struct map_node *m = map_node_find(s->map, f->reports[i].node);
+        if (!m || m->lost)
+            continue;
+        if (age.ms < OVERDUE_MS)
+            votes++;
+        else if (holds_replicas(s->map, m->id))
+            votes--;
     }
     f->cut_off_ms += votes > 0 ? 0 : TICK_MS;
     f->current.cut_off_ms = MAX_OF(f->current.cut_off_ms, f->cut_off_ms);
