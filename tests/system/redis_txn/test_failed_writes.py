@@ -35,6 +35,7 @@ def leaves_no_gap(leaderless):
                  *(increment(queue) for increment in INCREMENTS * 100)]
         writers = [(send(node, sum(later, first(job))), first(job))
                    for first in INCREMENTS]
+        unfinished = send(node, [("INCR", job), ("MULTI",), ("INCR", queue)])
         reader = send(node, [("GET", job), ("SET", other, 2)])
         with Http(node) as h:
             got = h.request("POST", "/redis/pipeline", [
@@ -46,6 +47,8 @@ def leaves_no_gap(leaderless):
             expect(has_failed(failed), failed)
             expect(set(map(str, rest)) == {REFUSED}, f"{first}: {rest[-3:]}")
             expect(r.ask("SET", other, 3) != REFUSED, "a write sent afterward")
+        got = [unfinished.read() for _ in range(3)]
+        expect(unfinished.ask("EXEC") == REFUSED, f"a late EXEC after {got}")
         expect(has_failed(reader.read()) and reader.read() != REFUSED,
                "a failed read holds back a write")
         expect(insist(reader, 0, "EXISTS", queue) == 0, "a write was executed")

@@ -107,6 +107,7 @@ void redis_multi(struct redis_client *c, const struct redis_args *a,
         return;
     }
     redis_multi_of(c)->phase = REDIS_OPEN;
+    c->multi->offset = c->taken;
     resp_simple(out, "OK");
 }
 

@@ -58,6 +58,7 @@ struct redis_multi {
     uint32_t n_calls, n_keyless;
     /* PUBLISH commands for the leader to send; not in `n_calls` */
     uint32_t n_messages;
+    uint64_t offset;      /* of MULTI in the input, like `c->taken` */
     uint64_t buckets;
     struct redis_spread spread;
     struct buf key;       /* routing key */

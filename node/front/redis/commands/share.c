@@ -2,6 +2,7 @@
 #include "node/front/redis/commands/share.h"
 
 #include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/call.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
 
@@ -173,15 +174,28 @@ bool redis_share_is_current(struct redis *d, unsigned tag)
     return tag == home_tag(d->shares) || tag == current_tag(d->shares);
 }
 
-void redis_share_note_key(struct redis_client *c, struct slice key)
+static bool take_first(void *arg, uint32_t place, unsigned use)
+{
+    (void)use;
+    *(uint32_t *)arg = place;
+    return false;
+}
+
+void redis_share_note_key(struct redis_client *c,
+                          const struct redis_command *what,
+                          const struct redis_args *a)
 {
     const struct loop *l = c->door->l;
     struct redis_shares *s = c->door->shares;
     const struct share_group *g;
+    uint32_t first = 0;
 
-    if (!s || !s->has_lost || !l->shard || !redis_is_clustered(c))
+    if (!s || !s->has_lost || !l->shard || !redis_is_clustered(c) || a->n < 2)
         return;
-    g = group_of(s, shard_map(l->shard)->owner[slot_of(key)]);
+    redis_each_key(what, a, &c->door->words, take_first, &first);
+    if (!first)
+        return;
+    g = group_of(s, shard_map(l->shard)->owner[slot_of(redis_arg(a, first))]);
     if (g->was_here && g->master != l->node->id && g->home != l->node->id)
         c->stale_map_until = instant_add(node_now(), MS(SHARE_SETTLE_MS));
 }

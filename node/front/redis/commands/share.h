@@ -26,10 +26,12 @@ void redis_share_update(struct redis *d);
 unsigned redis_share_tag(const struct redis_client *c);
 /* Returns true if a scan with this nonzero tag may continue. */
 bool redis_share_is_current(struct redis *d, unsigned tag);
-/* Call it with a command's first key. Nodes send no MOVED, so a client may keep
- * a slot map that lacks a master. If the key's group has left this node, the
+/* Call it for each command. Nodes send no MOVED, so a client may keep a slot
+ * map that lacks a master. If the first key's group has left this node, the
  * connection lists all keys for SHARE_SETTLE_MS. */
-void redis_share_note_key(struct redis_client *c, struct slice key);
+void redis_share_note_key(struct redis_client *c,
+                          const struct redis_command *what,
+                          const struct redis_args *a);
 
 /* Returns the ID of the group's home, or 0 if no replica has a Redis port. */
 uint32_t redis_share_home(const struct cluster_map *map,

@@ -219,20 +219,27 @@ static bool has_effect(const struct redis_client *c,
            what->start == redis_spublish_command;
 }
 
+/* Like redis_order_is_broken(), but a transaction arrives with its MULTI. */
+static bool follows_failure(const struct redis_client *c)
+{
+    if (c->multi && c->multi->phase != REDIS_CLOSED)
+        return c->multi->offset < c->pipeline.refuse_until;
+    return redis_order_is_broken(c);
+}
+
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
                   const struct redis_args *a, struct redis_plan plan)
 {
     struct redis_cmd *cmd;
 
-    if (what->first == 1 && a->n > 1)
-        redis_share_note_key(c, redis_arg(a, 1));
+    redis_share_note_key(c, what, a);
     if (c->pipeline.batch && redis_batch_covers(c))
         return replay(c, what, a);
     if (redis_refuses(c->door))
         return redis_outage_refuse(c, "this node is stopping: not executed");
     if (!may_start(c, what, a, plan))
         return false;
-    if (redis_order_is_broken(c) && has_effect(c, what))
+    if (follows_failure(c) && has_effect(c, what))
         return redis_outage_refuse(c, "not executed: an earlier write of this "
                                       "pipeline failed");
     if (c->pipeline.unsettled.size &&

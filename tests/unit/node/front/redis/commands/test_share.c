@@ -104,6 +104,19 @@ static void all_keys_are_listed_after_a_home_changes(void **state UNUSED)
     assert_lists_all_until_settled("124");
 }
 
+static void note(const char *line)
+{
+    struct resp_arg args[4];
+    struct resp_parser p = {.base = (const uint8_t *)line, .args = args};
+    struct redis_args a = {&p, 0};
+
+    for (uint32_t at = 0; at < strlen(line); at += args[a.n++].size + 1)
+        args[a.n] = (struct resp_arg){at, (uint32_t)strcspn(line + at, " ")};
+    p.n_args = a.n;
+    redis_share_note_key(client, redis_command_of(&a), &a);
+    buf_release(&staged.door->words);
+}
+
 /* Breaks if redis-py misses keys for good after a node's restart. */
 static void a_client_that_lacks_a_master_gets_all_keys(void **state UNUSED)
 {
@@ -112,9 +125,13 @@ static void a_client_that_lacks_a_master_gets_all_keys(void **state UNUSED)
     assert_lists("1346");
     leaders[3] = leaders[6] = 3;
     assert_lists_all_until_settled("14");
-    redis_share_note_key(client, slice_str("b")); /* group 1 */
+    note("GET b"); /* group 1 */
     assert_lists("14");
-    redis_share_note_key(client, slice_str("foo")); /* group 3 */
+    note("GET foo"); /* group 3 */
+    assert_lists_all_until_settled("14");
+    note("EVAL b 1 foo");
+    assert_lists_all_until_settled("14");
+    note("XREAD STREAMS foo 0");
     assert_lists_all_until_settled("14");
 }
 
