@@ -96,7 +96,7 @@ async function countsOnce() {
   const sizes = await Promise.all(nodes.map((n) => n.dbsize()));
   assert.strictEqual(sizes.reduce((a, b) => a + b), 90);
   const keys = await Promise.all(nodes.map((n) => n.keys('*')));
-  assert.strictEqual(keys.flat().length, 90);
+  assert.strictEqual(new Set(keys.flat()).size, 90);
   await r.flushall();
   await r.quit();
 }

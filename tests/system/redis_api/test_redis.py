@@ -13,7 +13,6 @@ from cluster import Cluster, expect, program, wait_until
 from harness import shared_cluster, skip, test
 from paths import SYSTEM_TESTS
 from real_servers import RealRedis
-from redis_api.test_redis_scan import wait_stable
 from resp import Error, Resp, encode, tool_options
 from tools import absent
 
@@ -494,7 +493,6 @@ def python3_redis_works():
     """Breaks if Python's client, alone or for Redis Cluster, does not work."""
     c = shared_cluster()
     empty(c).close()
-    wait_stable(c)
     out = run(["/usr/bin/python3",
                os.path.join(SYSTEM_TESTS, "clients", "redis_py.py"),
                str(redis_port(c)), str(c.nodes[1].seed_port)])
@@ -514,7 +512,6 @@ def ioredis_works():
     """Breaks if this client, alone or as a Cluster, does not work."""
     c = shared_cluster()
     empty(c).close()
-    wait_stable(c)
     out = run(["node", os.path.join(node_modules(), "ioredis.js"),
                str(redis_port(c)), str(c.nodes[1].seed_port)])
     expect(out == "ioredis: ok\n", out)

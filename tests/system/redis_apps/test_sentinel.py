@@ -95,10 +95,11 @@ def sentinels_announce_the_successor_of_a_killed_node():
     asked for themselves."""
     with Cluster(groups=1, sentinel=True) as c:
         name = NAMES[spread(c).index(1)]
-        wait_until(lambda: all(name.encode() in ask(c, n, "ROLE")[1]
+        wait_until(lambda: all((got := ask(c, n, "ROLE")) and
+                               name.encode() in got[1]
                                for n in (2, 3)), 30, "all know the name")
         wait_until(lambda: {int(fields(s)[b"port"]) for s in
-                            ask(c, 1, "SENTINEL", "SENTINELS", name)} ==
+                            ask(c, 1, "SENTINEL", "SENTINELS", name) or ()} ==
                    {c.nodes[n].sentinel_port for n in (2, 3)}, 30, "the others")
         plain, by_pattern = subscribe(c, 2), connect(c, 3)
         by_pattern.pipeline([("HELLO", 3), ("PSUBSCRIBE", "[-+]sdown")])
@@ -165,7 +166,8 @@ def sentinel_discovery_needs_a_login_unless_it_is_open():
         done = c.cli("user", "add", "root", "--role", "admin",
                      "--new-password-file", "-", stdin=password.encode())
         expect(done.code == 0, done.err)
-        wait_until(lambda: "NOAUTH" in ask(c, 1, "ROLE"), 30, "it has users")
+        wait_until(lambda: "NOAUTH" in (ask(c, 1, "ROLE") or ""), 30,
+                   "it has users")
         r = connect(c, 1)
         for words in ((*LOOK_UP, "a"), ("SUBSCRIBE", "a"), ("HELLO", 3)):
             expect("NOAUTH" in r.ask(*words), f"{words}")
@@ -401,8 +403,8 @@ def sentinels_work_beside_release_3():
         established(c)
         done = c.cli("upgrade")
         expect(done.code == 0, done.err)
-        wait_until(lambda: len(ask(c, 1, "SENTINEL", "SENTINELS", "a")) == 2,
-                   30, "the sentinels know each other")
+        wait_until(lambda: len(ask(c, 1, "SENTINEL", "SENTINELS", "a") or ())
+                   == 2, 30, "the sentinels know each other")
         expect(agree(c, (1, 2, 3), on=(1, 2, 3)) == named, "the same answers")
 
 
