@@ -125,7 +125,8 @@ static void records_and_grants_come_back(void **state UNUSED)
     assert_false(is_record(BYTES("\3"), &record));
     assert_false(is_record(BYTES("\1\1\0\0\0\2\0\0\0ab"), &record));
     assert_false(is_record(slice_of(b.data, b.size - 1), &record));
-    lock_grant_encode(&(struct lock_grant){1, SLOT_COUNT, true, 2, 3}, &reply);
+    lock_grant_encode(&(struct lock_grant){1, 0, SLOT_COUNT, true, 2, 3},
+                      &reply);
     g = lock_grant_of(&reply);
     assert_true(g.clock_ms == 1 && g.slots == SLOT_COUNT && g.disk_full &&
                 g.keys_left == 2 && g.bytes_left == 3 && !g.overdrawn);

@@ -10,6 +10,7 @@
 
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/shell/scripts.h"
 
 struct staged staged;
 
@@ -133,6 +134,7 @@ int staged_begin(void **state UNUSED)
                                   .groups = s->groups, .next_keyspace = 1};
     s->node.loops = &s->loop;
     s->node.n_loops = 1;
+    s->node.scripts = scripts_new();
     s->node.slow_log.threshold_us = -1;
     s->loop.node = &s->node;
     s->loop.uv = &s->uv;
@@ -146,7 +148,7 @@ int staged_begin(void **state UNUSED)
  * freed. */
 static void keep(void *p)
 {
-    static void *volatile kept[100];
+    static void *volatile kept[200];
     static unsigned n;
 
     assert_true(n < ARRAY_LEN(kept));
@@ -171,6 +173,7 @@ int staged_end(void **state UNUSED)
     assert_int_equal(uv_loop_close(&staged.uv), 0);
     redis_frontend.release(&staged.loop);
     keep(d);
+    keep(staged.node.scripts);
     keep(staged.node.redis_cursors);
     return 0;
 }
