@@ -74,14 +74,16 @@ def subscribe(c, n):
     return r
 
 
-def wait_switch(c, subscriber, name, old):
-    """Reads events until `name` leaves node `old`. Returns the new node."""
+def wait_switch(c, subscriber, name, old, restarted=False):
+    """Reads events until `name` leaves node `old`. Returns the new node. The
+    first event of a `restarted` sentinel has that node as its source too."""
     numbers = {(node.host, str(node.redis_port)): n
                for n, node in c.nodes.items()}
     while True:
         said, *at = subscriber.read()[-1].decode().split(" ")
         source, target = numbers[tuple(at[:2])], numbers[tuple(at[2:])]
-        if said == name and source == old != target:
+        if said == name and target != old and \
+                (source == old or restarted and source == target):
             return target
 
 
@@ -231,7 +233,7 @@ def sentinel_names_leave_a_paused_a_stopped_and_a_drained_node():
         r = subscribe(c, 2)
         done = c.cli("node", "drain", "3")
         expect(done.code == 0, done.err)
-        wait_switch(c, r, NAMES[named.index(3)], 3)
+        wait_switch(c, r, NAMES[named.index(3)], 3, restarted=True)
         agree(c, (1, 2, 3), on=(1, 2))
 
 
