@@ -171,10 +171,10 @@ def an_archive_on_s3_catches_up_after_an_outage():
         with Agent(c, "--keep=1h", location="vault:a", environment={
                 "COATCHECK_STORAGE_TIMEOUT": "8s"}) as agent:
             wait_shipped()
-            failures = agent.said().count("cannot write")
+            failures = agent.said().count("warn storage_failed")
             link.plan(MIB, link.go_down)
             c.set("cut-off", random.randbytes(2 * MIB))
-            agent.wait_said("cannot write", failures + 1)
+            agent.wait_said("warn storage_failed", failures + 1)
             ask(c, "del", "large-1")
             link.heal()
             wait_shipped()
