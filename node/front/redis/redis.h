@@ -174,7 +174,7 @@ struct redis_client {
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
     bool capa_redirect;     /* CLIENT CAPA */
     bool clustered;         /* it acts like a Redis Cluster client */
-    instant stale_map_until; /* ... with an old slot map: commands/share.h */
+    instant stale_map_until; /* ... with an old slot map: admin/share.h */
     unsigned heard;         /* loop->ticks when it last said something */
     const struct redis_command *last; /* NULL: nothing yet */
     unsigned retrying;
@@ -382,7 +382,7 @@ struct redis {
     LIST_HEAD(, notify_job) notify_jobs;
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
-    struct redis_shares *shares; /* commands/share.h; NULL before first use */
+    struct redis_shares *shares; /* admin/share.h; NULL before first use */
     struct tracking *tracking; /* NULL: no client has tracked yet */
     struct sentinel *sentinel; /* NULL: there is no Redis port */
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */

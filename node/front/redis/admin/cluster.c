@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/front/redis/commands/share.h"
+#include "node/front/redis/admin/share.h"
 #include "proto/slot.h"
 
 const char redis_no_cluster[] =

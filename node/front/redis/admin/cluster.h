@@ -30,7 +30,7 @@ extern const char redis_no_cluster[];
 bool redis_is_clustered(const struct redis_client *c);
 /* Returns the ID of the group's node in CLUSTER SLOTS, or 0. */
 uint32_t redis_master_of(const struct loop *l, const struct map_group *g);
-/* Returns true if group `g` is in this client's share (commands/share.h). */
+/* Returns true if group `g` is in this client's share (admin/share.h). */
 bool redis_sees_group(const struct redis_client *c, const struct map_group *g);
 /* Returns true if CLIENT LIST, KILL, UNBLOCK and INFO's key counts cover all
  * nodes for this client. This implies that all nodes support those queries. */

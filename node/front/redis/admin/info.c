@@ -10,7 +10,7 @@
 
 #include "node/core/vitals.h"
 #include "node/front/redis/admin/cluster.h"
-#include "node/front/redis/commands/share.h"
+#include "node/front/redis/admin/share.h"
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/role.h"

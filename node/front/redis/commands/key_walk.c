@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/admin/cluster.h"
-#include "node/front/redis/commands/share.h"
+#include "node/front/redis/admin/share.h"
 #include "proto/base/glob.h"
 
 enum { RESTARTS_MAX = 200 }; /* restarts, 50 ms apart */

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "node/front/redis/admin/rights.h"
+#include "node/front/redis/admin/share.h"
 #include "node/front/redis/commands/key_walk.h"
-#include "node/front/redis/commands/share.h"
 #include "proto/base/glob.h"
 
 enum {

@@ -7,9 +7,9 @@
  *
  * If this node does not remember a cursor, it first searches for the position
  * (cursor.h) by requesting ordinary pages of keys. */
+#include "node/front/redis/admin/share.h"
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/key_walk.h"
-#include "node/front/redis/commands/share.h"
 #include "proto/base/glob.h"
 #include "proto/levels.h"
 

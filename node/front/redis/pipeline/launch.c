@@ -1,12 +1,12 @@
 /* launch.c - decides when a command that sends operations may start. */
 #include "node/core/budget.h"
 #include "node/front/redis/across.h"
+#include "node/front/redis/admin/share.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
-#include "node/front/redis/commands/share.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/redis.h"
 #include "node/front/redis/reply/outage.h"

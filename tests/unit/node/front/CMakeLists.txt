@@ -50,7 +50,7 @@ coat_unit_tests(
   redis/across redis/commands/admission redis/reread
   doors
   redis/admin/cluster
-  redis/commands/several redis/commands/share redis/reply/outage
+  redis/commands/several redis/admin/share redis/reply/outage
   redis/pubsub/deliveries
   redis/tracking/tracking
   WITH redis/staged.c
@@ -68,7 +68,7 @@ target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
 target_link_options(unit_node_front_redis_admin_cluster PRIVATE
   -Wl,--wrap=shard_leader_node,--wrap=shard_peers_up)
-target_link_options(unit_node_front_redis_commands_share PRIVATE
+target_link_options(unit_node_front_redis_admin_share PRIVATE
   -Wl,--wrap=shard_leader_node)
 foreach(t across commands_admission reread commands_several tracking_tracking
         reply_outage)
@@ -79,7 +79,7 @@ foreach(t across commands_admission reread commands_several tracking_tracking
 endforeach()
 foreach(t backpressure pubsub_deliveries database admin_cluster across reread
         commands_admission commands_several tracking_tracking
-        commands_share reply_outage)
+        admin_share reply_outage)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map authorize_internal links_send_message progress_reported

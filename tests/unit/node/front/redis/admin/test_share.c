@@ -2,7 +2,7 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/front/redis/admin/cluster.h"
-#include "node/front/redis/commands/share.h"
+#include "node/front/redis/admin/share.h"
 #include "tests/unit/node/front/redis/staged.h"
 
 /* Node n is the home of the groups n and n + 3. */

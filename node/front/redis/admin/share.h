@@ -12,8 +12,8 @@
  * scan starts again over all keys, so a scan may last for any time.
  *
  * Each event loop observes the shares by itself. */
-#ifndef NODE_FRONT_REDIS_COMMANDS_SHARE_H
-#define NODE_FRONT_REDIS_COMMANDS_SHARE_H
+#ifndef NODE_FRONT_REDIS_ADMIN_SHARE_H
+#define NODE_FRONT_REDIS_ADMIN_SHARE_H
 
 #include "node/front/redis/redis.h"
 

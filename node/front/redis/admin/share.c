@@ -1,5 +1,5 @@
 /* share.c - see share.h. */
-#include "node/front/redis/commands/share.h"
+#include "node/front/redis/admin/share.h"
 
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/call.h"
