@@ -42,8 +42,8 @@ uint64_t group_trailing(const struct group *g, uint64_t index)
 {
     const struct tail_budget *b = g->o.budget;
     uint64_t bytes_max = TRAILING_BYTES;
-    uint64_t trailing =
-        MIN_OF((uint64_t)g->o.trailing, count(g->tail.first, index));
+    uint64_t oldest = MAX_OF(g->tail.first, g->abandoned + 1);
+    uint64_t trailing = MIN_OF((uint64_t)g->o.trailing, count(oldest, index));
 
     if (b && b->trailing_bytes_max)
         bytes_max = MIN_OF(bytes_max, b->trailing_bytes_max / b->groups);

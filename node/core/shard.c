@@ -482,7 +482,7 @@ static void on_log_read(struct shard *s, const struct event *e,
                         e->log_read.entries, e->log_read.n, &s->raft_fx);
     replica_carry(s, r, fx);
     if (r->raft && group_wants_flush(r->raft))
-        replica_flush(s, r, fx);
+        replica_flush(s, r, FLUSH_FOR_SNAPSHOT, fx);
 }
 
 static void on_disk(struct shard *s, const struct event *e, struct effects *fx)

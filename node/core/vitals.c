@@ -305,6 +305,8 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     for (unsigned i = 0; i < CONFIRMED_BY_KINDS; i++)
         sum->counts.reads[i] += s->counts.reads[i];
+    for (unsigned i = 0; i < FLUSH_CAUSES; i++)
+        sum->counts.flushes[i] += s->counts.flushes[i];
     sum->counts.expired += s->counts.expired;
     sum->counts.expired_fields += s->counts.expired_fields;
     sum->counts.leader_changes += s->counts.leader_changes;

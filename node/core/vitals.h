@@ -32,11 +32,20 @@ enum confirmed_by {
     CONFIRMED_BY_KINDS
 };
 
+enum flush_cause {
+    FLUSH_FOR_SIZE,     /* much has been applied since the last flush */
+    FLUSH_FOR_MEMORY,
+    FLUSH_FOR_LOG,      /* to free the oldest log segment */
+    FLUSH_FOR_SNAPSHOT,
+    FLUSH_CAUSES
+};
+
 /* A shard's cumulative counters. */
 struct shard_counts {
     struct latency_buckets commit;     /* latency from proposal to commit */
     struct latency_buckets read_round; /* latency of ReadIndex rounds */
     uint64_t reads[CONFIRMED_BY_KINDS]; /* linearizable reads */
+    uint64_t flushes[FLUSH_CAUSES];
     uint64_t expired;            /* keys expired in groups led here */
     uint64_t expired_fields;     /* hash fields expired in groups led here */
     uint64_t leader_changes;     /* as seen by this shard's replicas */

@@ -114,7 +114,7 @@ static bool advance(struct shard *s, struct replica *r, struct effects *fx)
     next = next_of(s, r, g);
     r->jobs->members.last = next;
     if (group_wants_flush(r->raft))
-        replica_flush(s, r, fx);
+        replica_flush(s, r, FLUSH_FOR_SNAPSHOT, fx);
     if (next.verdict == MEMBERS_NEXT_CHANGE ||
         next.verdict == MEMBERS_NEXT_HAND_OVER)
         carry_out(s, r, &next, fx);

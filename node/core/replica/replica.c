@@ -497,10 +497,12 @@ static bool may_flush(const struct shard *s, const struct replica *r)
            r->applied > r->flushed && instant_reached(s->now, r->flush_again);
 }
 
-void replica_flush(struct shard *s, struct replica *r, struct effects *fx)
+void replica_flush(struct shard *s, struct replica *r, enum flush_cause cause,
+                   struct effects *fx)
 {
     if (!may_flush(s, r))
         return;
+    s->counts.flushes[cause]++;
     r->flushing = true;
     r->unflushed_bytes = 0;
     effects_add(fx, EFFECT_FLUSH, r->group);
@@ -514,7 +516,7 @@ bool replica_flush_due(struct shard *s, struct effects *fx)
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
         if (r->unflushed_bytes >= s->o.group_flush_bytes)
-            replica_flush(s, r, fx);
+            replica_flush(s, r, FLUSH_FOR_SIZE, fx);
         sum += r->unflushed_bytes;
         if (r->unflushed_bytes > most && may_flush(s, r)) {
             most = r->unflushed_bytes;
@@ -523,7 +525,7 @@ bool replica_flush_due(struct shard *s, struct effects *fx)
     }
     if (!largest || sum <= s->o.node_flush_bytes)
         return false;
-    replica_flush(s, largest, fx);
+    replica_flush(s, largest, FLUSH_FOR_SIZE, fx);
     return true;
 }
 
@@ -555,6 +557,11 @@ static void give_log_up(struct replica *r, uint64_t index, struct effects *fx)
     snprintf(r->reason, sizeof r->reason, "its log cannot be read");
 }
 
+static enum flush_cause cause_of(const struct event *e)
+{
+    return e->flush_wanted.pinned ? FLUSH_FOR_LOG : FLUSH_FOR_MEMORY;
+}
+
 /* Who rests needs of its log only what its store has not; nobody else gets
  * anything of it. */
 static void resting_lets_go(struct shard *s, struct replica *r,
@@ -562,7 +569,7 @@ static void resting_lets_go(struct shard *s, struct replica *r,
 {
     uint64_t index = e->flush_wanted.index;
 
-    replica_flush(s, r, fx);
+    replica_flush(s, r, cause_of(e), fx);
     if (!e->flush_wanted.pinned || r->flushing)
         return;
     if (r->flushed)
@@ -584,6 +591,9 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
     enum log_keep keep = e->flush_wanted.keep;
     struct replica *r = shard_find(s, group);
     bool runs = r && r->raft;
+    /* Another flush would not free this entry. Index 0 stands for all. */
+    bool flushed = runs && e->flush_wanted.pinned && e->flush_wanted.index &&
+                   e->flush_wanted.index <= r->flushed;
 
     if (r && rests(r)) {
         resting_lets_go(s, r, e, fx);
@@ -599,14 +609,17 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
         release(r, keep, fx) >= e->flush_wanted.index)
         return;
     /* A flush frees no retained entry, and there are too many to rewrite. */
-    if (e->flush_wanted.pinned && runs && retention_is_large(s, r) &&
-        e->flush_wanted.index >= group_first(r->raft) &&
-        e->flush_wanted.index <= r->flushed)
+    if (flushed && retention_is_large(s, r) &&
+        e->flush_wanted.index >= group_first(r->raft))
+        return;
+    if (flushed &&
+        retention_release_replicated(s, r, fx) >= e->flush_wanted.index)
         return;
     /* What is flushed or cannot be, or belongs to a replica that does nothing
      * more here, is not going to move by itself. */
     if (e->flush_wanted.pinned &&
-        (!runs || r->applied <= r->flushed || r->flush_fails)) {
+        (!runs || r->applied <= r->flushed || r->flush_fails ||
+         (flushed && keep == KEEP_TRAILING))) {
         /* What stayed for a replica that was behind may go by now: nothing
          * else asks once the group is idle, or is led by another. */
         if (runs && r->mode == REPLICA_SERVING) {
@@ -619,7 +632,7 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
         return;
     }
     if (r)
-        replica_flush(s, r, fx);
+        replica_flush(s, r, cause_of(e), fx);
 }
 
 void replica_forget_failures(struct replica *r)

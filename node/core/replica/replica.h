@@ -20,6 +20,7 @@
 #include "node/core/replica/reads.h"
 #include "node/core/replica/snapshots.h"
 #include "node/core/shard.h"
+#include "node/core/vitals.h"
 #include "node/machine/machine.h"
 #include "raft/group.h"
 
@@ -214,7 +215,8 @@ void replica_restart_if_due(struct shard *s, struct replica *r,
 
 /* Make what is applied durable in the store, so that the log can be cut; unless
  * that runs already, or there is nothing to flush. */
-void replica_flush(struct shard *s, struct replica *r, struct effects *fx);
+void replica_flush(struct shard *s, struct replica *r, enum flush_cause cause,
+                   struct effects *fx);
 /* ... of those that have applied much since, and of the one with most if all
  * together have. True: it came to that, and more may be due soon. */
 bool replica_flush_due(struct shard *s, struct effects *fx);

@@ -3,6 +3,7 @@
 
 #include "node/core/shard_state.h"
 #include "proto/levels.h"
+#include "raft/group_retain.h"
 
 enum {
     /* Log worth retaining even for the smallest store. */
@@ -96,6 +97,22 @@ uint64_t retention_release(const struct replica *r, uint64_t index,
 {
     index = MIN_OF(index, r->flushed);
     effects_add(fx, EFFECT_RELEASE, r->group)->release.index = index;
+    return index;
+}
+
+uint64_t retention_release_replicated(const struct shard *s, struct replica *r,
+                                      struct effects *fx)
+{
+    const duration patience = retention_of(s, r).time;
+    uint64_t index = group_last(r->raft);
+
+    if (r->mode != REPLICA_SERVING || !patience.ms ||
+        has_disconnected_member(s, r))
+        return 0;
+    /* Keep the slowest member's last entry too, to match its log against. */
+    index -= MIN_OF(index, group_backlog(r->raft, patience).entries + 1);
+    index = retention_release(r, MIN_OF(index, group_spare(r->raft)), fx);
+    group_abandon(r->raft, index);
     return index;
 }
 

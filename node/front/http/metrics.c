@@ -416,6 +416,15 @@ SOURCE(reads)
                s->v->shards.counts.reads[i]);
 }
 
+SOURCE(flushes)
+{
+    static const char *const names[FLUSH_CAUSES] = {"size", "memory", "log",
+                                                    "snapshot"};
+
+    for (unsigned i = 0; i < FLUSH_CAUSES; i++)
+        expose(x, LABELS("cause", names[i]), s->v->shards.counts.flushes[i]);
+}
+
 /* ---- the process ---- */
 
 SOURCE(cpu)
@@ -514,6 +523,8 @@ static const struct metric metrics[] = {
      "Time until a majority confirms the leader, per batch of reads."},
     {"coatcheck_apply_duration_seconds", "histogram", apply_duration,
      "Time to write a batch of committed entries into a store."},
+    {"coatcheck_store_flushes_total", "counter", flushes,
+     "Flushes that this node's replicas have requested, by cause."},
     {"coatcheck_store_pressure_ratio", "gauge", store_pressure,
      "How far flushes or compactions are behind, from 0 to 1."},
     {"coatcheck_throttled_groups", "gauge", throttled_groups,

@@ -2,14 +2,16 @@
  *
  * A group that is seldom written keeps its last entries in an old segment, and
  * with it every younger one. When the log has grown beyond SEGMENTS_MANY, the
- * group that holds the oldest segment is flushed; if it is flushed already,
- * the few entries kept for slow followers are written again into the newest
- * segment. When no new segment can be made, all who hold the oldest one have
- * to let go at once, however few there are: then nothing is kept for who is
- * merely slow; when the last one is reached, nothing at all. Entries that
- * cannot be read go, too: they are in the store, and nobody could be sent them.
- * Those of a replica that is out of service, and whose store may not have them,
- * are tried again for a while: an error of the disk may pass.
+ * group that holds the oldest segment is flushed. Entries that are flushed
+ * already are released if every member has them, and otherwise written again
+ * into the newest segment.
+ *
+ * When no new segment can be made, all who hold the oldest one have to let go
+ * at once, however few there are: then nothing is kept for who is merely slow;
+ * when the last one is reached, nothing at all. Entries that cannot be read go,
+ * too: they are in the store, and nobody could be sent them. Those of a replica
+ * that is out of service, and whose store may not have them, are tried again
+ * for a while: an error of the disk may pass.
  *
  * Entries that are retained for a member that is behind stay where they are,
  * unless they are few or the log takes too much of the disk (retention.h).

@@ -217,6 +217,60 @@ static void an_idle_group_gives_up_a_large_last_entry(void **state)
     assert_int_equal(t.c.count.installs, 0);
     trial_release(&t);
 }
+/* Writes once, and then reports on every node that the group's oldest entry
+ * pins the log. Returns the number of flushes that this causes. */
+static uint64_t write_while_pinning(void)
+{
+    uint64_t flushes = 0;
+
+    assert_int_equal(trial_answer(&t, trial_elect(&t, 1), OP_SET, 0)->status,
+                     STATUS_OK);
+    trial_run(&t, 1200);
+    for (struct sim_node *n = t.c.nodes; n < t.c.nodes + 3; n++) {
+        struct event e = {.type = EVENT_FLUSH_WANTED};
+        const uint64_t *count;
+        if (!n->up)
+            continue;
+        count = &loop_of(n, 1)->shard->counts.flushes[FLUSH_FOR_LOG];
+        e.flush_wanted.group = 1;
+        e.flush_wanted.pinned = true;
+        e.flush_wanted.index = wal_first(n->journal.wal, 1);
+        if (e.flush_wanted.index > trial_replica(n, 1)->flushed)
+            continue;
+        flushes -= *count;
+        loop_step(&t.c, loop_of(n, 1), &e);
+        flushes += *count;
+    }
+    trial_run(&t, 1200);
+    return flushes;
+}
+
+/* Would break: a quiet group is flushed after each write, because its trailing
+ * entries pin the log; or releasing them costs a restarted node its data or a
+ * snapshot. */
+static void flushed_entries_are_released_without_a_flush(void **state UNUSED)
+{
+    struct sim_node *absent;
+
+    start(&absent);
+    for (unsigned i = 0; i < 6; i++) {
+        assert_int_equal(write_while_pinning(), 0);
+        start_node(&t.c, absent);
+        trial_run(&t, 8000);
+        write_many(trial_elect(&t, 1));
+        assert_int_equal(write_while_pinning(), 0);
+        for (struct sim_node *n = t.c.nodes; n < t.c.nodes + 3; n++) {
+            const struct replica *r = trial_replica(n, 1);
+            assert_in_range(wal_first(n->journal.wal, 1), r->flushed,
+                            r->flushed + 1);
+            assert_true(group_first(r->raft) >= r->flushed);
+        }
+        absent = trial_elect(&t, 1);
+        start_crash(&t.c, absent);
+        trial_run(&t, 3000);
+    }
+    finish(absent, false);
+}
 
 /* Would break: groups keep so many applied entries for lagging followers that
  * the log stays above its trim threshold of eight segments (of at least 32
@@ -245,6 +299,7 @@ int main(void)
         cmocka_unit_test(a_node_with_much_to_apply_is_not_offered_the_lead),
         cmocka_unit_test(a_small_retained_log_is_rewritten),
         cmocka_unit_test(an_idle_group_gives_up_a_large_last_entry),
+        cmocka_unit_test(flushed_entries_are_released_without_a_flush),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
