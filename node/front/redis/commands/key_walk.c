@@ -6,6 +6,7 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/share.h"
 #include "proto/base/glob.h"
+#include "proto/slot.h"
 
 enum { RESTARTS_MAX = 200 }; /* restarts, 50 ms apart */
 
@@ -221,6 +222,8 @@ void redis_walk_bound(const struct key_walk *w, struct scan *s)
 
     if (!within.size)
         return;
+    if (!s->group)
+        s->key = within;
     s->end = buf_slice(&w->beyond);
     if (s->end.size && slice_compare(s->begin, s->end) >= 0)
         s->begin = s->end = within; /* cursor past the prefix: scan nothing */
@@ -232,13 +235,23 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
 {
     const struct holder *h = cmd->client->pass.who;
     struct key_walk *w = cmd->state;
+    bool tagged;
 
-    if (h && !rights_cover(h, RIGHT_READ, redis_keyspace_id(cmd->client),
-                           slice_of("", 0))) {
-        glob_prefix(pattern, &w->within);
-        w->within.size = MIN_OF(w->within.size, (size_t)ACCESS_PREFIX_MAX);
-        scan_prefix_end(buf_slice(&w->within), &w->beyond);
+    glob_prefix(pattern, &w->within);
+    w->within.size = MIN_OF(w->within.size, (size_t)ACCESS_PREFIX_MAX);
+    tagged = w->n > 1 && !w->visible && !w->sought &&
+             slot_is_decided(0, buf_slice(&w->within));
+    if (tagged) { /* ask only the group that has the hash tag */
+        while (w->n > 1)
+            buf_release(&w->v[--w->n].next);
+        w->v[0].group = 0;
     }
+    if (tagged || (h && !rights_cover(h, RIGHT_READ,
+                                      redis_keyspace_id(cmd->client),
+                                      slice_of("", 0))))
+        scan_prefix_end(buf_slice(&w->within), &w->beyond);
+    else
+        buf_clear(&w->within);
     if (pattern.size > SCAN_PATTERN_BYTES_MAX || glob_check(pattern))
         w->stage = 1;
     else if (!slice_equal(pattern, slice_str("*")))

@@ -92,7 +92,8 @@ bool redis_walk_must_restart(struct redis_cmd *cmd);
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more);
 /* Sets the pattern that keys must match. Normally the groups filter by it. If
  * it is too long or they would refuse it, `stage` is set and this node filters
- * instead. A user who may not read all keys walks only the pattern's prefix. */
+ * instead. A user who may not read all keys walks only the pattern's prefix. So
+ * does a pattern whose prefix has a hash tag, and only in that tag's group. */
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
 /* Restricts the scan `s` to the walk's prefix, if it has one. */
 void redis_walk_bound(const struct key_walk *w, struct scan *s);
