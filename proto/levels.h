@@ -50,6 +50,7 @@ enum {
     LEVEL_OF_SIGHTINGS = 7,
 
     LEVEL_OF_CHANNEL_RULES = 8,
+    LEVEL_OF_EVICT_UNUSED = 8,
     LEVEL_OF_IDLE_CUTS = 8,
     LEVEL_OF_KEYED_SHARES = 8, /* users share the room for idempotency keys */
     LEVEL_OF_MASTER_NAMES = 8, /* sentinels exchange their assignments */
@@ -57,6 +58,8 @@ enum {
     /* The requests of standby/standby.h from STANDBY_OBSERVE on. */
     LEVEL_OF_ROLE_RECOVERY = 8,
     LEVEL_OF_SCRIPT_CONTEXT = 8, /* per-script TIME; subscriber counts */
+    /* INCREX, DELEX, DIGEST, and SET with IFNE, IFDEQ or IFDNE. */
+    LEVEL_OF_VALUE_CONDITIONS = 8,
 };
 
 #endif
