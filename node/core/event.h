@@ -333,6 +333,7 @@ struct event {
             uint64_t index; /* ... about this entry, which has to go */
             enum log_keep keep;
             bool unreadable; /* however often it was tried */
+            bool deletes;    /* so that a compaction can free their space */
         } flush_wanted;
         struct {
             duration write_age;  /* the oldest wal write not durable yet */

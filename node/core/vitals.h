@@ -37,6 +37,7 @@ enum flush_cause {
     FLUSH_FOR_MEMORY,
     FLUSH_FOR_LOG,      /* to free the oldest log segment */
     FLUSH_FOR_SNAPSHOT,
+    FLUSH_FOR_DELETES,
     FLUSH_CAUSES
 };
 

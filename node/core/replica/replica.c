@@ -559,6 +559,8 @@ static void give_log_up(struct replica *r, uint64_t index, struct effects *fx)
 
 static enum flush_cause cause_of(const struct event *e)
 {
+    if (e->flush_wanted.deletes)
+        return FLUSH_FOR_DELETES;
     return e->flush_wanted.pinned ? FLUSH_FOR_LOG : FLUSH_FOR_MEMORY;
 }
 

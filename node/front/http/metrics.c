@@ -419,7 +419,7 @@ SOURCE(reads)
 SOURCE(flushes)
 {
     static const char *const names[FLUSH_CAUSES] = {"size", "memory", "log",
-                                                    "snapshot"};
+                                                    "snapshot", "deletes"};
 
     for (unsigned i = 0; i < FLUSH_CAUSES; i++)
         expose(x, LABELS("cause", names[i]), s->v->shards.counts.flushes[i]);

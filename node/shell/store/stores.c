@@ -251,11 +251,12 @@ bool stores_are_cold(const struct loop *l)
 
 /* ---- effects ---- */
 
-static void want_flush(struct loop *l, uint32_t group)
+static void want_flush(struct loop *l, uint32_t group, bool deletes)
 {
     struct event e = {.type = EVENT_FLUSH_WANTED, .now = node_now()};
 
     e.flush_wanted.group = group;
+    e.flush_wanted.deletes = deletes;
     loop_step(l, &e);
 }
 
@@ -273,7 +274,7 @@ void stores_apply(struct loop *l, const struct effect *e)
     latency_buckets_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
     loop_step(l, &done);
     if (store && store_flush_wanted(store))
-        want_flush(l, e->group);
+        want_flush(l, e->group, false);
 }
 
 static size_t want_of(const struct effect *e)
@@ -509,7 +510,7 @@ static void restart(struct loop *l, struct slot *x)
 static void reclaim(struct loop *l, struct slot *x)
 {
     if (x->store && !x->flushing && store_reclaim_look(x->store))
-        want_flush(l, x->group);
+        want_flush(l, x->group, true);
 }
 
 void stores_tick(struct loop *l)
@@ -528,7 +529,7 @@ void stores_tick(struct loop *l)
         if (x->flushing && !store_flush_busy(x->store))
             flushed(l, x);
         else if (x->store && !x->flushing && store_flush_owed(x->store))
-            want_flush(l, x->group);
+            want_flush(l, x->group, false);
         if (x->restart_wanted && !x->copying)
             restart(l, x);
     }
