@@ -3,7 +3,7 @@
 # spine.sh - the figures of the spine, measured on a fresh cluster.
 #
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
-#                             redis|data_types|large|snapshot|scale|moves|
+#                             jobs|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
 #                             limits|listing|archive|images|replay|streams|
 #                             switchover|idle_archive|
@@ -18,7 +18,6 @@
 #   resume     how soon each kind of request resumes after an election
 #   members    what clients feel while nodes are replaced, come, go and restart
 #   restart    how long a cluster takes to serve again with 1 GiB of log
-#   redis      redis-benchmark against the Redis door
 #   rest       GET over HTTP, as a ratio to GET on the Redis port
 #   data_types what hashes, sets, sorted sets and lists cost, in plain sets
 #   large      how long small writes wait beside values of 16 MiB
@@ -42,6 +41,7 @@
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
+#   jobs       21 everyday jobs beside Valkey or another build; not part of all
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
 #   cuts       void cuts and latency while archiving; not part of all
 #   order      versus: standalone mode, ordered against unordered
@@ -56,7 +56,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
-figures | operations | data | failover | members | restart | redis | \
+figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
@@ -79,7 +79,7 @@ make_release() {
         cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
             -DCOAT_TESTS=ON &&
         ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk \
-            ycsb_client
+            ycsb_client job_load
 }
 
 if [[ " $* " =~ \ --build[\ =] ]]; then
@@ -95,7 +95,7 @@ else
 fi
 list=("$what")
 [ "$what" != all ] ||
-    list=(figures operations data failover members restart redis data_types
+    list=(figures operations data failover members restart data_types
         large snapshot scale moves backup idle console secure transactions rest
         bystanders limits listing resume latency nodes archive images replay
         streams switchover idle_archive)

@@ -38,13 +38,19 @@ MODES = {  # options of the nodes
 Turn = tuple[float, float]  # operations per second, server CPU in us for each
 
 
-def add_side_options(p: ArgumentParser) -> None:
-    """The options that choose the columns of a comparison."""
+def add_peer_option(p: ArgumentParser) -> None:
     def program(name: str) -> str:
         if not shutil.which(name):
             raise ArgumentTypeError(f"there is no program {name}")
         return name
 
+    p.add_argument("--peer", metavar="PROGRAM", type=program,
+                   help="a valkey-server or redis-server (default: Valkey 9 "
+                   "from conda-forge, or else redis-server)")
+
+
+def add_side_options(p: ArgumentParser) -> None:
+    """The options that choose the columns of a comparison."""
     p.add_argument("--redis-mode", nargs="+", choices=MODES,
                    default=["cluster"], help="a cluster in each of these modes;"
                    " unordered is standalone with redis-ordered off (cluster)")
@@ -52,9 +58,7 @@ def add_side_options(p: ArgumentParser) -> None:
                    help="other builds of Coatcheck to compare with")
     p.add_argument("--baseline-mode", choices=MODES, default="cluster",
                    help="the mode of those builds (cluster)")
-    p.add_argument("--peer", metavar="PROGRAM", type=program,
-                   help="a valkey-server or redis-server (default: Valkey 9 "
-                   "from conda-forge, or else redis-server)")
+    add_peer_option(p)
     p.add_argument("--no-peer", action="store_true", help="leave it out")
 
 
