@@ -2,6 +2,8 @@
 #include "client/stream/listing.h"
 
 #include "client/stream/cursor.h"
+#include "proto/base/glob.h"
+#include "proto/slot.h"
 
 enum { TYPES = 6 }; /* that scan_type_name() knows */
 
@@ -29,6 +31,37 @@ const char *listing_configure(struct coat_scan *s,
     if (o->budget)
         s->budget_end = instant_add(now, MS(o->budget));
     return NULL;
+}
+
+/* Returns `key` up to the end of its hash tag, or an empty slice. */
+static struct slice through_tag(struct slice key)
+{
+    const uint8_t *brace;
+
+    key.size = MIN_OF(key.size, (size_t)KEY_BYTES_MAX);
+    if (!slot_is_decided(0, key))
+        return slice_of("", 0);
+    for (brace = memchr(key.data, '{', key.size); *brace != '}';)
+        brace++;
+    return slice_of(key.data, (size_t)(brace + 1 - key.data));
+}
+
+bool listing_infer_tag(struct coat_scan *s)
+{
+    struct slice tag = through_tag(buf_slice(&s->begin));
+    struct buf above = {0}, literal = {0};
+
+    scan_prefix_end(tag, &above);
+    if (!s->end.size ||
+        slice_compare(buf_slice(&s->end), buf_slice(&above)) > 0) {
+        glob_prefix(buf_slice(&s->pattern), &literal);
+        tag = through_tag(buf_slice(&literal));
+    }
+    if (!s->tag.size)
+        buf_append(&s->tag, tag.data, tag.size);
+    buf_release(&above);
+    buf_release(&literal);
+    return s->tag.size > 0;
 }
 
 /* ---- cursors ---- */

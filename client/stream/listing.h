@@ -11,6 +11,9 @@
 /* Copies the delimiter, type and budget. Returns an error message or NULL. */
 const char *listing_configure(struct coat_scan *s,
                               const struct coat_scan_options *o, instant now);
+/* Sets the scan's tag if its range or pattern allows only one hash tag, and
+ * returns whether it has a tag. Call it after the cursors' identity is set. */
+bool listing_infer_tag(struct coat_scan *s);
 /* Adds the delimiter and type, if there are any, to a cursor's identity. */
 uint32_t listing_identity(const struct coat_scan *s, uint32_t identity);
 /* Sets the scan's position. STATUS_BAD_CURSOR */

@@ -9,7 +9,6 @@
 #include "client/stream/listing.h"
 #include "proto/base/glob.h"
 #include "proto/codec/codec.h"
-#include "proto/slot.h"
 
 enum {
     MEMORY_MAX = 64 << 20, /* of all pages of a scan */
@@ -59,26 +58,6 @@ static void set_identity(struct coat_scan *s, const char *keyspace)
     id = cursor_identity(id, buf_slice(&s->tag));
     id = listing_identity(s, id);
     s->identity = cursor_identity(id, slice_of(&reverse, 1));
-}
-
-/* Limits the scan to one group if all keys of its range have the same hash tag.
- * Call it after set_identity(), so that cursors do not depend on it. */
-static void infer_tag(struct coat_scan *s)
-{
-    struct slice prefix = buf_slice(&s->begin);
-    const uint8_t *brace;
-    struct buf above = {0};
-
-    prefix.size = MIN_OF(prefix.size, (size_t)KEY_BYTES_MAX);
-    if (s->tag.size || !s->end.size || !slot_is_decided(0, prefix))
-        return;
-    for (brace = memchr(prefix.data, '{', prefix.size); *brace != '}';)
-        brace++;
-    prefix.size = (size_t)(brace + 1 - prefix.data);
-    scan_prefix_end(prefix, &above);
-    if (slice_compare(buf_slice(&s->end), buf_slice(&above)) <= 0)
-        buf_append(&s->tag, prefix.data, prefix.size);
-    buf_release(&above);
 }
 
 /* What is wrong with them, or NULL. */
@@ -347,12 +326,9 @@ static void open_sources(struct coat_scan *s)
 {
     const struct coat_client *c = s->flow.client;
     const struct cluster_map *map = c->routes.map;
-    unsigned n;
-    bool one;
+    bool one = listing_infer_tag(s);
+    unsigned n = one ? 1 : map->n_groups;
 
-    infer_tag(s);
-    one = s->tag.size > 0;
-    n = one ? 1 : map->n_groups;
     s->nodes_list = map->level >= LEVEL_OF_LISTINGS;
     if (!s->nodes_list && s->flags & SCAN_LISTING)
         map_fetch_want(s->flow.client); /* to notice an upgrade */

@@ -80,6 +80,7 @@ static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
     w->v = xcalloc((size_t)map->n_groups * w->databases, sizeof *w->v);
     w->n = 0;
     w->ownership = 0;
+    w->elsewhere = false;
     for (unsigned d = 0; d < w->databases; d++) {
         unsigned database = w->databases > 1 ? d : cmd->database;
         if (redis_home(c->door->l, database)) {
@@ -225,10 +226,29 @@ void redis_walk_bound(const struct key_walk *w, struct scan *s)
     if (!s->group)
         s->key = within;
     s->end = buf_slice(&w->beyond);
-    if (s->end.size && slice_compare(s->begin, s->end) >= 0)
-        s->begin = s->end = within; /* cursor past the prefix: scan nothing */
+    if (w->elsewhere || (s->end.size && slice_compare(s->begin, s->end) >= 0))
+        s->begin = s->end = within; /* scan nothing */
     else if (slice_compare(s->begin, within) < 0)
         s->begin = within;
+}
+
+/* Reduces the walk to the group that has the prefix's hash tag. If that is
+ * outside the share, an empty page still has to confirm the map. */
+static void keep_group_of_tag(const struct redis_cmd *cmd, struct key_walk *w)
+{
+    struct redis *d = cmd->client->door;
+    uint32_t group = 0;
+
+    if (w->visible) {
+        group = shard_map(d->l->shard)->owner[slot_of(buf_slice(&w->within))];
+        w->ownership = redis_share_ownership(d, group);
+        w->elsewhere = true;
+        for (uint32_t i = 0; i < w->n; i++)
+            w->elsewhere &= w->v[i].group != group;
+    }
+    while (w->n > 1)
+        buf_release(&w->v[--w->n].next);
+    w->v[0].group = group;
 }
 
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
@@ -239,13 +259,9 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
 
     glob_prefix(pattern, &w->within);
     w->within.size = MIN_OF(w->within.size, (size_t)ACCESS_PREFIX_MAX);
-    tagged = w->n > 1 && !w->visible && !w->sought &&
-             slot_is_decided(0, buf_slice(&w->within));
-    if (tagged) { /* ask only the group that has the hash tag */
-        while (w->n > 1)
-            buf_release(&w->v[--w->n].next);
-        w->v[0].group = 0;
-    }
+    tagged = w->n > 1 && slot_is_decided(0, buf_slice(&w->within));
+    if (tagged)
+        keep_group_of_tag(cmd, w);
     if (tagged || (h && !rights_cover(h, RIGHT_READ,
                                       redis_keyspace_id(cmd->client),
                                       slice_of("", 0))))

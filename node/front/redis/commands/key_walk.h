@@ -39,6 +39,7 @@ struct key_walk {
     unsigned databases; /* 1 for the command's database, else all */
     bool visible;          /* covers only groups visible to the client */
     uint64_t ownership; /* if so, their slots according to the map */
+    bool elsewhere;     /* the prefix is in none of those groups */
     struct scan_cover covers[REDIS_DATABASES];
     uint32_t there;     /* bit mask of databases that returned a page */
     bool unknown;       /* a group was unknown: just added or removed */
