@@ -31,6 +31,7 @@ struct store_iter {
     size_t size;             /* ... all of it */
     size_t want;
     enum store_tier tier;
+    unsigned tombstones;     /* passed in the tables; with STORE_CACHE_ONLY */
     struct store_value read; /* what was read by itself */
     enum status status;      /* ... and what came of it */
     bool back;  /* the sources stand at or before the position */
@@ -250,6 +251,9 @@ static void settle(struct store_iter *it)
         if (answer != TABLE_DELETED)
             break;
         pass_tombstone(it, i);
+        if (it->tier == STORE_CACHE_ONLY &&
+            ++it->tombstones > STORE_ITER_TOMBSTONES_MAX)
+            it->status = STATUS_INCOMPLETE;
     }
     win(it, i, answer);
 }

@@ -18,11 +18,18 @@
 
 struct store_iter;
 
+/* A STORE_CACHE_ONLY iterator never waits. It ends with INCOMPLETE where it
+ * would need the disk, or after this many tombstones in memory or in the files.
+ *
+ * Use it only where no range was ever deleted, such as the data keys of a
+ * keyspace that is not purged. It ignores the files' range tombstones, because
+ * RocksDB can otherwise drop a cache miss and omit keys (checked_iter.h). */
+enum { STORE_ITER_TOMBSTONES_MAX = 256 };
+
 struct store_iter_options {
     struct slice lower;   /* inclusive; empty: from the first key */
     struct slice upper;   /* exclusive; empty: to the last key */
-    enum store_tier tier; /* STORE_CACHE_ONLY ends with INCOMPLETE where the
-                           * disk would be needed */
+    enum store_tier tier; /* STORE_ANY, or see above */
     size_t want;          /* so many first bytes of a value are enough; 0: all.
                            * Large values are not read then: store_get_some */
     bool keep_cache;      /* do not put what is read into the block cache:

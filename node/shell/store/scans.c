@@ -1,9 +1,10 @@
-/* scans.c - pages of scans, read by workers.
+/* scans.c - pages of scans.
  *
- * A page is a walk over thousands of records: never on the loop. The view is
- * taken when the effect is carried out; slots, clock and records are all read
- * from it, so the page shows one moment. How many run at a time is bounded by
- * the shard. */
+ * The view is taken when the effect is carried out; slots, clock and records
+ * are all of that moment. The loop tries a page that is likely to be short,
+ * from caches only and with bounded work. If that fails, a worker reads the
+ * page from its start, so a page does not depend on where it was read. How many
+ * run at a time is bounded by the shard. */
 #include "node/shell/store/scans.h"
 
 #include <stdlib.h>
@@ -20,10 +21,13 @@
 #include "node/store/store_iter.h"
 #include "node/store/store_key_estimate.h"
 #include "node/store/store_view.h"
+#include "proto/slot.h"
 
 enum {
     PAGE_MS_MAX = 50,  /* then the page ends where it is */
     LOOK_AT_CLOCK = 256, /* keys between two looks */
+    LOOP_KEYS_MAX = 256, /* that a page may visit on the loop */
+    LOOP_BYTES_MAX = 128 << 10, /* that it may copy or compare there */
 };
 
 struct scan_job {
@@ -32,24 +36,29 @@ struct scan_job {
     uint64_t token, gone_ms, due_ms;
     struct slice request; /* the shard keeps it until EVENT_SCANNED */
     struct buf page;
+    enum store_tier tier; /* STORE_CACHE_ONLY on the loop */
 };
 
 /* What the page's moment is: the group record and the slots of the view. */
 static enum status state_of(struct scan_run *run, struct scan_job *j)
 {
     struct store *store = store_view_store(j->job.view);
+    /* On the loop the view is the present, which the row cache serves. */
+    const struct store_view *view = j->tier == STORE_ANY ? j->job.view : NULL;
     struct group_record record;
-    struct store_value slots = {0};
-    struct buf bytes = {0};
-    enum status st = store_group_record(store, j->job.view, &bytes, &record);
+    struct store_value group, slots = {0};
+    enum status st = store_get(store, view, layout_single_key(LAYOUT_GROUP),
+                               j->tier, &group);
 
     if (st == STATUS_OK)
-        st = store_get(store, j->job.view, layout_single_key(LAYOUT_SLOTS),
-                       STORE_ANY, &slots);
+        st = group_record_decode(group.bytes, &record);
+    if (st == STATUS_OK)
+        st = store_get(store, view, layout_single_key(LAYOUT_SLOTS), j->tier,
+                       &slots);
     if (st == STATUS_OK)
         st = scan_run_state(run, &record, slots.bytes);
     store_value_release(&slots);
-    buf_release(&bytes);
+    store_value_release(&group);
     return st;
 }
 
@@ -95,12 +104,30 @@ static void advance(struct store_iter *it, struct slice target, bool reverse)
         store_iter_next(it);
 }
 
-static enum status walk(struct scan_run *run, struct store_view *view)
+/* Adds the cost of the iterator's record to `bytes`. Returns false if that is
+ * too much for the loop, or if the value needs further reads. */
+static bool fits_loop(const struct scan_run *run, const struct store_iter *it,
+                      size_t *bytes)
 {
-    bool headers = scan_run_header(run) || budgets_are_reduced();
+    struct slice value = store_iter_value(it);
+
+    *bytes += store_iter_key(it).size * (1 + run->scan.pattern.size);
+    if (run->writer.values) {
+        if (value.size < store_iter_size(it) || record_is_paged(value))
+            return false;
+        *bytes += value.size;
+    }
+    return *bytes <= LOOP_BYTES_MAX;
+}
+
+static enum status walk(struct scan_run *run, struct store_view *view,
+                        enum store_tier tier)
+{
+    bool on_loop = tier == STORE_CACHE_ONLY;
+    bool headers = on_loop || scan_run_header(run) || budgets_are_reduced();
     struct store_iter_options o = {.lower = buf_slice(&run->lower),
                                    .upper = buf_slice(&run->upper),
-                                   .tier = STORE_ANY,
+                                   .tier = tier,
                                    .want = headers ? LAYOUT_HEADS_BYTES : 0};
     struct string_pages pages = {.store = store_view_store(view), .view = view,
                                  .keyspace = run->keyspace};
@@ -109,6 +136,7 @@ static enum status walk(struct scan_run *run, struct store_view *view)
     instant end = instant_add(node_now(), MS(PAGE_MS_MAX));
     enum status st;
     unsigned n = 0;
+    size_t bytes = 0;
 
     run->read_page = string_pages_read;
     run->read_arg = &pages;
@@ -118,6 +146,10 @@ static enum status walk(struct scan_run *run, struct store_view *view)
         store_iter_first(it);
     while (store_iter_valid(it)) {
         struct slice key = store_iter_key(it);
+        if (on_loop && (n == LOOP_KEYS_MAX || !fits_loop(run, it, &bytes))) {
+            run->status = STATUS_INCOMPLETE;
+            break;
+        }
         if (!take(run, view, it))
             break;
         if (++n % LOOK_AT_CLOCK == 0 && instant_reached(node_now(), end)) {
@@ -145,7 +177,7 @@ static enum status sample(struct scan_run *run, struct store_view *view)
     run->more = name.size && draw.keys > SCAN_SAMPLE_WORK_MAX &&
                 draw.keys / SAMPLED_FEW > draw.gap;
     if (!run->more)
-        st = walk(run, view);
+        st = walk(run, view, STORE_ANY);
     if (run->more) {
         run->counted = MAX_OF(run->counted + 1, draw.keys);
         run->gap = draw.gap;
@@ -156,13 +188,12 @@ static enum status sample(struct scan_run *run, struct store_view *view)
     return st;
 }
 
-static enum status scan_work(void *job)
+static enum status read_page(struct scan_job *j)
 {
-    struct scan_job *j = job;
     struct scan_run run;
     enum status st, walked = STATUS_OK;
 
-    FAILPOINT_PASS(SCAN_READ);
+    buf_clear(&j->page);
     st = scan_run_begin(&run, j->group, j->keyspace, j->request, &j->page);
     if (st != STATUS_OK)
         return st;
@@ -174,9 +205,41 @@ static enum status scan_work(void *job)
     else if (run.scan.flags & SCAN_SAMPLE)
         walked = sample(&run, j->job.view);
     else
-        walked = walk(&run, j->job.view);
+        walked = walk(&run, j->job.view, j->tier);
     st = scan_run_end(&run);
     return walked != STATUS_OK ? walked : st;
+}
+
+static enum status scan_work(void *job)
+{
+    FAILPOINT_PASS(SCAN_READ);
+    return read_page(job);
+}
+
+/* A page is likely to be short if it has a low limit or a hash tag. */
+static bool looks_short(struct slice request)
+{
+    struct scan s;
+
+    return scan_decode(request, &s) == STATUS_OK && !(s.flags & SCAN_SAMPLE) &&
+           ((s.keys_max && s.keys_max < LOOP_KEYS_MAX) ||
+            slot_is_decided(0, s.key));
+}
+
+/* Returns false if a worker must read the page. The shard refuses scans of a
+ * purged keyspace, so the range has no range tombstones (store_iter.h). */
+static bool read_on_loop(struct scan_job *j)
+{
+    struct inline_reads *reads = stores_inline_reads(j->job.l);
+    uint64_t began_us = node_now_us().us;
+
+    if (!j->job.view || reads->spent_us >= INLINE_READS_TURN_US ||
+        !looks_short(j->request))
+        return false;
+    j->tier = STORE_CACHE_ONLY;
+    j->job.status = read_page(j);
+    reads->spent_us += node_now_us().us - began_us;
+    return j->job.status == STATUS_OK;
 }
 
 static void scan_done(void *job)
@@ -187,7 +250,10 @@ static void scan_done(void *job)
     e.scanned.token = j->token;
     e.scanned.status = j->job.status;
     e.scanned.page = buf_slice(&j->page);
-    loop_step(j->job.l, &e);
+    if (j->tier == STORE_ANY)
+        loop_step(j->job.l, &e);
+    else
+        loop_step_replies(j->job.l, &e);
     buf_release(&j->page);
 }
 
@@ -205,5 +271,12 @@ void scans_begin(struct loop *l, const struct effect *e)
     j->gone_ms = e->scan.gone_ms;
     j->due_ms = e->scan.due_ms;
     j->request = e->scan.request;
-    view_job_start(&j->job);
+    if (!read_on_loop(j)) {
+        j->tier = STORE_ANY;
+        view_job_start(&j->job);
+        return;
+    }
+    scan_done(j);
+    store_view_unref(j->job.view);
+    free(j);
 }

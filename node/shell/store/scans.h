@@ -1,4 +1,4 @@
-/* scans.h - reads the pages of scans on workers. */
+/* scans.h - reads the pages of scans. */
 #ifndef NODE_SHELL_STORE_SCANS_H
 #define NODE_SHELL_STORE_SCANS_H
 

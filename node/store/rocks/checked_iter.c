@@ -24,10 +24,19 @@ static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
     rocksdb_readoptions_set_iterate_upper_bound(o, (const char *)upper.data,
                                                 upper.size);
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(o, 1);
-    if (how->tier == STORE_CACHE_ONLY)
+    if (how->tier == STORE_CACHE_ONLY) {
         store_set_cache_only(o);
+        rocksdb_readoptions_set_ignore_range_deletions(o, 1);
+        rocksdb_readoptions_set_max_skippable_internal_keys(
+            o, STORE_ITER_TOMBSTONES_MAX);
+    }
     rocksdb_readoptions_set_fill_cache(o, !how->keep_cache);
     return o;
+}
+
+static uint64_t count(const struct checked_iter *w, int metric)
+{
+    return rocksdb_perfcontext_metric(w->counts, metric);
 }
 
 void checked_iter_open(struct checked_iter *w, struct store *s,
@@ -41,7 +50,10 @@ void checked_iter_open(struct checked_iter *w, struct store *s,
     rocksdb_readoptions_set_readahead_size(w->options, ahead);
     w->it = rocksdb_create_iterator(w->store->db, w->options);
     w->gaps = base->gaps;
-    w->edges = sst_bounds_take(w->store);
+    if (o->tier == STORE_CACHE_ONLY)
+        w->tombstones = count(w, rocksdb_internal_delete_skipped_count);
+    else
+        w->edges = sst_bounds_take(w->store);
 }
 
 void checked_iter_close(struct checked_iter *w)
@@ -126,11 +138,6 @@ static bool pass_edge(struct checked_iter *w, struct slice to,
     return true;
 }
 
-static uint64_t count(const struct checked_iter *w, int metric)
-{
-    return rocksdb_perfcontext_metric(w->counts, metric);
-}
-
 /* Returns any error of the iterator's last move, including one that RocksDB
  * dropped during an internal seek (to skip a deleted range). After such a seek
  * the move's range is reread, unless all blocks came from the cache, which
@@ -157,6 +164,15 @@ static enum status check(struct checked_iter *w, int cause)
     return status;
 }
 
+/* Like check(), for STORE_CACHE_ONLY, whose options drop no errors. */
+static enum status check_cached(const struct checked_iter *w)
+{
+    if (count(w, rocksdb_internal_delete_skipped_count) - w->tombstones >
+        STORE_ITER_TOMBSTONES_MAX)
+        return STATUS_INCOMPLETE;
+    return w->key.size ? STATUS_OK : status_of(w, w->it);
+}
+
 /* ---- moves ---- */
 
 static void begin_move(struct checked_iter *w, struct slice from)
@@ -176,7 +192,7 @@ static void end_move(struct checked_iter *w)
     if (rocksdb_iter_valid(w->it))
         w->key.data = (const uint8_t *)rocksdb_iter_key(w->it, &w->key.size);
     if (w->status == STATUS_OK)
-        w->status = check(w, cause);
+        w->status = w->edges ? check(w, cause) : check_cached(w);
 }
 
 void checked_iter_seek(struct checked_iter *w, struct slice key, bool back)
@@ -188,7 +204,7 @@ void checked_iter_seek(struct checked_iter *w, struct slice key, bool back)
     begin_move(w, key);
     key_gaps_skip(w->gaps, &w->from, back);
     from = buf_slice(&w->from);
-    w->edge = sst_bounds_before(w->edges, from, back);
+    w->edge = w->edges ? sst_bounds_before(w->edges, from, back) : 0;
     errno = 0;
     seek(w->it, from, back);
     end_move(w);
@@ -207,7 +223,7 @@ void checked_iter_seek(struct checked_iter *w, struct slice key, bool back)
 void checked_iter_last(struct checked_iter *w)
 {
     w->back = true;
-    w->edge = sst_bounds_before(w->edges, w->o.upper, false);
+    w->edge = w->edges ? sst_bounds_before(w->edges, w->o.upper, false) : 0;
     begin_move(w, w->o.upper);
     rocksdb_iter_seek_to_last(w->it);
     end_move(w);
@@ -215,7 +231,8 @@ void checked_iter_last(struct checked_iter *w)
 
 void checked_iter_step(struct checked_iter *w)
 {
-    begin_move(w, w->key);
+    if (w->edges)
+        begin_move(w, w->key);
     step(w->it, w->back);
     end_move(w);
 }

@@ -32,12 +32,13 @@ struct checked_iter {
     rocksdb_readoptions_t *options;
     rocksdb_perfcontext_t *counts; /* this thread's RocksDB counters */
     uint64_t reads, seeks;         /* values from `counts` before this move */
+    uint64_t tombstones;           /* likewise, before the first move */
     struct buf from;               /* where this move began */
     bool back;                     /* this move is backward */
     /* RocksDB may have dropped an error while reading ahead in the previous
      * move, so the next move must be rechecked. */
     bool doubted;
-    struct sst_bounds *edges;
+    struct sst_bounds *edges; /* NULL with STORE_CACHE_ONLY */
     /* Number of `edges` (SST file boundaries) below the current position. */
     size_t edge;
 };

@@ -156,12 +156,51 @@ static void a_cold_scan_is_incomplete_not_empty(void **state)
     store_iter_free(it);
 }
 
+static enum status walk_to(struct store *s, const char *upper,
+                           enum store_tier tier)
+{
+    struct store_iter *it = iter(s, "k", upper, tier);
+    enum status st;
+
+    for (store_iter_first(it); store_iter_valid(it);)
+        store_iter_next(it);
+    st = store_iter_status(it);
+    store_iter_free(it);
+    return st;
+}
+
+/* Breaks if tombstones, in memory or in files, can hold up an event loop. */
+static void a_cache_only_walk_passes_few_tombstones(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    struct store_view *old;
+    char key[16];
+
+    put_many(s, "k", 400);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    old = store_view_take(s); /* keeps compactions from dropping them */
+    for (unsigned i = 0; i < 400; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        if (i % 10)
+            del(s, key);
+    }
+    for (int flushed = 0; flushed < 2; flushed++) {
+        assert_int_equal(walk_to(s, "l", STORE_ANY), STATUS_OK);
+        assert_int_equal(walk_to(s, "k0100", STORE_CACHE_ONLY), STATUS_OK);
+        assert_int_equal(walk_to(s, "l", STORE_CACHE_ONLY), STATUS_INCOMPLETE);
+        assert_int_equal(store_flush_wait(s), STATUS_OK);
+    }
+    store_view_unref(old);
+}
+
 #define WITH_LETTERS(t)                                                        \
     cmocka_unit_test_setup_teardown(t, with_letters, fixture_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_cache_only_walk_passes_few_tombstones,
+                                        fixture_setup, fixture_teardown),
         WITH_LETTERS(walks_everything_in_both_directions),
         WITH_LETTERS(bounds_are_inclusive_below_and_exclusive_above),
         WITH_LETTERS(seeks_find_the_nearest_key_within_bounds),

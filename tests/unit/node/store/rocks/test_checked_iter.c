@@ -25,6 +25,7 @@ enum {
 static struct fixture f;
 static char paths[2 * TABLES][400];
 static unsigned n_paths;
+static enum store_tier tier = STORE_ANY;
 
 static struct slice key_of(unsigned i, char room[KEY_SIZE])
 {
@@ -119,6 +120,7 @@ static int one_layer(void **state UNUSED)
 
 static int teardown(void **state UNUSED)
 {
+    tier = STORE_ANY;
     fixture_release(&f);
     return 0;
 }
@@ -129,7 +131,7 @@ static struct store_iter *iter(const char *lower, const char *upper)
     struct store_iter *it = store_iter_new(
         v, &(struct store_iter_options){.lower = slice_str(lower),
                                         .upper = slice_str(upper),
-                                        .tier = STORE_ANY, .keep_cache = true});
+                                        .tier = tier, .keep_cache = true});
 
     store_view_unref(v);
     return it;
@@ -274,6 +276,29 @@ static bool walk_is_true(unsigned i, bool back, unsigned *errors)
     return right;
 }
 
+/* Breaks if RocksDB drops a cache miss, as it does between two tables. */
+static void a_partly_cached_store_hides_no_key(void **state UNUSED)
+{
+    unsigned misses = 0;
+    char room[KEY_SIZE];
+    struct rng rng;
+
+    rng_init(&rng, 1);
+    for (unsigned layer = 0; layer < LAYERS; layer++)
+        for (unsigned i = 0; i < KEYS; i++)
+            layer_entries[layer][i] =
+                layer ? (enum layer_entry)rng_below(&rng, IN_RANGE) : PUT;
+    make(LAYERS);
+    fixture_open(&f);
+    tier = STORE_CACHE_ONLY;
+    for (unsigned n = 0; n < KEYS; n++) {
+        store_warm(f.store, key_of(n * 77 % KEYS, room), 0, 0);
+        for (int back = 0; back < 2; back++)
+            assert_true(walk_is_true(n * 77 % KEYS, back, &misses));
+    }
+    assert_true(misses > 0);
+}
+
 /* Returns true if a preload caches only correct values. Gets check that cache
  * first. */
 static bool preload_is_true(void)
@@ -331,6 +356,7 @@ static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_partly_cached_store_hides_no_key, teardown),
 #define T(name) cmocka_unit_test_setup_teardown(name, one_layer, teardown)
         T(damage_in_any_block_is_told),
         T(a_table_that_stays_shut_is_told),
