@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "client/stream/cursor.h"
 #include "client/stream/scan.h"
 #include "client/stream/watch.h"
 
@@ -49,6 +50,17 @@ void embedded_scan_resume(struct coat_scan *scan)
 {
     coat_scan_resume(scan);
     scan->flow.on_tick(&scan->flow);
+}
+
+void embedded_scan_on_wait(struct coat_scan *scan, void (*on_wait)(void *user))
+{
+    scan->on_wait = on_wait;
+}
+
+char *embedded_scan_cursor(const struct coat_scan *scan, struct coat_bytes key)
+{
+    return cursor_text(CURSOR_SCAN, scan->identity,
+                       slice_of(key.data, key.size));
 }
 
 size_t embedded_scan_bytes(const struct coat_scan *scan)

@@ -24,6 +24,11 @@ void embedded_client_postpone(struct coat_client *c, duration time);
 void embedded_watch_resume(struct coat_watch *watch);
 void embedded_scan_resume(struct coat_scan *scan);
 
+/* Calls `on_wait` whenever the scan has no more entries until a page comes. */
+void embedded_scan_on_wait(struct coat_scan *scan, void (*on_wait)(void *user));
+/* As coat_scan_cursor(), but for the position after an earlier entry. */
+char *embedded_scan_cursor(const struct coat_scan *scan, struct coat_bytes key);
+
 /* These return the memory held by a scan's pages and a watch's queued
  * events. */
 size_t embedded_scan_bytes(const struct coat_scan *scan);

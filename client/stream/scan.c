@@ -341,7 +341,7 @@ static void open_sources(struct coat_scan *s)
     }
     s->cover = (struct scan_cover){0};
     for (unsigned i = 0; !one && i < map->n_groups; i++) {
-        int slot = flow_slot_of(c, map->groups[i].id);
+        int slot = map->groups[i].id ? flow_slot_of(c, map->groups[i].id) : -1;
         if (slot >= 0)
             source_add(s, map->groups[i].id, (uint16_t)slot);
     }
@@ -512,6 +512,8 @@ static void pump(struct coat_scan *s)
     while (!s->paused && !s->gone &&
            (pulled = scan_pull(s, &entry)) == PULL_ENTRY)
         s->on_entry(&entry, s->user);
+    if (s->on_wait && !s->gone && pulled == PULL_WAIT)
+        s->on_wait(s->user);
     s->pumping = false;
     if (!s->gone && !s->paused && pulled == PULL_END) {
         s->pumping = true; /* cancelling inside only marks it */

@@ -44,6 +44,7 @@ struct coat_scan {
     struct coat_session *session; /* of a blocking one */
     coat_on_entry *on_entry;
     coat_on_end *on_end;
+    void (*on_wait)(void *user); /* see embedded.h */
     void *user;
 
     char keyspace[KEYSPACE_NAME_MAX + 1];

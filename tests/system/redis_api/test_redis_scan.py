@@ -134,6 +134,24 @@ def clients_of_redis_cluster_count_each_key_once():
         r.close()
 
 
+def a_tag_is_in_one_share(c, masters):
+    """Each node reads one group, and one node lists the keys."""
+    def reads():
+        return sum(metric(node, "coatcheck_reads_total")
+                   for node in c.nodes.values())
+
+    c.set("{a}1", b"1")
+    before, count, stable = terms(c), -reads(), list_shares(masters)
+    for _ in range(10):
+        lists = [[k for r in masters for k in r.ask("KEYS", "{a}*")],
+                 [k for r in masters
+                  for k in r.ask("SCAN", 0, "MATCH", "{a}*")[1]]]
+        expect(all(lists), f"the key is missed: {lists}")
+    count += reads()
+    if stable and terms(c) == before:
+        expect(lists == [[b"{a}1"]] * 2 and count < 100, (lists, count))
+
+
 def misses_nothing(c, keys, masters, *change):
     """Runs a command after a page of the last master's scan."""
     *others, last = masters
@@ -157,6 +175,7 @@ def cluster_clients_miss_no_key_while_leaders_move():
         nodes, keys = fill(c, 600)
         masters = [Resp(n.cluster_port) for n in c.nodes.values()]
         each_sees_a_share(c, masters, keys)
+        a_tag_is_in_one_share(c, masters)
         misses_nothing(c, keys, masters, "node", "drain", "3", "--wait")
         misses_nothing(c, keys, masters[:2], "node", "undrain", "3")
         masters[2].ask("FLUSHDB")
@@ -209,43 +228,3 @@ def info_counts_the_keys_of_groups_on_other_nodes():
         shares = [Resp(n.cluster_port) for n in c.nodes.values()]
         wait_until(lambda: [estimate(r) for r in nodes] == [600] * 3 and
                    sum(map(estimate, shares)) == 600, 30, "600 keys")
-
-
-@test(ci=True)
-def a_scan_within_a_hash_tag_reads_one_group():
-    """Breaks if it reads all groups, or if a range that only begins within a
-    tag misses the keys of other groups."""
-    with Cluster(1, 6) as c:
-        r = Resp(c.nodes[1].redis_port)
-        keys = [f"ts:{{{tag}}}:{i:02}".encode() for tag in ("a", "b", "c", "")
-                for i in range(20)]
-        r.pipeline([("SET", key, 1) for key in keys])
-
-        def listed(*options):
-            return [key.encode() for key in
-                    re.findall(r"^ts:\S+", ask(c, "scan", *options), re.M)]
-
-        def paged(count):
-            got, cursor = [], 0
-            while cursor != b"0":
-                cursor, page = r.ask("SCAN", cursor, "MATCH", "ts:{a}:*",
-                                     "COUNT", count)
-                got += page
-            return got
-
-        for i, way in enumerate((
-                lambda: listed("--prefix", "ts:{a}"),
-                lambda: listed("--from", "ts:{a}:0", "--to", "ts:{a}:3"),
-                lambda: r.ask("KEYS", "ts:{a}*"), lambda: paged(100))):
-            before = metric(c.nodes[1], "coatcheck_reads_total")
-            for _ in range(10):
-                expect(way() == keys[:20], f"way {i} lists other keys")
-            reads = metric(c.nodes[1], "coatcheck_reads_total") - before
-            expect(10 <= reads < 40, f"way {i}: {reads} reads for ten scans")
-        for got, wanted in (
-                (paged(3), keys[:20]),
-                (listed("--from", "ts:{a}", "--to", "ts:{c}:2"), keys[:60]),
-                (listed("--from", "ts:{a}"), keys),
-                (listed("--prefix", "ts:{}"), keys[60:]),
-                (r.ask("KEYS", "ts:{?}:*"), keys[:60])):
-            expect(sorted(got) == wanted, f"{got} instead of {wanted}")

@@ -33,13 +33,32 @@ static bool is_text(struct slice s)
     return utf8_is_valid(s);
 }
 
+/* Returns true for eight or more bytes of ASCII that JSON need not escape. Each
+ * term of the test sets the high bit of one kind of other byte. */
+static bool is_plain(struct slice s)
+{
+    const uint64_t ones = 0x0101010101010101;
+
+    for (size_t i = 0; i < s.size && s.size >= 8; i += 8) {
+        uint64_t w = get_u64(s.data + MIN_OF(i, s.size - 8));
+        if ((w | (w - ones * ' ') | ((w ^ ones * '"') - ones) |
+             ((w ^ ones * '\\') - ones)) & ones * 0x80)
+            return false;
+    }
+    return s.size >= 8;
+}
+
 void kv_format_bytes(struct buf *out, const char *name, struct coat_bytes b)
 {
     struct slice s = slice_of(b.data, b.size);
 
     buf_u8(out, '"');
     json_text_raw(out, name);
-    if (is_text(s)) {
+    if (is_plain(s)) {
+        json_text_raw(out, "\":\"");
+        buf_append(out, s.data, s.size);
+        buf_u8(out, '"');
+    } else if (is_text(s)) {
         json_text_raw(out, "\":");
         json_text_string(out, s);
     } else {

@@ -1,7 +1,8 @@
 /* scan.c - an ordered scan as JSON lines.
  *
  * The response begins with the first entry, so an earlier error has its own
- * HTTP status. The last line reports the outcome. */
+ * HTTP status. The last line reports the outcome. Lines are sent in one chunk
+ * when the scan waits for a page, or when they reach PACE_BYTES. */
 #include <stdlib.h>
 
 #include "node/front/http/kv/format.h"
@@ -25,9 +26,9 @@ struct scan_stream {
     bool keys_only;
     uint64_t limit, count;
     size_t unpaced; /* bytes since exchange_pace() */
-    char *cursor; /* position after the last entry sent */
-    bool more;    /* the limit or the budget has ended the scan early */
-    struct buf line;
+    struct buf last; /* key of the last entry in the response */
+    bool more;       /* the limit has ended the scan early */
+    struct buf lines; /* not sent yet */
 };
 
 static void shed(struct kv_stream *stream);
@@ -37,22 +38,38 @@ static void release(struct scan_stream *s)
     s->client->scans--;
     kv_streams_remove(&s->stream);
     kv_pool_release(s->client);
-    buf_release(&s->line);
-    free(s->cursor);
+    buf_release(&s->lines);
+    buf_release(&s->last);
     free(s);
 }
 
-static void send_line(struct scan_stream *s)
+static void end_line(struct scan_stream *s)
 {
     static const struct http_response head = {
         .code = 200, .type = "application/x-ndjson", .fields = KV_SANDBOX};
 
     if (!s->count)
         exchange_begin(s->x, head);
-    json_text_raw(&s->line, "}\n");
-    exchange_write(s->x, buf_slice(&s->line));
-    s->unpaced += s->line.size;
-    buf_clear(&s->line);
+    json_text_raw(&s->lines, "}\n");
+}
+
+static void send_lines(void *user)
+{
+    struct scan_stream *s = user;
+
+    if (!s->lines.size)
+        return;
+    exchange_write(s->x, buf_slice(&s->lines));
+    s->unpaced += s->lines.size;
+    buf_clear(&s->lines);
+    if (s->unpaced >= PACE_BYTES) {
+        s->unpaced = 0;
+        exchange_pace(s->x);
+    }
+    if (!exchange_has_room(s->x)) {
+        coat_scan_pause(s->scan);
+        buf_release(&s->lines);
+    }
 }
 
 static void format_entry(struct scan_stream *s, const struct coat_entry *e)
@@ -62,24 +79,24 @@ static void format_entry(struct scan_stream *s, const struct coat_entry *e)
     uint64_t length = coat_scan_length(s->scan);
 
     if (!strcmp(type, "prefix")) {
-        buf_u8(&s->line, '{');
-        kv_format_bytes(&s->line, "prefix", e->key);
+        buf_u8(&s->lines, '{');
+        kv_format_bytes(&s->lines, "prefix", e->key);
         return;
     }
-    kv_format_key(&s->line, e->key, e->version);
-    kv_format_string(&s->line, ",\"type\":", type);
+    kv_format_key(&s->lines, e->key, e->version);
+    kv_format_string(&s->lines, ",\"type\":", type);
     if (e->deadline)
-        kv_format_number(&s->line, ",\"expires_at_ms\":", e->deadline);
+        kv_format_number(&s->lines, ",\"expires_at_ms\":", e->deadline);
     else
-        json_text_raw(&s->line, ",\"expires_at_ms\":null");
+        json_text_raw(&s->lines, ",\"expires_at_ms\":null");
     if (string)
-        kv_format_number(&s->line, ",\"size\":", e->value_size);
+        kv_format_number(&s->lines, ",\"size\":", e->value_size);
     if (string && !s->keys_only) {
-        buf_u8(&s->line, ',');
-        kv_format_bytes(&s->line, "value", e->value);
+        buf_u8(&s->lines, ',');
+        kv_format_bytes(&s->lines, "value", e->value);
     }
     if (length)
-        kv_format_number(&s->line, ",\"length\":", length);
+        kv_format_number(&s->lines, ",\"length\":", length);
 }
 
 static void on_entry(const struct coat_entry *e, void *user)
@@ -95,45 +112,51 @@ static void on_entry(const struct coat_entry *e, void *user)
         return;
     }
     format_entry(s, e);
-    send_line(s);
+    end_line(s);
     s->count++;
-    free(s->cursor);
-    s->cursor = coat_scan_cursor(s->scan);
-    if (s->unpaced >= PACE_BYTES) {
-        s->unpaced = 0;
-        exchange_pace(s->x);
+    buf_clear(&s->last);
+    buf_append(&s->last, e->key.data, e->key.size);
+    if (s->unpaced + s->lines.size >= PACE_BYTES)
+        send_lines(s);
+}
+
+/* Takes `cursor`, which is NULL if no key is left. */
+static void finish(struct scan_stream *s, enum coat_status st,
+                   const char *detail, char *cursor)
+{
+    if (st && !s->count) {
+        kv_fail(s->x, st, detail);
+        goto out;
     }
-    if (!exchange_has_room(s->x)) {
-        coat_scan_pause(s->scan);
-        buf_release(&s->line);
-    }
+    if (st)
+        kv_format_error(&s->lines, st, detail);
+    else
+        kv_format_number(&s->lines, "{\"done\":true,\"count\":", s->count);
+    if (cursor)
+        kv_format_string(&s->lines, ",\"cursor\":", cursor);
+    else
+        json_text_raw(&s->lines, ",\"cursor\":null");
+    end_line(s);
+    exchange_write(s->x, buf_slice(&s->lines));
+    exchange_end(s->x);
+out:
+    free(cursor);
+    release(s);
+}
+
+static char *cursor_after_last(const struct scan_stream *s)
+{
+    return embedded_scan_cursor(s->scan, kv_bytes(buf_slice(&s->last)));
 }
 
 static void on_end(enum coat_status st, const char *detail, void *user)
 {
     struct scan_stream *s = user;
 
-    if (st && !s->count) {
-        kv_fail(s->x, st, detail);
-        release(s);
-        return;
-    }
-    if (!st && coat_scan_unfinished(s->scan)) {
-        s->more = true;
-        free(s->cursor);
-        s->cursor = coat_scan_cursor(s->scan);
-    }
-    if (st)
-        kv_format_error(&s->line, st, detail);
+    if (!st && coat_scan_unfinished(s->scan))
+        finish(s, st, detail, coat_scan_cursor(s->scan));
     else
-        kv_format_number(&s->line, "{\"done\":true,\"count\":", s->count);
-    if (st || s->more)
-        kv_format_string(&s->line, ",\"cursor\":", s->cursor);
-    else
-        json_text_raw(&s->line, ",\"cursor\":null");
-    send_line(s);
-    exchange_end(s->x);
-    release(s);
+        finish(s, st, detail, st || s->more ? cursor_after_last(s) : NULL);
 }
 
 static size_t buffered(struct kv_stream *stream)
@@ -146,9 +169,10 @@ static size_t buffered(struct kv_stream *stream)
 static void shed(struct kv_stream *stream)
 {
     struct scan_stream *s = CONTAINER_OF(stream, struct scan_stream, stream);
+    char *cursor = cursor_after_last(s);
 
     coat_scan_cancel(s->scan);
-    on_end(COAT_BUSY, KV_STREAMS_FULL, s);
+    finish(s, COAT_BUSY, KV_STREAMS_FULL, cursor);
 }
 
 static void on_cancel(void *user)
@@ -211,10 +235,12 @@ static void start(struct exchange *x, const struct http_request *r,
     client->scans++;
     o = options_of(s, q);
     st = coat_scan_start(client->library, &o, on_entry, on_end, s, &s->scan);
-    if (st)
-        on_end(st, coat_client_refusal(client->library), s);
-    else
-        exchange_defer(x, &events, s);
+    if (st) {
+        finish(s, st, coat_client_refusal(client->library), NULL);
+        return;
+    }
+    embedded_scan_on_wait(s->scan, send_lines);
+    exchange_defer(x, &events, s);
 }
 
 void kv_scan(struct exchange *x, const struct http_request *r)
