@@ -490,6 +490,7 @@ struct effect {
             size_t bytes_max;  /* ... until they have so many bytes */
             bool keep;         /* their records will have to be fetched, too:
                                   better from memory */
+            bool lines_only;   /* read no records, and give no `held` */
         } due;
         struct {
             struct slice from; /* a store key, or empty; until EVENT_DIGEST */

@@ -80,7 +80,8 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
         s->cap_made = s->cap_changes = 0;
     }
     s->needs_clock_ms = s->clock_ms = clock_ms;
-    s->needs_due = m->expiry.next_due;
+    s->needs_due = UINT64_MAX;
+    s->needs_first = 0;
     s->needs_remember = m->remember_until;
     s->due_min = UINT64_MAX;
     s->needs_all = s->refuses = false;

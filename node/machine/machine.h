@@ -179,12 +179,14 @@ struct machine_step {
     unsigned cap_changes;
     uint64_t needs_index;      /* of the last entry given to machine_needs() */
     uint64_t needs_clock_ms;   /* ... and its clock */
-    uint64_t needs_due;        /* the earliest deadline there can be then */
+    uint64_t needs_due;        /* the earliest deadline the step may have set */
+    uint64_t needs_first;      /* index of the step's first entry; 0: none */
     uint64_t needs_remember;   /* machine.remember_until, then */
     unsigned needs_calls;      /* CALLs and EXECs in all those entries */
     bool needs_previous;       /* this entry lists what was before */
     bool needs_all;            /* a keyspace became a counted one */
     bool needs_more;           /* its plain sets may meet what is due */
+    bool needs_rewritten;      /* ... by a deadline that this step has set */
     bool needs_late;           /* those are being named */
     bool refuses;              /* some command is beyond a limit */
     uint64_t due_min;          /* the earliest deadline that was written */

@@ -2,7 +2,7 @@
  *
  * A plain set needs nothing, unless the record that it overwrites may have
  * expired without having been swept: then watchers have to see that first.
- * Whether it may have is asked of a bound (machine.next_due), which replicas
+ * Whether it may have is asked of a filter (due_filter.h), which replicas
  * need not agree on: it only ever makes one look in vain. So such a key is
  * named behind all others of its entry: what is named late may be cut off, and
  * what is cut off has to be the same everywhere. */
@@ -10,6 +10,7 @@
 
 #include <assert.h>
 
+#include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
@@ -81,6 +82,36 @@ static void need_target(struct machine *m, struct machine_step *s,
     machine_need_data(s, keyspace, o->value, header);
 }
 
+/* Returns true if an earlier command of the step may have given the key a
+ * deadline that has passed. The filter does not have such deadlines yet. */
+static bool is_due_within_step(const struct machine *m, struct machine_step *s,
+                               uint32_t keyspace, struct slice key)
+{
+    return s->needs_due <= s->needs_clock_ms &&
+           written_behind(&m->written, machine_data_key(s, keyspace, key),
+                          s->needs_first - 1);
+}
+
+static bool plain_set_reads(const struct machine *m,
+                            const struct machine_step *s, struct slice key)
+{
+    const struct expiry *x = &m->expiry;
+
+    return s->needs_rewritten ||
+           (x->next_due != UINT64_MAX &&
+            (due_filter_matches(&x->soon, key, x->next_due,
+                                s->needs_clock_ms) ||
+             expiry_sample(x, key, s->view.seed + s->needs_index)));
+}
+
+/* Returns true if the other plain sets verify that they had no need to read. */
+static bool plain_sets_check(const struct machine *m,
+                             const struct machine_step *s)
+{
+    return invariants_enabled &&
+           MIN_OF(m->expiry.next_due, s->needs_due) <= s->needs_clock_ms;
+}
+
 enum status machine_need(struct machine *m, struct machine_step *s,
                          uint32_t keyspace, const struct operation *o)
 {
@@ -88,10 +119,13 @@ enum status machine_need(struct machine *m, struct machine_step *s,
     struct operation meant;
 
     if (s->needs_late) {
-        if (blind)
+        if (blind && plain_set_reads(m, s, o->key))
             view_need(&s->view, machine_data_key(s, keyspace, o->key), header);
+        else if (blind && plain_sets_check(m, s))
+            view_check(&s->view, machine_data_key(s, keyspace, o->key), header);
         return STATUS_OK;
     }
+    s->needs_rewritten |= blind && is_due_within_step(m, s, keyspace, o->key);
     note_written(m, s, keyspace, o->key);
     /* A counted keyspace has to know what there was. */
     if (blind && (s->needs_all || machine_counted(m, keyspace)))
@@ -104,8 +138,8 @@ enum status machine_need(struct machine *m, struct machine_step *s,
         machine_need_data(s, keyspace, o->key, wanted(o));
     else if (s->needs_previous)
         machine_remember_need(s, machine_data_key(s, keyspace, o->key));
-    else if (s->needs_due <= s->needs_clock_ms)
-        s->needs_more = true;
+    else if (!s->needs_more)
+        s->needs_more = plain_set_reads(m, s, o->key) || plain_sets_check(m, s);
     return STATUS_OK;
 }
 
@@ -234,9 +268,11 @@ enum status machine_needs(struct machine *m, struct machine_step *s,
     enum status st;
 
     s->needs_index = index;
+    if (!s->needs_first)
+        s->needs_first = index;
     s->needs_clock_ms =
         MAX_OF(s->needs_clock_ms, entry_reader_of(entry).clock_ms);
-    s->needs_more = s->needs_late = false;
+    s->needs_more = s->needs_rewritten = s->needs_late = false;
     s->needs_previous = s->needs_remember > s->needs_clock_ms;
     st = name(m, s, entry);
     if (st != STATUS_OK || !s->needs_more)

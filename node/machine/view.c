@@ -79,8 +79,10 @@ static struct view_row *name(struct view *v, struct slice key)
     if (v->n == v->cap)
         grow(v);
     at = find(v, key, hash);
-    if (*at)
+    if (*at) {
+        v->rows[*at - 1].only_checked = false;
         return &v->rows[*at - 1];
+    }
     v->rows[v->n] = (struct view_row){.hash = hash,
                                       .offset = (uint32_t)v->bytes.size,
                                       .size = (uint32_t)key.size};
@@ -110,6 +112,14 @@ void view_need(struct view *v, struct slice key, uint32_t want)
 
     place(v, r);
     r->want = both(r->want, want);
+}
+
+void view_check(struct view *v, struct slice key, uint32_t want)
+{
+    if (view_find(v, key))
+        return;
+    view_need(v, key, want);
+    v->rows[v->n - 1].only_checked = true;
 }
 
 static struct view_row *wish_for(struct view *v, struct slice key,

@@ -50,6 +50,7 @@ struct view_row {
     uint32_t want;         /* 0: only wished for */
     uint32_t wish;         /* that much would be nice; 0: no wish */
     bool placed;           /* it stands in view.order */
+    bool only_checked;     /* named by view_check() alone */
     struct view_state now;
 };
 
@@ -85,6 +86,8 @@ void view_need(struct view *v, struct slice key, uint32_t want);
 void view_wish(struct view *v, struct slice key, uint32_t wish);
 /* The same for what other replicas may not have to look at. */
 void view_look(struct view *v, struct slice key, uint32_t wish);
+/* Like view_need(), for a record that is read only to check an INVARIANT. */
+void view_check(struct view *v, struct slice key, uint32_t want);
 static inline bool view_empty(const struct view *v)
 {
     return v->n == 0;

@@ -1,10 +1,11 @@
 /* reaper.c - what a shard does about keys by itself: those that are due, and
  * those of dropped keyspaces.
  *
- * The leader of a group proposes SWEEPs of what is due, on a grid of 50 ms, and
- * as fast as they are applied while it is behind; never more than
- * SWEEPS_IN_FLIGHT_MAX, so that others get their turn. All replicas look into
- * their index of deadlines to know when something will be due (expiry.h).
+ * The leader of a group proposes SWEEPs of what is due: once a second, every
+ * 50 ms if a delay would be noticed, and as fast as they are applied while it
+ * is behind; never more than SWEEPS_IN_FLIGHT_MAX, so that others get their
+ * turn. All replicas look into their index of deadlines to know when something
+ * will be due (expiry.h), and which keys (due_filter.h).
  *
  * A keyspace that the map says is being dropped: each data group's leader
  * proposes its PURGE, and tells the meta group when that is applied. Every step
@@ -24,6 +25,14 @@
 
 enum {
     GRID_MS = 50,
+    LAZY_MS = 1000,       /* between sweeps that no client waits for */
+    HALVED_MAX = 4,       /* LAZY_MS is then about GRID_MS */
+    READER_MS = 10000,    /* prompt sweeps after a read has waited for one */
+    FILL_AHEAD_MS = 6000, /* how far the filter reaches */
+    FILL_LINES_MAX = 2048,
+    FILL_LATE_MS = 3000,  /* a longer backlog would crowd the filter */
+    FILL_READS = 8,       /* a look costs as much as so many reads, */
+    LINES_PER_READ = 16,  /* ... and one more for so many lines */
     RAISE_EVERY_MS = 200, /* the bound of who does not lead */
     LOOK_AHEAD_MS = 5000, /* clocks may change their mind meanwhile */
     PURGE_EVERY_MS = 500,
@@ -36,21 +45,31 @@ static void look_by(struct shard *s, instant t)
     shard_wake_by(&s->jobs->reaper.next_look, t);
 }
 
-/* The next time at or behind `t` for this group: groups that have much to do
- * take their turns. */
-static instant grid(const struct replica *r, instant t)
+static uint64_t round_up(uint64_t ms, uint64_t step)
 {
-    uint64_t turn = r->group * 31ul % GRID_MS;
+    return (ms + step - 1) / step * step;
+}
 
-    return (instant){
-        (t.ms + turn + GRID_MS - 1) / GRID_MS * GRID_MS - turn};
+/* Returns when the group clock next reaches a multiple of GRID_MS that is at
+ * least `at_ms`. Groups have nearly the same clock, also on different nodes, so
+ * their sweeps share syncs. */
+static instant grid(const struct shard *s, uint64_t clock_ms, uint64_t at_ms)
+{
+    at_ms = MIN_OF(MAX_OF(at_ms, clock_ms + 1), clock_ms + LOOK_AHEAD_MS);
+    return instant_add(s->now, MS(round_up(at_ms, GRID_MS) - clock_ms));
+}
+
+/* Returns the lowest deadline that is written and may not be in the store. */
+static uint64_t pending_due(struct replica *r)
+{
+    return r->apply.state == APPLY_IDLE ? UINT64_MAX
+                                        : applying_step(&r->apply)->due_min;
 }
 
 static void look(struct replica *r, bool sweeping, uint64_t until,
                  struct effects *fx)
 {
     struct expiry *x = &r->machine.expiry;
-    bool pending = r->apply.state != APPLY_IDLE;
     struct effect *e = effects_add(fx, EFFECT_DUE, r->group);
 
     e->due.from = expiry_from(x, sweeping);
@@ -60,12 +79,37 @@ static void look(struct replica *r, bool sweeping, uint64_t until,
     e->due.keep = r->machine.keyspaces.n ||
                   r->machine.remember_until > r->applied_clock_ms;
     r->jobs->reaper.sweeping = sweeping;
-    expiry_look(x, sweeping,
-                pending ? applying_step(&r->apply)->due_min : UINT64_MAX,
-                r->applied);
+    r->jobs->reaper.until_ms = until;
+    expiry_look(x, sweeping, pending_due(r), r->applied);
 }
 
-/* Nothing is due: stale lines may go, one sweep at a time. */
+/* Extends the filter if it is time to. Returns true if a look has begun. */
+static bool fill(struct shard *s, struct replica *r, uint64_t clock_ms,
+                 struct effects *fx)
+{
+    struct expiry *x = &r->machine.expiry;
+    struct group_reaper *g = &r->jobs->reaper;
+    uint64_t from = MAX_OF(x->soon.covered, MIN_OF(x->next_due, clock_ms));
+    uint64_t horizon = clock_ms + FILL_AHEAD_MS;
+    struct effect *e;
+
+    if (!instant_reached(s->now, g->fill_at) || !from || from >= horizon ||
+        x->next_due > clock_ms + LAZY_MS ||
+        x->next_due + FILL_LATE_MS < clock_ms || pending_due(r) < horizon)
+        return false;
+    g->filling = true;
+    g->fill_at = instant_add(s->now, MS(LAZY_MS)); /* if it gains nothing */
+    expiry_look_ahead(x, from, horizon, s->o.seed);
+    e = effects_add(fx, EFFECT_DUE, r->group);
+    e->due.from = buf_slice(&x->ahead);
+    e->due.until = horizon - 1;
+    e->due.max = FILL_LINES_MAX;
+    e->due.bytes_max = SWEEP_BYTES_MAX;
+    e->due.lines_only = true;
+    return true;
+}
+
+/* No sweep is due: stale lines may go, one sweep at a time. */
 static void walk(struct replica *r, struct effects *fx)
 {
     struct expiry *x = &r->machine.expiry;
@@ -82,15 +126,6 @@ static void walk(struct replica *r, struct effects *fx)
     e->due.bytes_max = SWEEP_BYTES_MAX;
 }
 
-/* When the leader has something to do about its next deadline. */
-static instant due_at(const struct shard *s, const struct replica *r,
-                      uint64_t next_due, uint64_t clock_ms)
-{
-    uint64_t ms = next_due > clock_ms ? next_due - clock_ms : 0;
-
-    return grid(r, instant_add(s->now, MS(MIN_OF(ms, LOOK_AHEAD_MS))));
-}
-
 /* Returns true, and the time, if `r` leads a writable group. The leader of a
  * read-only one only keeps its bound, like a follower. */
 static bool may_sweep(struct shard *s, const struct replica *r,
@@ -99,6 +134,55 @@ static bool may_sweep(struct shard *s, const struct replica *r,
     return timekeeper_stamp(s, r, clock_ms) &&
            (gate_is_open(&r->machine.gate, *clock_ms) ||
             PLANTED(STANDBY_SWEEPS));
+}
+
+/* Returns true if clients see when keys are removed, or limits count them. */
+static bool is_observed(const struct shard *s, const struct replica *r)
+{
+    const struct keyspaces *k = &r->machine.keyspaces;
+
+    for (unsigned i = 0; i < k->n; i++)
+        if (!(k->v[i].flags & KEYSPACE_UNCOUNTED))
+            return true;
+    return r->jobs->reaper.watched || r->machine.events.n ||
+           !instant_reached(s->now, r->jobs->reaper.listened_until);
+}
+
+/* Returns the time until which the next sweep can be put off, or 0. Hash fields
+ * never wait: EXEC sees only their removal, and no leader knows of a WATCH. */
+static uint64_t lazy_until(const struct shard *s, const struct replica *r)
+{
+    const struct expiry *x = &r->machine.expiry;
+    const struct group_reaper *g = &r->jobs->reaper;
+    uint64_t at;
+
+    if (x->next_due >= x->soon.covered || g->backlog || g->halved == HALVED_MAX)
+        return 0;
+    at = round_up(x->next_due, (unsigned)LAZY_MS >> g->halved);
+    if (due_filter_has_fields(&x->soon, x->next_due, at) || is_observed(s, r))
+        return 0;
+    return at;
+}
+
+static void lead(struct shard *s, struct replica *r, uint64_t clock_ms,
+                 struct effects *fx)
+{
+    struct expiry *x = &r->machine.expiry;
+    const struct group_reaper *g = &r->jobs->reaper;
+    uint64_t at;
+    bool proposed;
+
+    x->sweep_at = lazy_until(s, r);
+    at = MAX_OF(x->next_due, x->sweep_at);
+    if (at > clock_ms || !instant_reached(s->now, g->look_at)) {
+        look_by(s, at > clock_ms ? grid(s, clock_ms, at) : g->look_at);
+        if (!fill(s, r, clock_ms, fx))
+            walk(r, fx);
+        return;
+    }
+    proposed = x->sweep_at && x->sweep_at <= g->until_ms && x->in_flight;
+    if (!proposed && x->in_flight < SWEEPS_IN_FLIGHT_MAX)
+        look(r, true, clock_ms, fx); /* or when a sweep is applied */
 }
 
 static void reap(struct shard *s, struct replica *r, struct effects *fx)
@@ -115,16 +199,12 @@ static void reap(struct shard *s, struct replica *r, struct effects *fx)
     if (s->map->restoring && r->machine.move.phase == MOVE_IN)
         return;
     if (may_sweep(s, r, &clock_ms)) {
-        if (x->next_due > clock_ms) {
-            look_by(s, due_at(s, r, x->next_due, clock_ms));
-            walk(r, fx);
-        } else if (!instant_reached(s->now, g->look_at)) {
-            look_by(s, g->look_at);
-        } else if (x->in_flight < SWEEPS_IN_FLIGHT_MAX) {
-            look(r, true, clock_ms, fx);
-        }
-        return; /* or when a sweep is applied */
+        lead(s, r, clock_ms, fx);
+        return;
     }
+    if (x->sets >= FILL_READS + g->filled / LINES_PER_READ &&
+        fill(s, r, r->applied_clock_ms, fx))
+        return;
     if (x->next_due > r->applied_clock_ms ||
         (x->next_due && x->looked_at == r->applied))
         return;
@@ -147,7 +227,28 @@ void reaper_applied(struct shard *s, struct replica *r)
         clock_ms = r->applied_clock_ms;
     else if (x->in_flight >= SWEEPS_IN_FLIGHT_MAX)
         return;
-    look_by(s, due_at(s, r, MAX_OF(x->next_due, clock_ms + 1), clock_ms));
+    look_by(s, grid(s, clock_ms, x->next_due));
+}
+
+static void listen_until(struct replica *r, instant until)
+{
+    struct group_reaper *g = &r->jobs->reaper;
+
+    g->listened_until.ms = MAX_OF(g->listened_until.ms, until.ms);
+}
+
+void reaper_listen(struct shard *s, struct replica *r, instant until)
+{
+    listen_until(r, until);
+    if (r->machine.expiry.sweep_at)
+        look_by(s, s->now);
+}
+
+void reaper_watched(struct shard *s, struct replica *r, bool watched)
+{
+    if (watched && !r->jobs->reaper.watched)
+        look_by(s, s->now);
+    r->jobs->reaper.watched = watched;
 }
 
 /* ---- sweeps ---- */
@@ -241,33 +342,109 @@ void reaper_advance_clock(struct shard *s, struct replica *r,
     buf_release(&value);
 }
 
+bool reaper_sweep_key(struct shard *s, struct replica *r,
+                      const struct layout_deadline *line, struct effects *fx)
+{
+    struct operation o = {.op = OP_SWEEP, .argument = r->applied};
+    struct buf value = {0};
+    uint64_t unused;
+    bool ok;
+
+    if (!r->raft || !may_sweep(s, r, &unused))
+        return false;
+    /* Without a wake-up: a second sweep of the key could abort an EXEC. */
+    listen_until(r, instant_add(s->now, MS(READER_MS)));
+    sweep_begin(&value);
+    sweep_add(&value, &(struct sweep_line){*line, SWEEP_UNKNOWN});
+    o.value = buf_slice(&value);
+    ok = propose_own(s, r, &o, RECEIVER_NONE, fx);
+    buf_release(&value);
+    return ok;
+}
+
 /* Stale lines go; then on to the next ones, when that is applied. */
 static void on_walked(struct shard *s, struct replica *r,
                       const struct event *e, struct effects *fx)
 {
     struct expiry *x = &r->machine.expiry;
     unsigned alive;
-    uint64_t clock_ms;
+    uint64_t clock_ms = s->now.ms;
     bool ok = r->raft && may_sweep(s, r, &clock_ms) &&
               propose_sweep(s, r, e, true, &alive, fx);
 
     expiry_walked(x, ok ? alive : 0, ok ? &e->due.next : NULL);
     if (!x->in_flight)
-        look_by(s, grid(r, instant_add(s->now, MS(1))));
+        look_by(s, grid(s, clock_ms, 0));
+}
+
+/* The next such look begins when half of the covered time has passed. */
+static void on_filled(struct shard *s, struct replica *r, const struct event *e)
+{
+    struct expiry *x = &r->machine.expiry;
+    struct group_reaper *g = &r->jobs->reaper;
+    uint64_t before = x->soon.covered, clock_ms = r->applied_clock_ms;
+
+    (void)timekeeper_stamp(s, r, &clock_ms);
+    expiry_looked_ahead(x, e->due.keys, e->due.next);
+    g->filled = e->due.n;
+    if (x->soon.covered > before) {
+        uint64_t left = MAX_OF(x->soon.covered, clock_ms) - clock_ms;
+        g->fill_at = instant_add(s->now, MS(MIN_OF(left, FILL_AHEAD_MS) / 2));
+    }
+    look_by(s, s->now);
+}
+
+/* Adapts the interval so that its lines fit into one sweep, because clients'
+ * writes would wait behind several. */
+static void caught_up(struct group_reaper *g, unsigned lines)
+{
+    if (g->backlog)
+        g->halved += g->halved < HALVED_MAX;
+    else if (g->halved && lines < SWEEP_LINES_MAX / 3)
+        g->halved--;
+    g->backlog = false;
+}
+
+static void on_looked(struct shard *s, struct replica *r, const struct event *e,
+                      struct effects *fx)
+{
+    struct expiry *x = &r->machine.expiry;
+    struct group_reaper *g = &r->jobs->reaper;
+    uint64_t clock_ms;
+    unsigned unused;
+    bool proposed;
+
+    expiry_looked(x, e->due.n, e->due.next);
+    proposed = e->due.n && r->raft && may_sweep(s, r, &clock_ms) &&
+               propose_sweep(s, r, e, false, &unused, fx);
+    /* More of it at once; on the grid what is not due yet, or for what there
+     * was no room. */
+    if (g->sweeping)
+        g->look_at = s->now;
+    if (proposed && (e->due.n == SWEEP_LINES_MAX ||
+                     e->due.keys.size >= SWEEP_BYTES_MAX)) {
+        g->backlog = true;
+        look_by(s, s->now);
+        return;
+    }
+    if (proposed) {
+        expiry_proposed_all(x, g->until_ms);
+        g->look_at = grid(s, clock_ms, 0);
+    }
+    caught_up(g, e->due.n);
+    reaper_applied(s, r);
 }
 
 void reaper_on_due(struct shard *s, const struct event *e, struct effects *fx)
 {
     struct replica *r = shard_find(s, e->due.group);
     struct expiry *x = r ? &r->machine.expiry : NULL;
-    uint64_t clock_ms;
     struct group_reaper *g = r ? &r->jobs->reaper : NULL;
-    bool proposed, walking = r && g->walking;
-    unsigned unused;
+    bool walking = r && g->walking, filling = r && g->filling;
 
     if (!r || !x->looking)
         return;
-    g->walking = false;
+    g->walking = g->filling = false;
     if (e->due.status != STATUS_OK) {
         expiry_looked(x, 1, slice_of("", 0)); /* as if nothing was learned */
         if (e->due.status == STATUS_STALLED) {
@@ -279,25 +456,12 @@ void reaper_on_due(struct shard *s, const struct event *e, struct effects *fx)
         }
         return;
     }
-    if (walking) {
+    if (walking)
         on_walked(s, r, e, fx);
-        return;
-    }
-    expiry_looked(x, e->due.n, e->due.next);
-    proposed = e->due.n && r->raft && may_sweep(s, r, &clock_ms) &&
-               propose_sweep(s, r, e, false, &unused, fx);
-    /* More of it at once; on the grid what is not due yet, or for what there
-     * was no room. */
-    if (g->sweeping)
-        g->look_at = s->now;
-    if (proposed && (e->due.n == SWEEP_LINES_MAX ||
-                     e->due.keys.size >= SWEEP_BYTES_MAX)) {
-        look_by(s, s->now);
-    } else {
-        if (proposed)
-            g->look_at = grid(r, instant_add(s->now, MS(1)));
-        reaper_applied(s, r);
-    }
+    else if (filling)
+        on_filled(s, r, e);
+    else
+        on_looked(s, r, e, fx);
 }
 
 void reaper_swept(struct shard *s, uint32_t group, bool ok)

@@ -49,6 +49,7 @@ struct read {
     bool in_lane;
     bool rereads;        /* the store has to be asked once more */
     bool overtaken;      /* a later read of its key was answered */
+    bool swept;          /* it has proposed a sweep of its expired key */
     bool yields;         /* of OP_LOCK: its PREPARE is not proposed yet */
     uint16_t locked;     /* of OP_LOCK: slots that its round held */
     uint32_t partial;    /* locks.partial when the store was asked */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/jobs/reaper.h"
 #include "node/core/request/blocked_queues.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
@@ -215,6 +216,8 @@ void blocked_submit(struct shard *s, struct replica *r, const struct routed *q,
 
     if (await_decode(q->operation, &a) != STATUS_OK)
         assert(!"it was decoded to find its group");
+    if (a.kind == AWAIT_KEY_EVENTS || a.kind == AWAIT_GROUP)
+        reaper_listen(s, r, q->deadline);
     replaced = wait_batch_find(s->blocked, a.id);
     if (a.more_keys.size && !cannot_consume(r, a.kind))
         take_batch(s, r, q, &a, fx);

@@ -96,16 +96,33 @@ static void park(struct shard *s, struct replica *r, struct read *x)
 bool overdue_before_read(struct shard *s, struct replica *r, struct read *x)
 {
     struct read_lane *lane = lane_of(s, x);
+    bool may_sweep =
+        x->absence && r->machine.expiry.next_due <= r->applied_clock_ms;
 
     if (!may_be_overdue(s, r, x))
         x->due_ms = 0;
-    if ((x->due_ms || !LIST_EMPTY(lane)) && !x->in_lane && !x->stale &&
-        x->op != OP_SCAN)
+    if ((x->due_ms || may_sweep || !LIST_EMPTY(lane)) && !x->in_lane &&
+        !x->stale && x->op != OP_SCAN)
         join_lane(lane, x);
     x->rereads = r->reads.overdue.n && is_behind_reread(x);
     if (x->rereads)
         park(s, r, x);
     return x->rereads;
+}
+
+bool overdue_sweep(struct shard *s, struct replica *r, struct read *x,
+                   uint64_t deadline, struct effects *fx)
+{
+    const struct layout_deadline line = {deadline, LAYOUT_DATA, x->keyspace,
+                                         read_operation(x).key};
+
+    if (!x->absence || !x->in_lane || x->swept || x->overtaken || s->log_full ||
+        machine_live(deadline, x->gone_ms) ||
+        !reaper_sweep_key(s, r, &line, fx))
+        return false;
+    x->swept = true;
+    x->after = r->proposals.open.seq;
+    return true;
 }
 
 bool overdue_after_read(struct shard *s, struct read *x, bool found,
@@ -142,7 +159,8 @@ static bool reread_ready(struct shard *s, struct replica *r, struct effects *fx)
         /* Do not wait for a future time if the clock has been set back. */
         x->due_ms = MIN_OF(x->due_ms, now_ms);
         wants_entry |= may_be_overdue(s, r, x);
-        if (may_be_overdue(s, r, x) || is_behind_reread(x))
+        if (may_be_overdue(s, r, x) || is_behind_reread(x) ||
+            (x->swept && x->after > r->done_seq && !s->log_full))
             read_list_add(&r->reads.overdue, x);
         else
             readpath_read(s, r, x, fx);

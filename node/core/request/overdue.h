@@ -31,6 +31,12 @@ bool overdue_note_time(struct shard *s, struct replica *r, uint64_t index);
  * for an earlier read. */
 bool overdue_before_read(struct shard *s, struct replica *r, struct read *x);
 
+/* Call if a GET finds an expired record. Its later removal would count as a
+ * change (proto/op/absence.h), so a read with OPERATION_ABSENCE proposes the
+ * removal now, once. Returns true if the read must wait for it as overdue. */
+bool overdue_sweep(struct shard *s, struct replica *r, struct read *x,
+                   uint64_t deadline, struct effects *fx);
+
 /* Call after reading the store. `found` means that the read met a key that has
  * expired since the last applied entry. Returns true, and takes ownership of
  * `x`, if the result must be dropped. */

@@ -6,6 +6,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/history/archive_requests.h"
+#include "node/core/jobs/reaper.h"
 #include "node/core/jobs/users.h"
 #include "node/core/move/mover.h"
 #include "node/core/peer/lease.h"
@@ -453,6 +454,7 @@ void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
             replies_send(s, x->from, x->op, &(struct reply){0}, fx);
         read_free(&s->read_pool, x);
     }
+    reaper_watched(s, r, r->watched->count);
 }
 
 static void store_failed(struct shard *s, const struct read *x, enum status st,
@@ -557,6 +559,8 @@ void readpath_on_read(struct shard *s, const struct event *e,
     if (reply.status == STATUS_OK && layout_value_expired(&v, clock_ms))
         reply.status = STATUS_NOT_FOUND; /* not swept yet */
     overdue = reply.status == STATUS_OK && layout_value_expired(&v, x->due_ms);
+    if (reply.status == STATUS_NOT_FOUND && e->read.status == STATUS_OK && r)
+        overdue = overdue_sweep(s, r, x, v.expire_at_ms, fx);
     if ((reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND) &&
         overdue_after_read(s, x, overdue, fx))
         return;

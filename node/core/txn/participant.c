@@ -227,7 +227,8 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
 static bool is_contended(const struct shard *s, const struct replica *r,
                          uint32_t keyspace)
 {
-    uint64_t due = r->machine.expiry.next_due;
+    const struct expiry *x = &r->machine.expiry;
+    uint64_t due = MAX_OF(x->next_due, x->sweep_at);
 
     return r->reads.locked.n || wait_slot_has(s, r->group, keyspace) ||
            script_queue_waits_for_lock(s, r->group, keyspace) ||

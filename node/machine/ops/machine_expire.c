@@ -47,7 +47,10 @@ void machine_due_add(struct doing *d, uint8_t kind, struct slice key,
                   due_key(d->s, d->keyspace, kind, key, deadline),
                   slice_of("", 0));
     expiry_add(&d->m->expiry, deadline);
+    due_filter_add(&d->m->expiry.soon,
+                   &(struct layout_deadline){deadline, kind, d->keyspace, key});
     d->m->expiry.written++;
+    d->m->expiry.stale += kind != LAYOUT_DATA; /* these are not sampled */
     d->s->due_min = MIN_OF(d->s->due_min, deadline);
 }
 

@@ -49,6 +49,8 @@ enum status machine_purge_need(struct machine *m, struct machine_step *s,
     (void)keyspace;
     (void)o;
     written_note_all(&m->written, s->needs_index);
+    m->expiry.stale += m->expiry.written; /* a PURGE leaves its keys' lines */
+    m->expiry.written = 0;
     return STATUS_OK;
 }
 

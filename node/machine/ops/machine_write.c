@@ -1,6 +1,7 @@
 /* machine_write.c - SET, DELETE, APPEND, SET_RANGE, SET_BIT. What they mean is
  * in operation.h. */
 #include "node/machine/machine_state.h"
+#include "proto/base/invariant.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -142,7 +143,9 @@ static void set_blind(struct doing *d, const struct operation *o,
                         machine_data_key(d->s, d->keyspace, o->key));
     assert(row || !d->s->previous);
     if (row) {
+        bool stored = row->now.present;
         machine_current(d, o->key, &c);
+        INVARIANT(!row->only_checked || c.present == stored);
         r->status = machine_quota(d, o->key, row, o->value.size);
         if (r->status != STATUS_OK)
             return;
@@ -152,6 +155,10 @@ static void set_blind(struct doing *d, const struct operation *o,
     r->version = d->version;
     r->expire_at = machine_deadline(o, d->s->clock_ms, 0);
     d->m->blind = d->s->index;
+    d->m->expiry.sets++;
+    if (c.v.expire_at_ms && c.v.expire_at_ms != r->expire_at)
+        d->m->expiry.stale += expiry_sample(&d->m->expiry, o->key,
+                                            d->s->view.seed + d->s->index);
     machine_put_value(d, o->key, row, 0, d->version, r->expire_at, o->value,
                       &value);
     if (d->joined)

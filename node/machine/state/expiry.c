@@ -3,7 +3,12 @@
 
 #include <assert.h>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include "proto/limits.h"
+
+enum { STALE_SAMPLES = 64 }; /* that add up to `stale_min` */
 
 /* ---- the command ---- */
 
@@ -155,6 +160,8 @@ void expiry_release(struct expiry *x)
     buf_release(&x->floor);
     buf_release(&x->position);
     buf_release(&x->walk);
+    buf_release(&x->ahead);
+    due_filter_release(&x->soon);
 }
 
 void expiry_forget(struct expiry *x)
@@ -164,6 +171,7 @@ void expiry_forget(struct expiry *x)
     x->back = true;
     place(&x->floor, 0);
     place(&x->position, 0);
+    due_filter_release(&x->soon);
     buf_clear(&x->walk);
 }
 
@@ -220,11 +228,50 @@ void expiry_looked(struct expiry *x, unsigned n, struct slice next)
         expiry_add(x, x->added);
 }
 
+/* ---- the filter ---- */
+
+void expiry_look_ahead(struct expiry *x, uint64_t from, uint64_t horizon,
+                       uint64_t seed)
+{
+    assert(!x->looking);
+    x->looking = true;
+    x->sets = 0;
+    place(&x->ahead, from);
+    due_filter_begin_scan(&x->soon, from, horizon, seed);
+}
+
+void expiry_looked_ahead(struct expiry *x, struct slice lines,
+                         struct slice next)
+{
+    struct reader in = reader_of(lines);
+    struct layout_deadline line;
+
+    assert(x->looking);
+    x->looking = false;
+    while (reader_left(&in)) {
+        if (layout_deadline_key_parse(reader_bytes(&in, reader_u32(&in)),
+                                      &line) != STATUS_OK)
+            return;
+        due_filter_add(&x->soon, &line);
+    }
+    due_filter_end_scan(&x->soon, next.size ? deadline_at(next) : UINT64_MAX);
+}
+
 /* ---- stale lines ---- */
+
+uint64_t expiry_sample(const struct expiry *x, struct slice key, uint64_t seed)
+{
+    uint32_t every = (uint32_t)MAX_OF(x->stale_min / STALE_SAMPLES, 1ul);
+
+    if (x->next_due == UINT64_MAX ||
+        (uint32_t)XXH3_64bits_withSeed(key.data, key.size, seed) % every)
+        return 0;
+    return every;
+}
 
 bool expiry_wants_walk(const struct expiry *x)
 {
-    return x->walk.size || x->written >= MAX_OF(x->stale_min, 2 * x->alive);
+    return x->walk.size || x->stale >= MAX_OF(x->stale_min, 2 * x->alive);
 }
 
 void expiry_walk(struct expiry *x, uint64_t applied)
@@ -232,7 +279,7 @@ void expiry_walk(struct expiry *x, uint64_t applied)
     assert(!x->looking);
     if (!x->walk.size) {
         copy(&x->walk, buf_slice(&x->floor));
-        x->written = x->met = 0;
+        x->written = x->stale = x->met = 0;
     }
     x->looking = true;
     x->at_floor = false; /* it tells nothing of what is due */
@@ -263,14 +310,22 @@ void expiry_proposed(struct expiry *x, struct slice last)
     buf_u8(&x->position, 0); /* the next key that is possible */
 }
 
+void expiry_proposed_all(struct expiry *x, uint64_t until)
+{
+    if (!x->back && x->added > until)
+        place(&x->position, until + 1);
+}
+
 void expiry_swept(struct expiry *x, bool ok)
 {
     assert(x->in_flight > 0);
     x->in_flight--;
-    if (!ok)
+    if (!ok) {
         expiry_deposed(x);
-    else if (!x->in_flight)
+    } else if (!x->in_flight) {
         copy(&x->floor, buf_slice(&x->position));
+        x->next_due = MAX_OF(x->next_due, deadline_at(buf_slice(&x->floor)));
+    }
 }
 
 void expiry_deposed(struct expiry *x)

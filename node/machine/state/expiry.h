@@ -10,7 +10,8 @@
  * whether it overwrites something that expired. The bound is lowered by every
  * deadline that is written and raised by looking into the index, on a worker,
  * one look at a time. A look begins where the index is known to begin
- * (`floor`), so it does not walk over what was deleted before.
+ * (`floor`), so it does not walk over what was deleted before. Once the clock
+ * has reached the bound, a SET reads only if its key matches due_filter.h.
  *
  * As leader `position` runs ahead of `floor` over what was proposed; several
  * sweeps may be on their way. When all of them have succeeded the floor
@@ -21,6 +22,7 @@
  * again and again would have any number of them. So the leader walks over the
  * whole index when it may have grown to three times its true lines, and sweeps
  * the stale ones early; what a SWEEP does with a line is the same at any time.
+ * A small sample of SETs read their record, to estimate the stale lines.
  *
  * CLAIMS. Plain SETs are blind, so a line may be stale: somebody has to read
  * its record. The leader's look reads it, and the SWEEP tells what it found.
@@ -49,6 +51,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "node/machine/state/due_filter.h"
 #include "node/store/layout.h"
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
@@ -112,8 +115,14 @@ struct expiry {
     uint64_t added;      /* the lowest deadline written since then */
     unsigned in_flight;  /* sweeps proposed and not decided */
     uint64_t looked_at;  /* applied index at the last look */
+    uint64_t sweep_at;   /* as leader: sweeps are put off until this time */
 
-    uint64_t written;    /* lines since the last walk began */
+    struct due_filter soon;
+    struct buf ahead;    /* where the look that fills it begins */
+    uint64_t sets;       /* plain SETs since that look */
+
+    uint64_t written;    /* lines since the last walk began, or PURGE */
+    uint64_t stale;      /* estimate of new stale lines since that walk */
     uint64_t alive;      /* true lines that it has met */
     uint64_t met;        /* ... the one under way so far */
     uint64_t stale_min;  /* as above; tests take less */
@@ -142,6 +151,17 @@ struct slice expiry_from(const struct expiry *x, bool sweeping);
  * the key `next` (empty: the index ends). */
 void expiry_looked(struct expiry *x, unsigned n, struct slice next);
 
+/* A look for the filter is about to begin at x->ahead. The arguments are those
+ * of due_filter_begin_scan(). */
+void expiry_look_ahead(struct expiry *x, uint64_t from, uint64_t horizon,
+                       uint64_t seed);
+/* Its answer. `lines` holds a u32 size and a key for each. */
+void expiry_looked_ahead(struct expiry *x, struct slice lines,
+                         struct slice next);
+
+/* Returns how many plain SETs the one of `key` stands for in the estimate of
+ * stale lines, or 0 if it is not sampled. `seed` must vary with the entry. */
+uint64_t expiry_sample(const struct expiry *x, struct slice key, uint64_t seed);
 /* May so many lines be stale that it is time to walk on? */
 bool expiry_wants_walk(const struct expiry *x);
 /* A look is about to begin at x->walk. */
@@ -152,6 +172,8 @@ void expiry_walked(struct expiry *x, unsigned alive, const struct slice *next);
 
 /* Lines up to the key `last` were proposed as one sweep. */
 void expiry_proposed(struct expiry *x, struct slice last);
+/* Its look found no other lines up to the deadline `until`. */
+void expiry_proposed_all(struct expiry *x, uint64_t until);
 /* One of them was applied, or came to nothing. */
 void expiry_swept(struct expiry *x, bool ok);
 /* Not the leader any more: what was proposed may come to nothing. */

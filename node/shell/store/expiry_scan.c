@@ -31,7 +31,7 @@ struct look_job {
     uint64_t until;
     unsigned max;
     size_t bytes_max;
-    bool keep;
+    bool keep, lines_only;
     bool malformed;       /* a key of the index */
     struct buf keys;      /* u32 size, key; each */
     unsigned n;
@@ -202,7 +202,7 @@ static enum status look_work(void *job)
         store_iter_next(it);
     st = j->malformed ? STATUS_CORRUPT : store_iter_status(it);
     store_iter_free(it);
-    if (j->n)
+    if (j->n && !j->lines_only)
         read_records(j);
     return st;
 }
@@ -238,6 +238,7 @@ void expiry_scan_begin(struct loop *l, const struct effect *e)
     j->max = e->due.max;
     j->bytes_max = e->due.bytes_max;
     j->keep = e->due.keep;
+    j->lines_only = e->due.lines_only;
     buf_append(&j->from, e->due.from.data, e->due.from.size);
     view_job_start(&j->job);
 }

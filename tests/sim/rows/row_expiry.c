@@ -366,7 +366,7 @@ static void told(struct asker *x, const struct reply *r)
 /* Sweeping needs no command: what is due by every clock there is has gone. */
 static void swept(struct rows *r, uint32_t group)
 {
-    enum { LATE_MS = 1000 };
+    enum { LATE_MS = 2000 }; /* a sweep may be put off for half of that */
     const struct mem_table *t = homes_table(r->c, group);
     uint64_t now = UINT64_MAX;
 

@@ -38,7 +38,7 @@ coat_unit_tests(
 coat_unit_tests(
   command digest operations paged_string read_hint scan_listing scan_run view
   move/copy_page move/move move/move_next
-  state/sessions_index state/written
+  state/due_filter state/sessions_index state/written
   LIBS coat_machine)
 coat_unit_tests(
   apply_host overlay page_prefetch removal types/string/string_value

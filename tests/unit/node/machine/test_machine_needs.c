@@ -214,6 +214,25 @@ static void one_by_one(struct rig *r, unsigned n, struct buf *changes,
         buf_release(&all[i]);
 }
 
+/* Raises the bound and extends the filter, as the reaper's looks do. */
+static void look_ahead(struct rig *r)
+{
+    struct expiry *x = &r->m.expiry;
+    uint64_t from = MAX_OF(x->soon.covered, 1ul);
+    struct layout_deadline line;
+
+    x->next_due = UINT64_MAX;
+    due_filter_begin_scan(&x->soon, from, MAX_OF(from + 1, r->clock + 150), 7);
+    for (unsigned i = 0; i < r->store.n; i++) {
+        if (layout_deadline_key_parse(mem_row_key(&r->store.v[i]), &line))
+            continue;
+        x->next_due = MIN_OF(x->next_due, line.deadline);
+        if (line.deadline >= from)
+            due_filter_add(&x->soon, &line);
+    }
+    due_filter_end_scan(&x->soon, UINT64_MAX);
+}
+
 static void storm(uint64_t seed)
 {
     struct rig a, b;
@@ -232,6 +251,8 @@ static void storm(uint64_t seed)
         see(&seen, &b);
         if (!rng_below(&rng, 3)) /* it starts again, or gets a snapshot */
             written_forget(&a.m.written);
+        if (rng_below(&rng, 3))
+            look_ahead(&a);
         for (unsigned e = 0; e < entries; e++) {
             n = 1 + few(5);
             clock += rng_below(&rng, 30);
@@ -335,6 +356,44 @@ static void looking_in_vain_cuts_nothing_off(void **state)
     }
 }
 
+/* Applies `o` to 2,000 keys. Returns true if a walk is then wanted. */
+static bool starts_walk(struct rig *r, struct operation o)
+{
+    char key[16];
+
+    r->m.expiry.stale = 0;
+    for (unsigned i = 1; i <= 2000; i++) {
+        snprintf(key, sizeof key, "%05u", i);
+        o.key = slice_str(key);
+        rig_add(r, &o);
+        if (i % 100 == 0) {
+            rig_close(r, r->clock + 1);
+            rig_apply(r);
+        }
+    }
+    return expiry_wants_walk(&r->m.expiry);
+}
+
+/* Would break: new keys and EXPIRE make the leader read all records, although
+ * they leave no stale line; or those that a SET leaves are never removed. */
+static void only_overwritten_deadlines_start_a_walk(void **state UNUSED)
+{
+    const struct operation set = {.op = OP_SET, .flags = OPERATION_TTL,
+                                  .expire = 100000};
+    struct operation expire = set;
+    struct rig r;
+
+    expire.op = OP_EXPIRE;
+    rig_init(&r, 3);
+    r.m.expiry.stale_min = 1024;
+    assert_false(starts_walk(&r, set));
+    assert_false(starts_walk(&r, expire));
+    assert_true(starts_walk(&r, set));
+    assert_true(starts_walk(&r, (struct operation){.op = OP_SET}));
+    assert_false(starts_walk(&r, (struct operation){.op = OP_SET}));
+    rig_release(&r);
+}
+
 /* Broken: every conditional write would drag its value through memory. */
 static void only_what_matters_is_fetched(void **state)
 {
@@ -371,6 +430,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(steps_and_hints_change_nothing),
         cmocka_unit_test(looking_in_vain_cuts_nothing_off),
+        cmocka_unit_test(only_overwritten_deadlines_start_a_walk),
         cmocka_unit_test(only_what_matters_is_fetched),
     };
 

@@ -3,11 +3,15 @@
 
 #include <stdio.h>
 
+#include "proto/base/invariant.h"
+#include "proto/op/await.h"
+#include "proto/op/keyspace.h"
 #include "tests/unit/proto/typed_call.h"
 
 enum {
     TRUE_BASE = 1000000, /* a right wall clock less the world's time */
-    LATE_MS = 100,       /* at most, from the deadline on */
+    PROMPT_MS = 100,     /* at most, from the deadline on, with a listener */
+    LATE_MS = 1100,      /* ... and without */
 };
 
 static struct trial t;
@@ -83,7 +87,7 @@ static void due_keys_go_in_time_without_a_command(void **state)
         assert_int_equal(get(trial_other(&t, leader), key),
                          STATUS_NOT_FOUND);
     }
-    trial_run(&t, 1000);
+    trial_run(&t, LATE_MS);
     assert_int_equal(rows(LAYOUT_DATA), 0);
     assert_int_equal(rows(LAYOUT_DEADLINE), 0);
     for (unsigned i = 0; i < 3; i++) /* plain sets are blind again */
@@ -268,7 +272,7 @@ static void what_the_leader_has_read_nobody_reads_again(void **state)
     start(&o);
     /* With their first sweep the replicas begin to note what is written. */
     set_until(trial_elect(&t, 1), "first", true_ms() + 100);
-    trial_run(&t, 1000);
+    trial_run(&t, 100 + LATE_MS);
     deadline = true_ms() + 2000;
     for (unsigned i = 0; i < 20; i++) {
         snprintf(key, sizeof key, "k%u", i);
@@ -317,7 +321,7 @@ static void who_does_not_lead_looks_seldom(void **state)
     }
     for (unsigned i = 0; i < 3; i++)
         assert_true(looks[i] <= RUN_MS / 150);
-    trial_run(&t, 500);
+    trial_run(&t, 2 * LATE_MS);
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(
             trial_replica(&t.c.nodes[i], 1)->machine.expiry.next_due,
@@ -345,6 +349,158 @@ static void a_restarted_node_finds_its_index_again(void **state)
     end();
 }
 
+/* ---- what expiry costs ---- */
+
+/* Sets `n` keys that expire `step_ms` apart, and runs until the first does. */
+static void expire_steadily(unsigned n, unsigned step_ms)
+{
+    uint64_t first = true_ms() + 30 * n + 10000;
+    char key[16];
+
+    for (unsigned i = 0; i < n; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        set_until(&t.c.nodes[0], key, first + i * step_ms);
+    }
+    trial_run(&t, first - true_ms());
+}
+
+/* Would break: each group commits 20 sweeps a second, each with its sync. */
+static void unobserved_sweeps_are_rare_and_share_syncs(void **state UNUSED)
+{
+    enum { GROUPS = 6, SECONDS = 5 };
+    struct cluster_options o = trial_three();
+    struct sim_node *n;
+    uint64_t syncs, applied;
+
+    o.groups = GROUPS;
+    start(&o);
+    n = &t.c.nodes[0];
+    expire_steadily(700, 10);
+    for (unsigned i = 0; i < 3; i++) /* longer than the network's jitter */
+        t.c.nodes[i].disk.lag_ms = 15;
+    trial_run(&t, 1500 - true_ms() % 1000);
+    syncs = n->disk.n_batches;
+    applied = trial_replica(n, 1)->applied;
+    trial_run(&t, SECONDS * 1000);
+    assert_int_equal(trial_replica(n, 1)->applied - applied, SECONDS);
+    assert_in_range(n->disk.n_batches - syncs, SECONDS, GROUPS * SECONDS - 1);
+    end();
+}
+
+enum observer { BY_WATCH, BY_KEY_EVENTS, BY_QUOTA, BY_STREAM, OBSERVERS };
+
+static void observe(struct sim_node *leader, enum observer by)
+{
+    const struct watch_request watch = {.group = 1, .kind = WATCH_PREFIX,
+                                        .flags = WATCH_FROM_NOW};
+    const struct await await = {.kind = AWAIT_KEY_EVENTS, .id = 1, .group = 1,
+                                .after = AWAIT_FROM_NOW};
+    struct keyspace_change c = {KEYSPACE_CREATE, KEYSPACE_SET_KEYS, 10};
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("other")};
+    uint8_t room[AWAIT_BYTES];
+    struct buf value = {0};
+
+    if (by == BY_STREAM)
+        c = (struct keyspace_change){KEYSPACE_CREATE, KEYSPACE_SET_STREAM,
+                                     .stream_ms = 3600000};
+    if (by == BY_WATCH) {
+        o = (struct operation){.op = OP_WATCH};
+        watch_encode(&watch, &value);
+    } else {
+        keyspace_change_encode(&c, &value);
+    }
+    o.value = buf_slice(&value);
+    if (by == BY_KEY_EVENTS)
+        o = await_encode(&await, room);
+    asking_send(leader, "", &o, NULL);
+    if (by != BY_WATCH)
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+    if (o.op == OP_KEYSPACE) /* a group learns of it with its first write */
+        ask_op(leader, "other",
+               (struct operation){.op = OP_DELETE, .key = o.key}, NULL);
+    buf_release(&value);
+}
+
+/* Would break: a client hears of an expiry a second late. */
+static void an_observer_ends_the_wait_for_a_sweep(void **state UNUSED)
+{
+    for (enum observer by = 0; by < OBSERVERS; by++) {
+        struct cluster_options o = trial_three();
+        struct sim_node *leader;
+        uint64_t second;
+        start(&o);
+        leader = trial_elect(&t, 1);
+        second = true_ms() / 1000 * 1000 + 2000;
+        set_until(leader, "first", second - 700); /* starts the filter */
+        set_until(leader, "before", second + 50);
+        set_until(leader, "after", second + 750);
+        trial_run(&t, second + 200 - true_ms());
+        assert_int_equal(asking_rows(leader, 1, LAYOUT_DATA), 2);
+        observe(leader, by);
+        trial_run(&t, PROMPT_MS);
+        assert_int_equal(asking_rows(leader, 1, LAYOUT_DATA), 1);
+        trial_run(&t, second + 750 + PROMPT_MS - true_ms());
+        assert_int_equal(asking_rows(leader, 1, LAYOUT_DATA), 0);
+        trial_release(&t);
+        asking_end();
+    }
+}
+
+/* Would break: EXEC succeeds long after a watched hash's field has expired. */
+static void fields_go_promptly_after_a_restart(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    uint64_t deadline;
+
+    start(&o);
+    deadline = true_ms() / 1000 * 1000 + 9200;
+    set_until(trial_elect(&t, 1), "k", deadline - 100);
+    set_fields(trial_elect(&t, 1), "h", 0, deadline);
+    for (unsigned i = 0; i < 3; i++) {
+        start_crash(&t.c, &t.c.nodes[i]);
+        start_node(&t.c, &t.c.nodes[i]);
+    }
+    trial_run(&t, deadline + PROMPT_MS - true_ms());
+    assert_int_equal(asking_rows(trial_elect(&t, 1), 1, LAYOUT_DATA), 0);
+    end();
+}
+
+static unsigned fetched;
+static struct cluster_judge judge;
+
+static void count_fetched(void *arg, struct sim_node *n, struct sim_replica *r)
+{
+    if (r == cluster_replica(n, 1)) {
+        const struct view *v =
+            &applying_step(&trial_replica(n, 1)->apply)->view;
+        fetched += v->n;
+    }
+    judge.applying(arg, n, r);
+}
+
+/* Would break: while any key is due, every SET reads on every replica. */
+static void sets_read_only_keys_that_may_be_due(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    unsigned sets = 0;
+    uint64_t begun;
+    char key[16];
+
+    start(&o);
+    invariants_enabled = false; /* the check would read */
+    judge = t.c.judge;
+    t.c.judge.applying = count_fetched;
+    expire_steadily(1000, 10);
+    for (begun = true_ms(); true_ms() < begun + 9000; sets++) {
+        if (true_ms() < begun + 2200)
+            fetched = sets = 0;
+        snprintf(key, sizeof key, "new%u", sets);
+        set_until(&t.c.nodes[0], key, begun + 3600000);
+    }
+    assert_in_range(fetched, 0, 3 * sets / 50);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -357,6 +513,10 @@ int main(void)
         cmocka_unit_test(what_the_leader_has_read_nobody_reads_again),
         cmocka_unit_test(who_does_not_lead_looks_seldom),
         cmocka_unit_test(a_restarted_node_finds_its_index_again),
+        cmocka_unit_test(unobserved_sweeps_are_rare_and_share_syncs),
+        cmocka_unit_test(an_observer_ends_the_wait_for_a_sweep),
+        cmocka_unit_test(fields_go_promptly_after_a_restart),
+        cmocka_unit_test(sets_read_only_keys_that_may_be_due),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

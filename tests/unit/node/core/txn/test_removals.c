@@ -106,12 +106,29 @@ static void a_token_ends_with_its_leader(void **state UNUSED)
     start_node(&sim.c, leader);
 }
 
+/* Would break: WATCH of an expired key aborts EXEC until the next sweep. */
+static void an_expiry_before_the_watch_does_not_count(void **state UNUSED)
+{
+    for (unsigned ms = 110; ms < 900; ms += 150) {
+        struct operation_reply watched;
+        done(Y, multi("set {%s}first 1 px 5", Y)); /* only later sweeps wait */
+        trial_run(&sim, 200);
+        done(Y, multi("set %s 1 px 5", Y));
+        trial_run(&sim, ms);
+        watched = look();
+        assert_holds(&watched, true);
+        trial_run(&sim, 11000);
+        assert_holds(&watched, true);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CROSSING_TEST(only_its_own_removal_counts),
         CROSSING_TEST(a_removal_that_is_not_applied_yet_counts),
         CROSSING_TEST(a_removal_by_a_commit_counts),
+        CROSSING_TEST(an_expiry_before_the_watch_does_not_count),
         CROSSING_TEST(a_token_ends_with_its_leader),
     };
 
