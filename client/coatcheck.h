@@ -630,10 +630,9 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_KEYS = 1 << 0,  /* keys_max is given, */
     COAT_KEYSPACE_BYTES = 1 << 1, /* ... bytes_max, */
     COAT_KEYSPACE_TTL = 1 << 2,   /* ... default_ttl */
-    /* Only to create one: keep all its keys in one group. All transactions are
-     * fast then, but its speed and size are those of one group.
-     * (Libraries older than this flag cannot watch a single key there:
-     * COAT_WRONG_VERSION, nor scan or watch by a tag.) */
+    /* Only to create one: keep all keys in one group. Transactions are fast,
+     * but speed and size are those of one group. (Libraries before this flag
+     * cannot watch a key there: COAT_WRONG_VERSION, nor scan or watch a tag) */
     COAT_KEYSPACE_TOGETHER = 1 << 3,
     /* Redis' MSET, MGET, DEL, UNLINK, EXISTS and TOUCH across groups are: */
     COAT_KEYSPACE_ATOMIC = 1 << 4,  /* atomic (the default for a new one), */
@@ -641,6 +640,7 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_EVICT_NONE = 1 << 6,   /* at a limit, writes end COAT_QUOTA */
     COAT_KEYSPACE_EVICT_TTL = 1 << 7,    /* ... keys that expire soonest go */
     COAT_KEYSPACE_EVICT_OLDEST = 1 << 8, /* ... keys written longest ago go */
+    COAT_KEYSPACE_EVICT_UNUSED = 1 << 10, /* ... keys not used recently go */
 };
 
 /* Limits are keyspace-wide, within a margin: docs/reference/keyspaces.md. */

@@ -13,7 +13,8 @@ _Static_assert(
         (int)COAT_KEYSPACE_PER_KEY == (int)KEYSPACE_SET_PER_KEY &&
         (int)COAT_KEYSPACE_EVICT_NONE == (int)KEYSPACE_SET_EVICT_NONE &&
         (int)COAT_KEYSPACE_EVICT_TTL == (int)KEYSPACE_SET_EVICT_TTL &&
-        (int)COAT_KEYSPACE_EVICT_OLDEST == (int)KEYSPACE_SET_EVICT_OLDEST,
+        (int)COAT_KEYSPACE_EVICT_OLDEST == (int)KEYSPACE_SET_EVICT_OLDEST &&
+        (int)COAT_KEYSPACE_EVICT_UNUSED == (int)KEYSPACE_SET_EVICT_UNUSED,
     "one number each");
 
 struct keyspace_change keyspace_change_of(enum keyspace_action action,
@@ -112,7 +113,7 @@ static void tell(const struct map_keyspace *k, coat_on_keyspace *on_keyspace,
     struct coat_keyspace out = {
         .set = (keyspace_is_together(k->id) ? COAT_KEYSPACE_TOGETHER : 0) |
                (k->atomic ? COAT_KEYSPACE_ATOMIC : 0) |
-               (k->evict ? (unsigned)COAT_KEYSPACE_EVICT_NONE << k->evict : 0) |
+               (k->evict ? keyspace_policy_bit(k->evict) : 0) |
                (k->counted ? COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES : 0),
         .id = k->id,
         .dropping = k->state == KEYSPACE_DROPPING,

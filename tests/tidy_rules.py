@@ -280,6 +280,7 @@ TESTED_BY = {
     "node/front/redis/admin/client_filter.c": "kill",
     "node/front/redis/tracking/access.c": "tracking",
     "node/front/redis/tracking/invalidate.c": "tracking",
+    "node/core/jobs/eviction/victims.c": "evictor",
     "node/core/txn/commit.c": "coordinator",
     "node/core/txn/decide.c": "coordinator",
     "node/core/txn/gather.c": "coordinator",

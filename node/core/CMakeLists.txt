@@ -12,6 +12,7 @@ add_library(coat_core STATIC
   history/archive_requests.c history/cut_driver.c history/cut_hold.c
   history/cut_message.c standby/role_driver.c standby/startup_wait.c
   jobs/eviction/eviction_plan.c jobs/eviction/evictor.c
+  jobs/eviction/hand.c jobs/eviction/recent_uses.c jobs/eviction/victims.c
   jobs/backup_marks.c jobs/jobs.c jobs/leader_transfer.c jobs/leaving.c
   jobs/members.c jobs/members_next.c jobs/quota.c jobs/reaper.c jobs/reclaimer.c
   jobs/recover.c jobs/spread.c jobs/tenancy.c jobs/users.c jobs/verify.c

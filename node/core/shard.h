@@ -52,6 +52,7 @@ struct shard_options {
                                                 tests: see retention.h */
     size_t recent_bytes_max;  /* of a group's changes kept for watches;
                                  0: 16 MiB, less with many groups */
+    size_t uses_bytes_max;    /* of the evictor's tables; 0: 28 MiB */
     duration verify_every;    /* replicas compare all that they have, by */
     size_t verify_bytes;      /* ... pieces of about so many bytes. 0: a day,
                                  4 MiB */

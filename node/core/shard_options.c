@@ -45,6 +45,8 @@ void shard_options_complete(struct shard_options *o)
         o->node_flush_bytes = budget(BUDGET_UNFLUSHED_LOG);
     if (!o->log_trailing)
         o->log_trailing = LOG_TRAILING;
+    if (!o->uses_bytes_max)
+        o->uses_bytes_max = 28u << 20;
     if (!o->verify_every.ms)
         o->verify_every = MS(VERIFY_EVERY_MS);
     if (!o->verify_bytes)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "node/core/budget.h"
+#include "node/core/jobs/eviction/evictor.h"
 #include "node/core/vitals.h"
 #include "node/shell/cold/fetch_job.h"
 #include "node/shell/datadir/replicas.h"
@@ -33,6 +34,7 @@
 #include "node/shell/wal/disk.h"
 #include "node/shell/wal/log_trim.h"
 #include "node/shell/wal/logread.h"
+#include "node/store/store_env.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
 #include "rpc/conn.h"
@@ -577,8 +579,11 @@ static void on_tick(uv_timer_t *t)
     l->ticks++;
     top_meter_tick(&l->top, node_now());
     frontends_tick(l);
-    if (l->shard)
+    if (l->shard) {
         stores_tick(l);
+        store_env_lend(l->node->env, &l->borrowed_bytes,
+                       evictor_bytes(l->shard));
+    }
     checkpoints_tick(l);
     installs_tick(l);
     backups_tick(l);

@@ -78,6 +78,7 @@ struct loop {
     struct turns turns;
     uv_timer_t tick;              /* every 100 ms */
     unsigned ticks;
+    uint64_t borrowed_bytes;      /* see store_env_lend() */
     uint32_t leader_changes;      /* as last reported to the frontends */
     unsigned statuses;            /* status and activity requests in progress */
     /* During shutdown, `closing` means that new requests are refused, and

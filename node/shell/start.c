@@ -319,6 +319,7 @@ static void make_shard(struct loop *l)
         .transaction_bytes_max = n->transaction_bytes_max,
         .retained_entries_max =
             retention_entries_max(memory_limit_plan()->limit) / n->n_loops,
+        .uses_bytes_max = memory_limit_plan()->store.uses / n->n_loops,
         .retention = FAILPOINT_SCALE > 1 ? &scaled : NULL,
         .verify_every = MS(FAILPOINT_SCALE > 1 ? 3000 : 0),
     };

@@ -410,7 +410,8 @@ void store_env_stats(struct store_env *e, struct store_env_stats *out)
     *out = (struct store_env_stats){
         .cache_bytes = rocksdb_cache_get_usage(e->cache),
         .cache_pinned_bytes = rocksdb_cache_get_pinned_usage(e->cache),
-        .row_cache_bytes = atomic_load(&e->rows.bytes),
+        .row_cache_bytes =
+            atomic_load(&e->rows.bytes) + atomic_load(&e->lent_bytes),
         .memtable_bytes = atomic_load(&e->active_bytes) +
                           atomic_load(&e->flushing_bytes),
     };

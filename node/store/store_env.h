@@ -79,6 +79,10 @@ uint64_t store_env_needs_max(struct store_env *env);
  * ten times a second, always from the same thread. Never waits for the disk. */
 unsigned store_env_tick(struct store_env *env);
 
+/* Lends `bytes` of the row caches' memory to a caller that has `*borrowed` so
+ * far, and updates that. They count in row_cache_bytes. Any thread. */
+void store_env_lend(struct store_env *env, uint64_t *borrowed, uint64_t bytes);
+
 /* What a store has open at least: its own six files, and ten tables. */
 enum { STORE_FILES_MIN = 16 };
 

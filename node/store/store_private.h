@@ -52,6 +52,7 @@ struct store_env {
     rocksdb_ingestexternalfileoptions_t *ingest;
 
     struct row_budget rows;
+    atomic_uint_fast64_t lent_bytes;
     uint64_t row_seed;
 
     /* The sums of all stores' table bytes. */

@@ -202,6 +202,23 @@ enum status archive_cut_decode(struct reader *in, struct archive_cut *out)
 
 /* ---- catalogs ---- */
 
+/* Release 0.2.0 rejects an unknown policy, but ignores a catalog's `base`. So
+ * UNUSED is stored as OLDEST, with a 'u' at the keyspace's place in `base`. */
+static void mark_policies(struct backup_manifest *m)
+{
+    _Static_assert((int)KEYSPACE_COUNT_MAX <= (int)BACKUP_BASE_BYTES_MAX,
+                   "a byte for each keyspace");
+    for (unsigned i = 0; i < m->n_keyspaces; i++) {
+        if (m->keyspaces[i].evict != EVICT_UNUSED)
+            continue;
+        if (!m->base)
+            m->base =
+                memset(xcalloc(1, m->n_keyspaces + 1), '-', m->n_keyspaces);
+        m->base[i] = 'u';
+        m->keyspaces[i].evict = EVICT_OLDEST;
+    }
+}
+
 void archive_catalog_encode(const struct cluster_map *map, struct slice access,
                             struct buf *out)
 {
@@ -219,6 +236,7 @@ void archive_catalog_encode(const struct cluster_map *map, struct slice access,
     for (unsigned i = 0; i < map->n_keyspaces; i++)
         if (map->keyspaces[i].state == KEYSPACE_ACTIVE)
             m.keyspaces[m.n_keyspaces++] = map->keyspaces[i];
+    mark_policies(&m);
     /* A manifest is valid only if its groups cover all slots. */
     m.groups->group = m.groups->chunks = 1;
     memset(m.groups->slots.bits, UINT8_MAX, SLOT_SET_BYTES);
@@ -237,6 +255,11 @@ enum status archive_catalog_decode(struct slice bytes,
     uint32_t format;
     enum status st = backup_manifest_decode(bytes, out, &format);
 
+    for (unsigned i = 0;
+         st == STATUS_OK && out->base && out->base[i] && i < out->n_keyspaces;
+         i++)
+        if (out->base[i] == 'u' && out->keyspaces[i].evict == EVICT_OLDEST)
+            out->keyspaces[i].evict = EVICT_UNUSED;
     out->n_groups = 0;
     return st;
 }

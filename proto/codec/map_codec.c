@@ -134,7 +134,8 @@ static void keyspace_fill(const struct map_keyspace *k,
     row->has_counted = row->counted = k->counted;
     row->has_atomic = row->atomic = k->atomic;
     row->has_counted_late = row->counted_late = k->counted_late;
-    row->has_evict = (row->evict = k->evict) != 0;
+    row->has_evict = (row->evict = evict_base(k->evict)) != 0;
+    row->has_evict_unused = row->evict_unused = k->evict == EVICT_UNUSED;
     row->has_keys_max = (row->keys_max = k->keys_max) != 0;
     row->has_bytes_max = (row->bytes_max = k->bytes_max) != 0;
     row->has_default_ttl = (row->default_ttl = k->default_ttl_ms) != 0;
@@ -367,7 +368,8 @@ static bool keyspace_read(const Coat__Wire__MapKeyspace *k,
         .counted = k->counted,
         .atomic = k->atomic,
         .counted_late = k->counted_late,
-        .evict = k->evict <= EVICT_LAST ? (uint8_t)k->evict : EVICT_NONE,
+        .evict = k->evict == EVICT_OLDEST && k->evict_unused ? EVICT_UNUSED
+                 : k->evict <= EVICT_LAST ? (uint8_t)k->evict : EVICT_NONE,
         .keys_max = k->keys_max,
         .bytes_max = k->bytes_max,
         .default_ttl_ms = k->default_ttl,

@@ -119,8 +119,17 @@ enum evict_policy {
     EVICT_NONE = 0,
     EVICT_TTL = 1,    /* those that expire soonest */
     EVICT_OLDEST = 2, /* those that were written longest ago */
-    EVICT_LAST = EVICT_OLDEST,
+    EVICT_LAST = EVICT_OLDEST, /* the last that has its own index and number */
+    /* Those that were not used recently. It is stored as OLDEST plus a mark,
+     * which earlier releases ignore. Data groups know it only as OLDEST. */
+    EVICT_UNUSED,
 };
+
+/* Returns the policy whose index and stored number `policy` uses. */
+static inline uint8_t evict_base(uint8_t policy)
+{
+    return policy == EVICT_UNUSED ? EVICT_OLDEST : policy;
+}
 
 /* See keyspace.h. */
 struct map_keyspace {

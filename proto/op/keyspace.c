@@ -8,6 +8,7 @@
 #include "proto/base/sorted.h"
 #include "proto/call/eval.h"
 #include "proto/codec/codec.h"
+#include "proto/levels.h"
 #include "proto/slot.h"
 
 enum { CHANGE_BYTES = 28, PURGED_BYTES = CHANGE_BYTES + 8 };
@@ -60,12 +61,14 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
 }
 
 static const char *const policy_names[] = {
-    [EVICT_NONE] = "none", [EVICT_TTL] = "ttl", [EVICT_OLDEST] = "oldest"};
+    [EVICT_NONE] = "none", [EVICT_TTL] = "ttl", [EVICT_OLDEST] = "oldest",
+    [EVICT_UNUSED] = "unused"};
 
 static enum evict_policy policy_in(uint32_t set)
 {
     return set & KEYSPACE_SET_EVICT_TTL      ? EVICT_TTL
            : set & KEYSPACE_SET_EVICT_OLDEST ? EVICT_OLDEST
+           : set & KEYSPACE_SET_EVICT_UNUSED ? EVICT_UNUSED
                                              : EVICT_NONE;
 }
 
@@ -78,8 +81,14 @@ uint32_t keyspace_evict_bit(struct slice name)
 {
     for (unsigned i = 0; i < ARRAY_LEN(policy_names); i++)
         if (slice_equal(name, slice_str(policy_names[i])))
-            return (uint32_t)KEYSPACE_SET_EVICT_NONE << i;
-    return 0;
+            return keyspace_policy_bit(i);
+    return slice_equal(name, slice_str("lru")) ? KEYSPACE_SET_EVICT_UNUSED : 0;
+}
+
+uint32_t keyspace_policy_bit(enum evict_policy policy)
+{
+    return policy == EVICT_UNUSED ? KEYSPACE_SET_EVICT_UNUSED
+                                  : (uint32_t)KEYSPACE_SET_EVICT_NONE << policy;
 }
 
 /* ---- on the map ---- */
@@ -91,6 +100,8 @@ bool keyspace_change_fits_level(const struct cluster_map *map,
             map->level >= LEVEL_OF_ATOMIC_KEYSPACES) &&
            (!(c->set & KEYSPACE_SET_STREAM) ||
             map->level >= LEVEL_OF_CHANGE_STREAMS) &&
+           (!(c->set & KEYSPACE_SET_EVICT_UNUSED) ||
+            map->level >= LEVEL_OF_EVICT_UNUSED) &&
            (!(c->set & KEYSPACE_SET_EVICT) || map->level >= LEVEL_OF_EVICTION);
 }
 
@@ -369,6 +380,10 @@ enum status keyspace_restore(struct cluster_map *map,
         return STATUS_WRONG_VERSION;
     if (k->stream_ms && map->level < LEVEL_OF_CHANGE_STREAMS)
         return STATUS_WRONG_VERSION;
+    /* Replicas of earlier releases see OLDEST in the same entry, so a refusal
+     * would make them diverge. */
+    if (map->level < LEVEL_OF_EVICT_UNUSED)
+        row.evict = evict_base(k->evict);
     row.state = KEYSPACE_ACTIVE;
     row.atomic = k->atomic && !keyspace_is_together(k->id) &&
                  map->level >= LEVEL_OF_ATOMIC_KEYSPACES;

@@ -18,7 +18,8 @@
  *
  * The EVICTION POLICY is given by one of the bits EVICT_*. With a policy, a
  * keyspace that is over a limit loses keys instead of refusing writes
- * (see evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION.
+ * (see evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION, or UNUSED
+ * below LEVEL_OF_EVICT_UNUSED.
  * INVALID: the keyspace would have a policy and no limit.
  *
  * STREAM is the retention of the keyspace's change stream in ms, or 0 for none.
@@ -85,10 +86,11 @@ enum keyspace_set {
     KEYSPACE_SET_EVICT_NONE = 64,
     KEYSPACE_SET_EVICT_TTL = KEYSPACE_SET_EVICT_NONE << EVICT_TTL,
     KEYSPACE_SET_EVICT_OLDEST = KEYSPACE_SET_EVICT_NONE << EVICT_OLDEST,
+    KEYSPACE_SET_EVICT_UNUSED = 1024,
     KEYSPACE_SET_EVICT = KEYSPACE_SET_EVICT_NONE | KEYSPACE_SET_EVICT_TTL |
-                         KEYSPACE_SET_EVICT_OLDEST,
+                         KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED,
     KEYSPACE_SET_STREAM = 512,
-    KEYSPACE_SET_ALL = 1023,
+    KEYSPACE_SET_ALL = 2047,
 };
 
 /* Returns true if `ms` is 0, or between one second and 365 days. */
@@ -112,10 +114,12 @@ void keyspace_change_encode(const struct keyspace_change *c, struct buf *out);
 MUST_CHECK enum status keyspace_change_decode(struct slice bytes, bool client,
                                               struct keyspace_change *out);
 
-/* The name of the policy in `set`: "none", "ttl" or "oldest". */
+/* The name of the policy in `set`: "none", "ttl", "oldest" or "unused". */
 const char *keyspace_evict_name(uint32_t set);
 /* The bit of `set` for the policy of that name; 0: there is none. */
 uint32_t keyspace_evict_bit(struct slice name);
+/* The bit of `set` for `policy`. */
+uint32_t keyspace_policy_bit(enum evict_policy policy);
 
 /* Does the map's feature level allow this change? */
 bool keyspace_change_fits_level(const struct cluster_map *map,

@@ -6,7 +6,7 @@
 #                             jobs|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
 #                             limits|listing|archive|images|replay|streams|
-#                             switchover|idle_archive|
+#                             switchover|idle_archive|hit_ratio|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|order|ycsb|kvrocks|all]
 #                            [OPTION...]
@@ -43,6 +43,7 @@
 #   versus     beside Valkey, etcd or other builds; not part of all
 #   jobs       21 everyday jobs beside Valkey or another build; not part of all
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
+#   hit_ratio  of the eviction policies, beside Valkey; not part of all
 #   cuts       void cuts and latency while archiving; not part of all
 #   order      versus: standalone mode, ordered against unordered
 #   ycsb       half an hour on data 20 times the memory; not part of all
@@ -57,7 +58,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | jobs | \
-    bystanders | limits | listing | resume | cloud | cuts | \
+    bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)

@@ -131,6 +131,7 @@ struct new_backup {
     struct buf nodes;
     struct cluster_map *map; /* the last map fetched */
     bool confirmed;          /* the meta group confirmed `map` as current */
+    bool for_archive;
 };
 
 /* Stores the nodes' addresses. Returns true if they have changed. */
@@ -259,6 +260,9 @@ static int keep_keyspaces(struct backup_create *t, bool partly)
         for (unsigned i = 0; i < k->map->n_keyspaces; i++)
             if (k->map->keyspaces[i].state == KEYSPACE_ACTIVE)
                 m->keyspaces[m->n_keyspaces++] = k->map->keyspaces[i];
+        /* Keep archives readable for 0.2.0. Their catalogs have the policy. */
+        for (unsigned i = 0; k->for_archive && i < m->n_keyspaces; i++)
+            m->keyspaces[i].evict = evict_base(m->keyspaces[i].evict);
     }
     return code;
 }
@@ -429,7 +433,8 @@ static int make(struct cli *cli, const struct backup_args *a,
         .cli = cli, .consistent = !a->no_consistent,
         .may_fall_back = !a->consistent,
         .barrier_timeout = MS(MAX_OF(cli->timeout, (unsigned)BARRIER_MS_MIN)),
-        .rate = a->rate, .on_views = keep_keyspaces}};
+        .rate = a->rate, .on_views = keep_keyspaces},
+        .for_archive = a->for_archive};
     int code = begin(&k, &m);
 
     if (!code && a->base)

@@ -14,6 +14,7 @@
 #include "client/cli/backup/backup_restore.h"
 #include "client/cli/backup/backup_users.h"
 #include "proto/base/crc.h"
+#include "proto/levels.h"
 #include "proto/op/round.h"
 
 static uint64_t wall_clock_ms(void)
@@ -52,6 +53,10 @@ static int check_conflicts(struct cli *cli, const struct cluster_map *map,
         const struct map_keyspace *k = &m->keyspaces[i];
         const struct map_keyspace *has =
             map_keyspace_named(map, slice_str(k->name));
+        if (k->evict == EVICT_UNUSED && map->level < LEVEL_OF_EVICT_UNUSED)
+            return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
+                             "backup's keyspace '%s' needs feature level 8: "
+                             "run `coatcheck upgrade`", k->name);
         if ((k->evict || k->counted_late) && map->level < LEVEL_OF_EVICTION)
             return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
                              "backup's keyspace '%s' needs feature level 6: "

@@ -435,6 +435,10 @@ static int space_write(struct load *l)
                     m.status == COAT_EXISTS
                         ? "its settings differ from those in the file: alter "
                           "or drop the keyspace first"
+                    : k.set & KEYSPACE_SET_EVICT_UNUSED &&
+                            (m.status == COAT_WRONG_VERSION ||
+                             m.status == COAT_INVALID)
+                        ? "the policy unused needs feature level 8"
                     : m.status == COAT_WRONG_VERSION &&
                             k.set & KEYSPACE_SET_EVICT
                         ? "eviction needs feature level 6"

@@ -11,6 +11,7 @@
 #include "client/operate.h"
 #include "client/session.h"
 #include "proto/codec/codec.h"
+#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
@@ -31,8 +32,10 @@ static const struct argp_option options[] = {
      "Maximum total size of keys and values, such as 1500000, 64K, 20M, 3G (0: "
      "no limit)", 0},
     {"evict", KEY_EVICT, "POLICY", 0,
-     "What happens at a limit: none refuses writes (the default), ttl evicts "
-     "the keys that expire soonest, oldest those written longest ago", 0},
+     "What happens at a limit: none refuses writes (the default), unused (or "
+     "lru) evicts keys that were not used recently and is best for most "
+     "caches, ttl those that expire soonest, oldest those written longest "
+     "ago", 0},
     {"default-ttl", KEY_TTL, "TIME", 0,
      "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
      "(0: none)", 0},
@@ -68,7 +71,8 @@ static void take_policy(const char *arg, struct argp_state *state,
     unsigned bit = keyspace_evict_bit(slice_str(arg));
 
     if (!bit)
-        argp_error(state, "--evict must be ttl, oldest or none, not '%s'", arg);
+        argp_error(state, "--evict must be unused, lru, ttl, oldest or none, "
+                   "not '%s'", arg);
     k->set = (k->set & ~(unsigned)KEYSPACE_SET_EVICT) | bit;
 }
 
@@ -203,6 +207,11 @@ static const char *evict_refusal(const struct keys *k,
     const struct cluster_map *map = session_client(k->session)->routes.map;
     bool old = map && map->level < LEVEL_OF_EVICTION;
 
+    if (a->settings.set & KEYSPACE_SET_EVICT_UNUSED &&
+        (rv == COAT_WRONG_VERSION ||
+         (rv == COAT_INVALID && map && map->level < LEVEL_OF_EVICT_UNUSED)))
+        return "--evict unused needs feature level 8: upgrade all nodes, then "
+               "run `coatcheck upgrade`";
     if (a->settings.set & KEYSPACE_SET_EVICT &&
         (rv == COAT_WRONG_VERSION || (rv == COAT_INVALID && old)))
         return "--evict needs feature level 6: upgrade all nodes, then run "

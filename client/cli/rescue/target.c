@@ -4,6 +4,7 @@
 #include "client/cli/admin/current_map.h"
 #include "client/cli/kv/keys.h"
 #include "proto/levels.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 static int close_with(struct keys *k, const char *verb, enum coat_status rv)
@@ -105,6 +106,16 @@ int target_create(struct cli *cli, struct target *t,
     return code ? code : target_inspect(cli, t);
 }
 
+static uint8_t policy_for(struct cli *cli, const struct target *t,
+                          uint8_t policy)
+{
+    if (policy != EVICT_UNUSED || t->level >= LEVEL_OF_EVICT_UNUSED)
+        return policy;
+    fputs("coatcheck: restore: warning: --evict unused needs feature level 8, "
+          "so the keyspace gets --evict oldest\n", cli->err);
+    return EVICT_OLDEST;
+}
+
 int target_configure(struct cli *cli, const struct target *t,
                      const struct map_keyspace *source)
 {
@@ -118,8 +129,7 @@ int target_configure(struct cli *cli, const struct target *t,
             (s.bytes_max ? COAT_KEYSPACE_BYTES : 0) |
             (s.default_ttl ? COAT_KEYSPACE_TTL : 0);
     if (source->evict && supports(cli, t, LEVEL_OF_EVICTION, "--evict"))
-        s.set |= source->evict == EVICT_TTL ? COAT_KEYSPACE_EVICT_TTL
-                                            : COAT_KEYSPACE_EVICT_OLDEST;
+        s.set |= keyspace_policy_bit(policy_for(cli, t, source->evict));
     if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     if (s.set)

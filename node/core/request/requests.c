@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/move/restore.h"
@@ -230,6 +231,7 @@ static bool serve(struct shard *s, struct replica *r, const struct routed *q,
     struct request read = {.from = q->from, .operation = *q->operation,
                            .deadline = q->deadline};
 
+    evictor_note(s, q->group, q->keyspace, q->operation);
     if (leads(r) && own && own(s, r, q, fx))
         return true;
     if (operation_is_write(op)) {

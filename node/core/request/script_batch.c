@@ -2,6 +2,7 @@
  * it. See script_queue.h. */
 #include "node/core/request/script_queue.h"
 
+#include "node/core/jobs/eviction/evictor.h"
 #include "node/core/request/forward_term.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
@@ -304,6 +305,18 @@ static void count_large_replies(struct shard *s, const struct script_run *h)
     }
 }
 
+static void note_uses(struct shard *s, const struct script_batch *batch)
+{
+    const struct script_run *h = &batch->script_run;
+
+    for (unsigned i = 0; evictor_bytes(s) && i < h->done; i++) {
+        const struct operation exec = {.op = OP_EXEC,
+                                       .value = buf_slice(&h->tasks[i].exec)};
+        if (!h->tasks[i].refusal)
+            evictor_note(s, batch->queue->group, h->keyspace, &exec);
+    }
+}
+
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
                                struct effects *fx)
 {
@@ -319,6 +332,7 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
     batch->state = READY;
     wake(s, 0);
     count_large_replies(s, h);
+    note_uses(s, batch);
     if (r)
         script_order_time_used(r, h->next_us);
     if (r && !script_batch_is_spoiled(batch) && h->done < batch->n) {

@@ -162,6 +162,7 @@ static bool evict(struct doing *d, struct group_keyspace *g,
     machine_current(d, line->key, &c);
     if (!c.present) /* the key has just expired */
         return false;
+    g->evicted_rank = line->rank;
     machine_discard_value(d, line->key, &c);
     machine_remove(d, line->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, line->key, (struct piece){0}, &c)

@@ -134,6 +134,7 @@ static void limit(struct doing *d, const struct keyspace_limits *l)
         event_logs_configure(d->m, d->s);
     if (!g || g->evict == policy)
         return;
+    g->evicted_rank = 1; /* the beginning of the new index */
     if (policy)
         machine_drop_index(d, g->id);
     if (!g->keys && !g->counting && d->m->move.phase == MOVE_NONE)

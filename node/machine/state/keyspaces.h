@@ -72,6 +72,9 @@ struct group_keyspace {
     /* Not stored. No line below this rank was written, or spared by an EVICT,
      * since the leader last read the index. */
     uint64_t lowest_rank;
+    /* Not stored. The rank of the last evicted key, where a new leader resumes
+     * with the policy UNUSED. 0: unknown. */
+    uint64_t evicted_rank;
     /* Not stored. What the keyspace would hold here after what was BUSY since
      * the last limits; 0: nothing was. */
     uint64_t wanted_keys, wanted_bytes;

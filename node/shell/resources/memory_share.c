@@ -37,6 +37,7 @@ struct memory_share memory_share_of(uint64_t total)
 
     s.blocks = MAX_OF(MIN_OF(caches - caches / 3, 256 * MIB), caches / 4);
     s.rows = caches - s.blocks;
+    s.uses = total / 16;
     return s;
 }
 

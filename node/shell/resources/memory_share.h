@@ -20,6 +20,7 @@ struct memory_share {
     uint64_t blocks; /* cache of the files' blocks */
     /* Cache of single values; the largest share on big nodes. */
     uint64_t rows;
+    uint64_t uses; /* the most of `rows` that the evictors may borrow */
 };
 
 /* Returns the default store memory: an eighth of the `machine` bytes, since

@@ -54,17 +54,20 @@ void store_measure_if_due(struct store *s)
 static void size_caches(struct store_env *e)
 {
     const uint64_t least = e->options.cache_bytes;
-    const uint64_t total = least + e->options.row_cache_bytes;
+    const uint64_t own = e->options.row_cache_bytes;
+    const uint64_t total =
+        least + own - MIN_OF(own, atomic_load(&e->lent_bytes));
     const uint64_t size = rocksdb_cache_get_capacity(e->cache);
     const uint64_t rows = atomic_load(&e->rows.bytes);
     uint64_t want =
         atomic_load(&e->load.file_bytes) / FILE_BYTES_PER_CACHE_BYTE;
 
-    want = MAX_OF(MIN_OF(want, total / 4 * 3), least);
+    want = e->options.cache_grows ? MAX_OF(MIN_OF(want, total / 4 * 3), least)
+                                  : least;
     if (want + SHRINK_BYTES < size)
         want = size - SHRINK_BYTES;
     atomic_store(&e->rows.bytes_max, total - want);
-    if (want > size && rows > total - want) {
+    if (want >= size && rows > total - want) {
         atomic_store(&e->rows.wanted, true);
         want = MAX_OF(size, total - MIN_OF(total, rows));
     }
@@ -100,9 +103,14 @@ static unsigned node_pressure(struct store_env *e)
     return MAX_OF(memory, load->backlog);
 }
 
+void store_env_lend(struct store_env *e, uint64_t *borrowed, uint64_t bytes)
+{
+    atomic_fetch_add(&e->lent_bytes, bytes - *borrowed);
+    *borrowed = bytes;
+}
+
 unsigned store_env_tick(struct store_env *e)
 {
-    if (e->options.cache_grows)
-        size_caches(e);
+    size_caches(e);
     return node_pressure(e);
 }

@@ -51,7 +51,7 @@ static void expose(struct cache *k, const struct keyspace_change *c)
     if (c->keys_max == ROOMY)
         return;
     for (unsigned i = 0; i < KEYS; i++)
-        if (c->set & KEYSPACE_SET_EVICT_OLDEST ||
+        if (c->set & (KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED) ||
             (c->set & KEYSPACE_SET_EVICT_TTL && k->of[i].expires))
             k->of[i].safe = false;
 }
@@ -70,6 +70,8 @@ static void draw_settings(struct asker *x, struct keyspace_change *c)
         c->keys_max = 2 + asker_below(x, 10);
     else
         c->bytes_max = 150 + asker_below(x, 400);
+    if (c->set & KEYSPACE_SET_EVICT_OLDEST && (c->keys_max + c->bytes_max) % 2)
+        c->set ^= KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED;
 }
 
 static void ask_meta(struct asker *x, struct cache *k,

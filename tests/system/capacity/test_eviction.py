@@ -11,6 +11,7 @@ from membership.test_collections_life import all_done
 from membership.test_moves import over
 from resp import Error, Resp
 from scrape import metric
+from standby.regions import expect_equal, regions
 
 
 def connect(c, database=0, node=1):
@@ -106,6 +107,60 @@ def a_full_keyspace_evicts_and_says_so():
         remove(path)
 
 
+# Commands that use 30 keys, by the keys' prefix.
+USES = {
+    "get": lambda keys: [["GET", k] for k in keys],
+    "expire": lambda keys: [["EXPIRE", k, 9000] for k in keys],
+    "hash": lambda keys: [["HGET", k, "f"] for k in keys],
+    "mget": lambda keys: [["MGET", *keys]],
+    "{m}get": lambda keys: [["MGET", *keys]],
+    "multi": lambda keys: [["MULTI"], *(["GET", k] for k in keys), ["EXEC"]],
+    "script": lambda keys: [["EVAL_RO", "return redis.call('get', KEYS[1])", 1,
+                             k] for k in keys],
+    **dict.fromkeys(("undeclared", "{u}ndeclared"), lambda keys: [
+        ["EVAL", "for _, k in ipairs(ARGV) do redis.call('get', k) end", 1,
+         keys[0], *keys]])}
+
+
+@test(ci=True)
+def every_kind_of_read_keeps_a_key_in_the_cache():
+    """Breaks if the policy `unused` misses a use."""
+    keys = {name: [f"{name}:{i}" for i in range(30)] for name in USES}
+    with Cluster(1, 3, options=("--threads", "2")) as c:
+        ask(c, "keyspace", "alter", "default", "--keys-max", "3000", "--evict",
+            "lru")
+        ask(c, "read-leases", "on")
+        r = connect(c)
+        expect(b"maxmemory_policy:allkeys-lru" in r.ask("INFO"), "INFO")
+        all_done(r, [["HSET", k, "f", "v"] if name == "hash" else ["SET", k, 1]
+                     for name in USES for k in keys[name]])
+        for n in range(30):
+            write(r, f"page{n}:", 200)
+            for name, use in USES.items():
+                all_done(r, use(keys[name]))
+        settles(r, 3000)
+        left = {name: r.ask("EXISTS", *keys[name]) for name in USES}
+        expect(min(left.values()) >= 20, left)
+        expect(len(r.ask("KEYS", "page0:*")) < 100, "unused keys go")
+
+
+@test(ci=True)
+def copies_keep_the_policy_unused():
+    """Breaks if a standby, an archive, a backup or a dump has `oldest`."""
+    with regions((1, 1), (1, 1)) as (c, standby):
+        ask(c, "keyspace", "create", "c", "--keys-max=9", "--evict=unused")
+        ask(c, "-k", "c", "set", "k", "v")
+        expect_equal(c, standby)
+        c.agent.check_restore()
+        path, dump = c.folder + "/copy", ask(c, "dump", "--all-keyspaces", "-")
+        ask(c, "backup", path)
+        ask(c, "keyspace", "drop", "c")
+        c.cli("load", "-", stdin=dump.encode())
+        ask(c, "restore", path, "--only", "c", "--into", "d")
+        expect(policies(c) == {"default": "none", "c": "unused", "d": "unused"},
+               policies(c))
+
+
 @test(full=True)
 def a_first_limit_counts_many_keys():
     """Breaks if a key count that takes several batches is wrong."""
@@ -153,6 +208,11 @@ def large(n):
 @test(full=True)
 def caches_take_writes_while_leaders_die_and_slots_move():
     """Breaks if a write to a full cache fails, or if usage runs away."""
+    for policy in "unused", "oldest":
+        survives_changes(policy)
+
+
+def survives_changes(policy):
     limits = {"default": 4 << 20, "db1": 4 << 20}
 
     def usage(name):
@@ -177,7 +237,7 @@ def caches_take_writes_while_leaders_die_and_slots_move():
         writers = [Writer(c, 0, skewed), Writer(c, 1, large)]
         write_on(150)
         ask(c, "keyspace", "alter", "default", "--bytes-max", "4M", "--evict",
-            "oldest")
+            policy)
         write_on(100)
         are_bounded()
         victim = c.nodes[next(n for n in map(c.wait_leader, (1, 2)) if n != 1)]
@@ -207,5 +267,6 @@ def caches_take_writes_while_leaders_die_and_slots_move():
             wait_until(lambda: limit * 0.8 < usage(name) <= limit, 30,
                        f"{name} comes to rest at its limit")
         last = writers[0].n - 1
-        expect(connect(c).ask("EXISTS", f"{last}:0", f"{{hot}}{last}:1") == 2,
+        expect(policy == "unused" or
+               connect(c).ask("EXISTS", f"{last}:0", f"{{hot}}{last}:1") == 2,
                "the newest keys are there")

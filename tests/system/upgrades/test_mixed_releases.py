@@ -38,6 +38,7 @@ RDB = b"REDIS0009\xfe\0\0\x08s:loaded\1v\xff" + bytes(8)
 EVICTING = [
     ("keyspace", "create", "cache", "--keys-max", "9", "--evict", "ttl"),
     ("keyspace", "alter", "default", "--keys-max", str(MANY))]
+UNUSED = ("keyspace", "create", "lru", "--keys-max", "9", "--evict", "unused")
 
 
 def release_path(number, part):
@@ -350,6 +351,15 @@ def level_7_through_each(c, step):
                        [1], 2 * count], f"through node {n}: {got}")
 
 
+def unused_is_refused(c):
+    row = b'{"keyspace":"lru","keys_max":9,"evict":"unused"}'
+    for n in c.nodes:
+        for command in UNUSED, ("load", "-"):
+            done = c.cli(*command, endpoint=n, stdin=row)
+            expect(done.code and "feature level 8" in done.err,
+                   f"{command} through {n}: {done.code} {done.err}")
+
+
 @test(ci=True)
 def a_cluster_of_the_fourth_release_is_upgraded_under_load():
     """Breaks if release 4 and this one cannot serve level 7 together, if a
@@ -371,10 +381,12 @@ def a_cluster_of_the_fourth_release_is_upgraded_under_load():
             level_7_through_each(c, step)
             if number == 2:
                 check_mixed(c, "0.2.0", "copy")
+                unused_is_refused(c)
         done = json.loads(ask(c, "-o", "json", "upgrade"))
         expect(done["changed"] and done["level"] > 7, f"upgrade: {done}")
         c.wait_healthy()
         hammer.interrupt()
+        ask(c, *UNUSED)
         old_daemon_stays_out(c, FOURTH)
         transfer_through_each(c, count)
         level_7_through_each(c, len(steps))

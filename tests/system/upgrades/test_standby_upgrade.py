@@ -7,8 +7,8 @@ from cluster import Cluster, Hammer, expect
 from harness import test
 from history.agents import ask
 from standby.regions import expect_equal, role_of, start_agent, wait_caught_up
-from upgrades.test_mixed_releases import (FOURTH, MANY, build_release, change,
-                                          release_path)
+from upgrades.test_mixed_releases import (FOURTH, MANY, UNUSED, build_release,
+                                          change, release_path)
 
 
 @test(full=True)
@@ -56,3 +56,26 @@ def a_primary_and_its_standby_are_upgraded_as_the_guide_says():
                        stdout=subprocess.DEVNULL, timeout=120)
         expect_equal(west, east)
         west.agent.check_restore()
+
+
+@test(full=True)
+def release_4_restores_the_policy_unused_as_oldest():
+    """Breaks if that policy makes an archive unreadable for release 4."""
+    build_release(4)
+    with Cluster(1, 1) as c, \
+            Cluster(1, 1, start=False, init=["--for-restore"]) as old:
+        ask(c, *UNUSED)
+        ask(c, "-k", "lru", "set", "k", "kept")
+        ask(c, "archive", "start")
+        with start_agent(c) as agent:
+            agent.wait_restorable()
+        old.nodes[1].daemon = FOURTH
+        old.start()
+        restore = ("restore", agent.path, "--at", "latest")
+        done = old.cli(*restore)
+        expect(done.code == 4 and "feature level 8" in done.err, done.err)
+        subprocess.run([*old.prefix, release_path(4, "cli"), "-e",
+                        old.endpoints, *restore], check=True,
+                       stdout=subprocess.DEVNULL, timeout=120)
+        dump = ask(old, "dump", "--all-keyspaces", "-")
+        expect('"evict":"oldest"' in dump and "kept" in dump, dump)

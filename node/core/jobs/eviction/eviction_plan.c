@@ -72,6 +72,26 @@ static void share(const struct eviction_facts *f, struct eviction_plan *p,
     p->share.bytes = share_of(excess.bytes, f->own->bytes, all.bytes, p->first);
 }
 
+/* Without an order, groups take turns at rounding their share up, in proportion
+ * to their keys. Otherwise, slow writes would drain one group. Skewed clocks
+ * only delay an eviction by some turns, or cause one more per group. */
+static bool has_turn(const struct eviction_facts *f)
+{
+    enum { TURN_MS = 20 };
+    /* Multiples of the golden ratio are evenly spread. */
+    const uint32_t point = (uint32_t)(f->clock_ms / TURN_MS) * 0x9e3779b9u;
+    uint64_t all = 0, before = 0, drawn;
+
+    for (const struct quota_use *u = f->uses; u < f->uses + f->n; u++) {
+        if (!is_heard(f, u) || u->front >= FRONT_BLOCKED)
+            continue;
+        all += u->keys;
+        before += u->group < f->own->group ? u->keys : 0;
+    }
+    drawn = (uint64_t)((double)all * fraction(point, UINT64_C(1) << 32));
+    return drawn >= before && drawn < before + f->own->keys;
+}
+
 struct eviction_plan eviction_plan(const struct eviction_facts *f)
 {
     struct eviction_plan p = {.exhausted = true, .first = true};
@@ -101,7 +121,9 @@ struct eviction_plan eviction_plan(const struct eviction_facts *f)
     p.total.bytes += believed(silent.bytes, f->limit.bytes, slots);
     p.over.keys = beyond(p.total.keys, f->limit.keys);
     p.over.bytes = beyond(p.total.bytes, f->limit.bytes);
-    p.until = with_slack(f, &p, others);
+    p.until = f->unordered ? UINT64_MAX : with_slack(f, &p, others);
+    if (f->unordered)
+        p.first = has_turn(f);
     p.spare = own->keys / EVICTION_SPARE;
     share(f, &p, MIN_OF(others, own->front), pledged);
     return p;

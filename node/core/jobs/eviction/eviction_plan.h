@@ -12,6 +12,9 @@
  * roughly global order, even from a group without writes. A group takes a new
  * share only after the other sharing groups have reported again.
  *
+ * With the policy UNUSED, times do not compare. Every group that can evict
+ * reports FRONT_UNKNOWN, so all of them share the excess.
+ *
  * Each report also gives the number of SLOTS that its usage covers. If the
  * reports cover more slots than exist, some keys are counted twice, and no
  * group evicts.
@@ -47,6 +50,7 @@ struct eviction_facts {
     /* `pledged_at` is when this group was last assigned an amount to evict. */
     instant now, pledged_at;
     uint64_t clock_ms;
+    bool unordered;               /* the policy is UNUSED */
 };
 
 struct eviction_plan {

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/jobs/eviction/eviction_plan.h"
+#include "node/core/jobs/eviction/victims.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/request/propose.h"
@@ -12,7 +12,6 @@
 #include "node/machine/state/eviction.h"
 #include "proto/base/log.h"
 #include "proto/call/call_check.h"
-#include "proto/slot.h"
 
 enum {
     POLL_MS = 5,      /* polling interval; also the delay after an empty scan */
@@ -21,46 +20,16 @@ enum {
     /* The evictor's pause between runs grows by 1 ms for every PER_MS pairs of
      * keyspace and group that it tracks. */
     PER_MS = 128,
-};
-
-/* A leader's eviction state. It is reset when the term or settings change. */
-struct progress {
-    uint64_t epoch;       /* epoch of the settings; 0 forces a reset */
-    struct buf from;      /* the store key at which the next scan begins */
-    /* Result of a counting or indexing scan, not applied yet. */
-    struct buf result;
-    /* The earliest eviction index position of the writes that the last scan may
-     * have missed, because they were not in the store yet. */
-    uint64_t pending;
-    uint64_t scanned;     /* applied index at the last scan */
-    uint64_t move;        /* ID of the last slot move seen */
-    enum move_phase phase;
-    bool skipped;         /* the last scan met locked or moving keys */
-    bool passed;          /* `from` has skipped keys of moving slots */
-    uint64_t front;
-    instant front_at, not_before, pledged_at;
-    struct amount pledge;
-    struct amount taken;  /* the amount that the proposal in flight evicts */
-    struct eviction_plan plan; /* its `spare` decreases as keys are chosen */
-    unsigned groups;      /* number of groups whose usage is known */
-    struct eviction_ceiling keys, bytes;
-    struct quota_use reported; /* last report to the other groups */
-};
-
-/* One keyspace in one group. */
-struct eviction {
-    uint32_t keyspace, group;
-    uint64_t token;       /* ID of the scan in flight; 0 if none */
-    struct buf ask;       /* the last scan request; its effect borrows it */
-    enum eviction_action action;
-    bool proposed;
-    bool full;
-    uint8_t refusals;
-    struct progress p;
+    /* With the policy UNUSED: */
+    USES_BYTES_PER_KEY = 8, /* at most; a table usually takes half of that */
+    ROWS_PER_VICTIM = 3,    /* that a scan reads */
+    ROWS_MIN = 16,
+    URGENT_MARGIN = 2 * EVICTION_MARGIN, /* 1/20 over the limit */
 };
 
 static void release(struct eviction *e)
 {
+    recent_uses_release(&e->hand.uses);
     buf_release(&e->ask);
     buf_release(&e->p.from);
     buf_release(&e->p.result);
@@ -197,12 +166,18 @@ static void rewind_to_lowest(struct eviction *e, const struct replica *r,
 static void scan(struct shard *s, struct eviction *e,
                  enum eviction_action action, struct effects *fx)
 {
-    const struct eviction_query a = {
+    struct eviction_query a = {
         .action = action, .keyspace = e->keyspace, .epoch = e->p.epoch,
-        .keys = e->p.skipped ? UINT64_MAX : e->p.pledge.keys,
-        .bytes = e->p.pledge.bytes, .from = buf_slice(&e->p.from)};
+        .keys = e->p.pledge.keys, .bytes = e->p.pledge.bytes,
+        .from = buf_slice(&e->p.from)};
     struct effect *effect = effects_add(fx, EFFECT_COPY, e->group);
 
+    if (eviction_has_hand(e)) {
+        a.keys = a.keys * ROWS_PER_VICTIM + ROWS_MIN;
+        a.bytes *= ROWS_PER_VICTIM;
+    }
+    if (e->p.skipped)
+        a.keys = UINT64_MAX;
     buf_clear(&e->ask);
     eviction_query_encode(&a, &e->ask);
     e->action = action;
@@ -213,74 +188,12 @@ static void scan(struct shard *s, struct eviction *e,
     effect->copy.at = buf_slice(&e->ask);
 }
 
-/* Returns true if the key of the eviction index record `line` may be evicted
- * now. It must fit in the amount left to evict. Its time must not exceed
- * plan.until, beyond which other groups should evict first; a batch that has
- * begun may break that rule for plan.spare keys. */
-static bool may_take(struct progress *p, const struct eviction_line *line)
-{
-    const struct amount left = amount_less(p->pledge, p->taken);
-
-    if (!left.keys &&
-        (!left.bytes || (line->weight > left.bytes && !p->plan.first)))
-        return false;
-    if (line->time <= p->plan.until)
-        return true;
-    if (!p->plan.spare || !p->taken.keys)
-        return false;
-    p->plan.spare--;
-    return true;
-}
-
-static void continue_at(struct eviction *e, const struct eviction_line *line,
-                        bool behind)
-{
-    buf_clear(&e->p.from);
-    eviction_key_append(&e->p.from, e->keyspace, line->rank, line->key);
-    if (behind)
-        buf_u8(&e->p.from, 0);
-}
-
-static uint64_t front_of(const struct eviction_line *line)
-{
-    return MIN_OF(MAX_OF(line->time, FRONT_UNKNOWN + 1), FRONT_BLOCKED - 1);
-}
-
-/* Chooses keys to evict from the eviction index records in `lines`, and appends
- * their records to `out`. `more` means that the index continues. The next scan
- * skips keys of moving slots, but revisits locked keys. */
 static void choose(struct shard *s, struct eviction *e, const struct machine *m,
                    struct reader lines, bool more, struct buf *out)
 {
-    const struct lock *lock = locks_held(&m->locks, e->keyspace);
     struct progress *p = &e->p;
-    struct eviction_line line;
-    bool locked = false, stopped = false;
 
-    p->skipped = false;
-    p->front = FRONT_BLOCKED;
-    while (!stopped && eviction_next(&lines, &line)) {
-        uint16_t slot = slot_in(e->keyspace, line.key);
-        bool away = m->move.phase != MOVE_NONE && !slots_own(m->slots, slot);
-        bool held = !away && lock && slot_set_has(&lock->slots, slot);
-        stopped = !away && !held && !may_take(p, &line);
-        if (!locked)
-            continue_at(e, &line, !held && !stopped);
-        locked |= held;
-        p->passed |= away;
-        p->skipped |= away || held;
-        if (away || held)
-            continue;
-        p->front = front_of(&line);
-        if (stopped)
-            break;
-        eviction_add(out, &line);
-        p->taken.keys++;
-        p->taken.bytes += line.weight;
-    }
-    if (!stopped && !more)
-        p->front = locked || p->passed ? FRONT_BLOCKED : FRONT_NONE;
-    more &= !stopped && (p->taken.keys || !locked);
+    more = victims_choose(e, m, lines, more, out);
     p->front_at = more && !p->taken.keys ? (instant){0} : s->now;
     if (!more)
         p->pledge = p->taken;
@@ -295,7 +208,8 @@ static void failed(struct shard *s, struct eviction *e, uint64_t ms)
     pause_for(s, e, ms);
     if (e->action != EVICTION_REMOVE)
         return;
-    buf_clear(&e->p.from);
+    if (!eviction_has_hand(e))
+        buf_clear(&e->p.from);
     e->p.pledge = e->p.taken = (struct amount){0};
     e->p.front = FRONT_BLOCKED;
 }
@@ -399,6 +313,42 @@ static bool may_scan(const struct shard *s, const struct replica *r,
            !s->map->restoring && !recover_waits(s, r);
 }
 
+/* Creates or removes the hand, as the policy requires. */
+static void update_hand(const struct shard *s, struct eviction *e,
+                        const struct replica *r, const struct map_keyspace *k)
+{
+    const struct group_keyspace *g =
+        keyspaces_counted(&r->machine.keyspaces, k->id);
+    const uint64_t keys = g && !g->counting ? g->keys : 0;
+
+    if (k->evict != EVICT_UNUSED) {
+        recent_uses_release(&e->hand.uses);
+    } else if (!eviction_has_hand(e)) {
+        e->hand = (struct hand){.uses.seed = s->o.seed, .cold = keys};
+        recent_uses_fit(&e->hand.uses, 0);
+    }
+    e->hand.keys = eviction_has_hand(e) ? keys : 0;
+}
+
+/* Divides the memory for recent uses among the hands, by their keys. */
+static void fit_hands(struct shard *s)
+{
+    struct evictor *j = &s->jobs->evictor;
+    double keys = 1, per_key;
+
+    for (unsigned i = 0; i < j->n; i++)
+        keys += (double)j->v[i].hand.keys;
+    per_key = MIN_OF((double)s->o.uses_bytes_max / keys,
+                     (double)USES_BYTES_PER_KEY);
+    j->uses_bytes = 0;
+    for (unsigned i = 0; i < j->n; i++) {
+        struct hand *h = &j->v[i].hand;
+        if (eviction_has_hand(&j->v[i]))
+            recent_uses_fit(&h->uses, (size_t)((double)h->keys * per_key));
+        j->uses_bytes += h->uses.bytes;
+    }
+}
+
 /* Updates the eviction progress from the group's applied state. */
 static void refresh(struct eviction *e, const struct replica *r,
                     const struct map_keyspace *k)
@@ -430,6 +380,16 @@ static void refresh(struct eviction *e, const struct replica *r,
         buf_clear(&p->from);
         buf_release(&p->result);
         p->front = FRONT_UNKNOWN;
+        if (eviction_has_hand(e) && g->evicted_rank)
+            eviction_key_append(&p->from, k->id, g->evicted_rank,
+                                slice_of("", 0));
+        else if (eviction_has_hand(e))
+            hand_wrap(&e->hand);
+    }
+    if (eviction_has_hand(e)) {
+        if (p->front == FRONT_NONE && g->keys)
+            p->front = FRONT_UNKNOWN;
+        return;
     }
     lowest = MIN_OF(g->lowest_rank, p->pending);
     if (lowest < UINT64_MAX)
@@ -451,7 +411,8 @@ static struct eviction_plan plan(struct shard *s, const struct replica *r,
     struct eviction_facts f = {.uses = &alone, .n = 1, .own = &alone,
                                .limit = {k->keys_max, k->bytes_max},
                                .now = s->now, .pledged_at = e->p.pledged_at,
-                               .clock_ms = s->timekeeper.wall_ms};
+                               .clock_ms = s->timekeeper.wall_ms,
+                               .unordered = eviction_has_hand(e)};
     struct eviction_plan p;
 
     evictor_report(s, r, &alone);
@@ -496,6 +457,8 @@ static bool evict(struct shard *s, struct replica *r, struct eviction *e,
     bool bytes = eviction_is_full(&p->bytes, k->bytes_max, now.total.bytes);
 
     e->full = (keys || bytes) && over;
+    e->hand.urgent = now.over.keys > k->keys_max / URGENT_MARGIN ||
+                     now.over.bytes > k->bytes_max / URGENT_MARGIN;
     if (now.exhausted)
         e->refusals = (now.over.keys ? KEYSPACE_NO_KEYS : 0) |
                       (now.over.bytes ? KEYSPACE_NO_BYTES : 0);
@@ -517,7 +480,8 @@ static bool evict(struct shard *s, struct replica *r, struct eviction *e,
     if (!amount_is_zero(p->pledge) ||
         (p->front != FRONT_NONE &&
          instant_since(s->now, p->front_at).ms >= FRONT_MS)) {
-        rewind_to_lowest(e, r, record_of(r, k));
+        if (!eviction_has_hand(e))
+            rewind_to_lowest(e, r, record_of(r, k));
         scan(s, e, EVICTION_REMOVE, fx);
     }
     return true;
@@ -561,11 +525,14 @@ bool evictor_turn(struct shard *s, struct effects *fx)
         const struct replica *r = shard_find(s, j->v[i].group);
         const struct map_keyspace *k =
             map_keyspace_find(s->map, j->v[i].keyspace);
-        if (is_wanted(r, k))
+        if (is_wanted(r, k)) {
+            update_hand(s, &j->v[i], r, k);
             refresh(&j->v[i], r, k);
-        else
+        } else {
             j->v[i].p.epoch = 0;
+        }
     }
+    fit_hands(s);
     j->full = 0;
     for (unsigned i = 0; i < j->n; i++) {
         struct eviction *e = &j->v[i];
@@ -586,7 +553,22 @@ bool evictor_turn(struct shard *s, struct effects *fx)
     return opened;
 }
 
+void evictor_note(struct shard *s, uint32_t group, uint32_t keyspace,
+                  const struct operation *o)
+{
+    struct eviction *e =
+        s->jobs->evictor.uses_bytes ? find(s, group, keyspace) : NULL;
+
+    if (e && eviction_has_hand(e))
+        hand_note(&e->hand, o);
+}
+
 /* ---- queries ---- */
+
+size_t evictor_bytes(const struct shard *s)
+{
+    return s->jobs->evictor.uses_bytes;
+}
 
 bool evictor_blocks(const struct shard *s, const struct routed *q)
 {

@@ -6,6 +6,9 @@
  * flight per keyspace. Before it can evict, it counts and indexes the keys that
  * predate the keyspace's limit or policy.
  *
+ * With the policy UNUSED, the scans circle through the index, and pass keys
+ * that were used recently (hand.h).
+ *
  * While such a keyspace is too full, writes wait at the leader
  * (order/wait_slot.h). They are refused only if the policy is TTL and no key
  * has a deadline (tenancy.c). */
@@ -17,6 +20,7 @@
 struct effects;
 struct event;
 struct eviction;
+struct operation;
 struct replica;
 struct reply;
 struct routed;
@@ -28,6 +32,7 @@ struct evictor {
     unsigned full;      /* elements of `v` that make writes wait */
     bool review;        /* `v` must be rebuilt */
     bool counting;      /* a worker is reading a whole keyspace */
+    size_t uses_bytes;  /* of all tables of recent uses */
     instant next, rested;
 };
 
@@ -46,6 +51,12 @@ void evictor_decided(struct shard *s, uint32_t group, uint32_t keyspace,
 void evictor_wake(struct shard *s);
 /* Called when the role or store of `r` changes, or with NULL for a new map. */
 void evictor_review(struct shard *s, const struct replica *r);
+
+/* Notes that `o` uses its keys in a group that is led here. */
+void evictor_note(struct shard *s, uint32_t group, uint32_t keyspace,
+                  const struct operation *o);
+/* Returns the memory that the notes take. */
+size_t evictor_bytes(const struct shard *s);
 
 /* Returns true if the request must wait until eviction has made room. */
 bool evictor_blocks(const struct shard *s, const struct routed *q);

@@ -408,7 +408,7 @@ static void client_info(struct redis_client *c, const struct redis_args *a,
     buf_release(&line);
 }
 
-/* NO-EVICT, NO-TOUCH: clients are not evicted, and reads touch nothing. */
+/* NO-EVICT, NO-TOUCH: accepted, without effect. */
 static void client_on_off(struct redis_client *c, const struct redis_args *a,
                           struct buf *out)
 {

@@ -36,7 +36,8 @@ coat_unit_tests(
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check
   control/leader_spread control/space control/succession
-  jobs/eviction/eviction_plan jobs/members_next
+  jobs/eviction/eviction_plan jobs/eviction/hand jobs/eviction/recent_uses
+  jobs/members_next
   move/move_message move/move_pages
   order/chains order/deferred
   peer/discovery peer/hello peer/lineage peer/peer_item peer/trust

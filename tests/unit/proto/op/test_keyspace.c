@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "proto/archive/archive.h"
+#include "proto/levels.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
@@ -398,6 +400,33 @@ static void a_stream_needs_its_level_and_a_valid_retention(void **state)
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
+/* Would break: replicas of 0.2.0 diverge, or it cannot read an archive. */
+static void unused_is_oldest_below_its_level(void **state UNUSED)
+{
+    const struct map_keyspace saved = {.id = 7, .name = "r", .counted = true,
+                                       .keys_max = 9, .evict = EVICT_UNUSED};
+    const uint32_t lru = keyspace_evict_bit(slice_str("lru"));
+    struct backup_manifest read;
+    struct buf catalog = {0};
+    uint32_t format;
+    bool same;
+
+    m->level = LEVEL_OF_EVICT_UNUSED - 1;
+    assert_int_equal(keyspace_restore(m, &saved, &same), STATUS_OK);
+    assert_int_equal(with("r", KEYSPACE_ALTER, lru), STATUS_WRONG_VERSION);
+    assert_int_equal(map_keyspace_find(m, 7)->evict, EVICT_OLDEST);
+    m->level++;
+    assert_int_equal(keyspace_restore(m, &saved, &same), STATUS_OK);
+    archive_catalog_encode(m, slice_of("", 0), &catalog);
+    assert_false(backup_manifest_decode(buf_slice(&catalog), &read, &format));
+    assert_int_equal(read.keyspaces[1].evict, EVICT_OLDEST);
+    backup_manifest_release(&read);
+    assert_false(archive_catalog_decode(buf_slice(&catalog), &read));
+    assert_int_equal(read.keyspaces[1].evict, EVICT_UNUSED);
+    backup_manifest_release(&read);
+    buf_release(&catalog);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -415,6 +444,7 @@ int main(void)
         CASE(only_some_are_dropped_at_the_same_time),
         CASE(who_leaves_the_map_holds_up_no_drop),
         CASE(changes_read_back_as_written),
+        CASE(unused_is_oldest_below_its_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

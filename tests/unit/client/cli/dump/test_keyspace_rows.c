@@ -84,7 +84,7 @@ static void key_rows_are_not_keyspaces(void **state)
     must_be("{\"keyspace\":\"a\",\"keys_max\":\"many\"}\n", true,
             "must be integers");
     must_be("{\"keyspace\":\"a\",\"multi_key\":true}\n", true, "must be");
-    must_be("{\"keyspace\":\"a\",\"evict\":\"lru\"}\n", true, "must be");
+    must_be("{\"keyspace\":\"a\",\"evict\":\"lfu\"}\n", true, "must be");
     must_be("{\"keyspace\":\"a\",\"evict\":\"ttl\"}\n", true, "needs");
     must_be("{\"keyspace\":\"a\",\"together\":true,\"multi_key\":\"atomic\"}\n",
             true, "does not apply");

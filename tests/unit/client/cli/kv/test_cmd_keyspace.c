@@ -75,7 +75,7 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "keyspace", "create", "x", "--keys-max", "-1");
     EXPECT(2, "", "keyspace", "create", "x", "--default-ttl", "soon");
     EXPECT(2, "", "keyspace", "create", "x", "--multi-key", "yes");
-    EXPECT(2, "", "keyspace", "create", "x", "--evict", "lru");
+    EXPECT(2, "", "keyspace", "create", "x", "--evict", "lfu");
     EXPECT(2, "", "keyspace", "create", "x", "--multi-key=atomic",
            "--together");
 }

@@ -91,11 +91,30 @@ static void the_block_cache_follows_the_data(void **state UNUSED)
     }
 }
 
+/* Would break: the evictors' tables come on top of memory-mib. */
+static void lent_memory_leaves_the_row_caches(void **state UNUSED)
+{
+    uint64_t borrowed = 0;
+
+    fixture_init(&f, &(struct store_env_options){.row_cache_bytes = 6 * MIB});
+    fixture_open(&f);
+    fill_row_cache(7000);
+    store_env_lend(f.env, &borrowed, 3 * MIB);
+    store_env_tick(f.env);
+    assert_int_equal(f.env->rows.bytes_max, 3 * MIB);
+    assert_true(f.env->rows.wanted);
+    store_env_lend(f.env, &borrowed, 0);
+    store_env_tick(f.env);
+    assert_int_equal(f.env->rows.bytes_max, 6 * MIB);
+    fixture_release(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_backlog_is_pressure_while_compactions_move),
         cmocka_unit_test(the_block_cache_follows_the_data),
+        cmocka_unit_test(lent_memory_leaves_the_row_caches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -142,6 +142,23 @@ static void a_lowered_limit_lets_half_as_much_in(void **state UNUSED)
     assert_true(eviction_is_full(&c, 1000, 8501));
 }
 
+/* Would break: with slow writes, the lowest group loses all its keys. */
+static void unordered_groups_take_turns_by_their_keys(void **state UNUSED)
+{
+    struct eviction_facts f = {.uses = uses, .n = 3, .limit.keys = 599,
+                               .now = {NOW}, .unordered = true};
+    uint64_t taken[3] = {0};
+
+    uses[0].front = uses[2].front = FRONT_UNKNOWN;
+    uses[1].front = FRONT_BLOCKED;
+    for (f.clock_ms = CLOCK; f.clock_ms < CLOCK + 4000; f.clock_ms += 10)
+        for (f.own = uses; f.own < uses + 3; f.own++)
+            taken[f.own - uses] += eviction_plan(&f).share.keys;
+    assert_in_range(taken[0], 90, 110);
+    assert_int_equal(taken[1], 0);
+    assert_int_equal(taken[0] + taken[2], 400);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup(f, start)
@@ -156,6 +173,7 @@ int main(void)
         TEST(only_empty_indexes_are_exhausted),
         TEST(writes_wait_above_the_margin),
         TEST(a_lowered_limit_lets_half_as_much_in),
+        TEST(unordered_groups_take_turns_by_their_keys),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

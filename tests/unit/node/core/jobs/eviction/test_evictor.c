@@ -3,12 +3,15 @@
 
 #include <stdio.h>
 
+#include "node/core/jobs/eviction/evictor.h"
+#include "node/core/shard_state.h"
 #include "proto/call/calls.h"
 #include "proto/op/keyspace.h"
 
 enum {
     OLDEST = KEYSPACE_SET_EVICT_OLDEST,
     SOONEST = KEYSPACE_SET_EVICT_TTL,
+    LRU = KEYSPACE_SET_EVICT_UNUSED,
     HOUR_MS = 3600000,
 };
 
@@ -164,6 +167,88 @@ static void a_first_limit_is_shared_by_the_groups(void **state UNUSED)
     assert_in_range(taken, 5, 7);
 }
 
+/* Fills a cache of 150 keys twice, while 10 sessions are being read. */
+static void serve_sessions(uint32_t set)
+{
+    change(KEYSPACE_CREATE, LRU | set, 150);
+    fill("session", 10, 0);
+    for (unsigned i = 0; i < 300; i++) {
+        assert_int_equal(ask(OP_SET, "page", i, 0), STATUS_OK);
+        assert_int_equal(ask(OP_GET, "session", i % 10, 0), STATUS_OK);
+        trial_run(&t, 30);
+    }
+    trial_run(&t, 1500);
+}
+
+static uint64_t entries(void)
+{
+    uint64_t n = 0;
+
+    for (uint32_t group = 1; group <= 3; group++)
+        n += trial_replica(trial_elect(&t, group), group)->applied;
+    return n;
+}
+
+static void keys_that_are_read_stay_without_a_write(void **state UNUSED)
+{
+    uint64_t before;
+
+    serve_sessions(0);
+    before = entries();
+    assert_in_range(left("page", 0, 300), 137, 140);
+    assert_int_equal(entries(), before);
+    change(KEYSPACE_ALTER, 0, 100);
+    assert_int_equal(left("session", 0, 10), 10);
+    change(KEYSPACE_ALTER, OLDEST, 50);
+    assert_int_equal(left("session", 0, 10), 0);
+}
+
+/* Would break: a leader without notes starts with the most popular keys. */
+static void new_leaders_keep_the_popular_keys(void **state UNUSED)
+{
+    serve_sessions(KEYSPACE_SET_TOGETHER);
+    for (unsigned forgets = 0; forgets < 2; forgets++) {
+        for (unsigned n = 0; n < 3; n++) {
+            start_crash(&t.c, &t.c.nodes[n]);
+            trial_run(&t, 3000);
+            start_node(&t.c, &t.c.nodes[n]);
+            trial_run(&t, 3000);
+            /* As if the log had been flushed before the restart. */
+            for (uint32_t group = 1; forgets && group <= 3; group++) {
+                struct replica *r = trial_replica(&t.c.nodes[n], group);
+                for (unsigned i = 0; i < r->machine.keyspaces.n; i++)
+                    r->machine.keyspaces.v[i].evicted_rank = 0;
+            }
+        }
+        change(KEYSPACE_ALTER, 0, 130 - 20 * forgets);
+        assert_int_equal(left("session", 0, 10), 10);
+    }
+}
+
+static size_t table_bytes(void)
+{
+    size_t bytes = 0;
+
+    for (unsigned n = 0; n < 3; n++)
+        bytes += evictor_bytes(loop_of(&t.c.nodes[n], 1)->shard);
+    return bytes;
+}
+
+static void tables_fit_their_keys_and_the_budget(void **state UNUSED)
+{
+    change(KEYSPACE_CREATE, OLDEST | KEYSPACE_SET_TOGETHER, 1000000);
+    fill("k", 200, 0);
+    assert_int_equal(table_bytes(), 0);
+    change(KEYSPACE_ALTER, LRU, 0);
+    assert_in_range(table_bytes(), 3 * 200, 8 * 200);
+    for (unsigned n = 0; n < 3; n++)
+        loop_of(&t.c.nodes[n], 1)->shard->o.uses_bytes_max = 400;
+    fill("k", 1, 0);
+    assert_in_range(table_bytes(), 160, 400);
+    change(KEYSPACE_DROP, 0, 0);
+    assert_int_equal(table_bytes(), 0);
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, start, end)
@@ -173,6 +258,9 @@ int main(void)
         TEST(a_key_that_outgrows_the_limit_stops_no_write),
         TEST(keys_that_were_there_are_counted_and_evicted),
         TEST(a_first_limit_is_shared_by_the_groups),
+        TEST(keys_that_are_read_stay_without_a_write),
+        TEST(new_leaders_keep_the_popular_keys),
+        TEST(tables_fit_their_keys_and_the_budget),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

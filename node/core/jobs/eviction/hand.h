@@ -1,0 +1,48 @@
+/* hand.h - decides which keys the policy UNUSED passes.
+ *
+ * As in CLOCK and SIEVE, a hand circles through the eviction index from old
+ * rows to new ones. It passes the keys that were used again (recent_uses.h),
+ * and evicts the others. Survivors stay in place, so nothing is written for
+ * them, and popular keys gather at the beginning of the index.
+ *
+ * Only a leader has this state, and applying an entry never reads it. Pure. */
+#ifndef NODE_CORE_JOBS_EVICTION_HAND_H
+#define NODE_CORE_JOBS_EVICTION_HAND_H
+
+#include "node/core/jobs/eviction/recent_uses.h"
+#include "proto/op/operation.h"
+
+enum {
+    /* A hand that must make progress passes at most this many rows per key that
+     * it evicts. It must after a lap without a victim. */
+    HAND_RUN_MAX = 7,
+    /* An urgent hand must too, once it has passed this many rows beyond that
+     * rate. Otherwise each burst of writes would cost popular keys. */
+    HAND_DEBT_MAX = 16384,
+};
+
+struct hand {
+    struct recent_uses uses;
+    /* Set by the caller: */
+    uint64_t keys; /* in the group */
+    bool urgent;   /* writes will soon have to wait */
+    uint64_t cold; /* uses to note until a new table knows the popular keys */
+
+    uint64_t skip;   /* rows to pass regardless of their use */
+    uint64_t barren; /* rows passed since the last unused key */
+    unsigned run, debt;
+};
+
+/* Notes a use of each key that `o` names. */
+void hand_note(struct hand *h, const struct operation *o);
+
+/* Called when the hand returns to the beginning of the index. While the table
+ * is cold, the hand then passes the older half. */
+void hand_wrap(struct hand *h);
+
+/* Returns true if the hand passes the row of `key`. Otherwise nothing changes
+ * until hand_evict(). */
+bool hand_pass(struct hand *h, struct slice key);
+void hand_evict(struct hand *h);
+
+#endif
