@@ -19,6 +19,7 @@ static enum coat_answer_kind kind_of(enum answer_kind kind)
         [ANSWER_STATUS] = COAT_ANSWER_BYTES,
         [ANSWER_BIG] = COAT_ANSWER_BYTES,
         [ANSWER_VERBATIM] = COAT_ANSWER_BYTES,
+        [ANSWER_DECIMAL] = COAT_ANSWER_BYTES,
         [ANSWER_ERROR] = COAT_ANSWER_ERROR,
         [ANSWER_ARRAY] = COAT_ANSWER_ARRAY,
         [ANSWER_SET] = COAT_ANSWER_ARRAY,

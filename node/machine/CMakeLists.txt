@@ -39,6 +39,7 @@ add_library(coat_machine STATIC
   types/stream/stream.c types/stream/stream_consume.c types/stream/stream_export.c
   types/stream/stream_delete.c types/stream/stream_group.c types/stream/stream_info.c
   types/dump/dump.c types/dump/restore.c types/string/string_value.c
+  types/string/increx.c
   types/bitmap.c types/geo/geo.c types/geo/geo_search.c types/geo/geohash.c
   types/hyperloglog.c types/geo/trig.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c

@@ -129,6 +129,14 @@ void values_push(lua_State *L, struct reader *r)
             push_score(L, item.number);
         }
         break;
+    case ANSWER_DECIMAL:
+        sandbox_push(L, item.bytes);
+        if (resp3) {
+            lua_pushnumber(L, lua_tonumber(L, -1));
+            lua_remove(L, -2);
+            wrap(L, "double");
+        }
+        break;
     case ANSWER_BYTES:
     case ANSWER_BIG:
         sandbox_push(L, item.bytes);

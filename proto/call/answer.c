@@ -76,6 +76,7 @@ enum status answer_read_in_piece(struct reader *r, struct answer_item *out)
     case ANSWER_ERROR:
     case ANSWER_BIG:
     case ANSWER_VERBATIM:
+    case ANSWER_DECIMAL:
         out->bytes = reader_bytes(r, reader_u32(r));
         break;
     case ANSWER_ARRAY:

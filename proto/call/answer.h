@@ -8,6 +8,7 @@
  *   INTEGER, BOOLEAN                    i64
  *   DOUBLE                              its 64 bits
  *   BYTES, STATUS, ERROR, BIG, VERBATIM u32 size, the bytes
+ *   DECIMAL                             likewise
  *   ARRAY, SET                          u32 n, then n items
  *   MAP, PAIRS, KEYED                   u32 n, then 2 n items
  *
@@ -34,7 +35,8 @@ enum answer_kind {
     ANSWER_BIG = 12,     /* the digits of a large integer */
     ANSWER_VERBATIM = 13, /* a string prefixed with "txt:" */
     ANSWER_KEYED = 14,   /* RESP2: arrays of two; RESP3: a map */
-    ANSWER_LAST = ANSWER_KEYED,
+    ANSWER_DECIMAL = 15, /* the text of a float wider than DOUBLE; level 8 */
+    ANSWER_LAST = ANSWER_DECIMAL,
 };
 
 enum { ANSWER_DEPTH_MAX = 128 }; /* maximum nesting depth */
@@ -54,7 +56,7 @@ static inline void answer_no_array(struct buf *out)
 void answer_integer(struct buf *out, int64_t n);
 void answer_boolean(struct buf *out, bool yes);
 void answer_double(struct buf *out, double d);
-/* Appends a string item: BYTES, STATUS, ERROR, BIG or VERBATIM. */
+/* Appends a string item: BYTES, STATUS, ERROR, BIG, VERBATIM or DECIMAL. */
 void answer_text(struct buf *out, enum answer_kind kind, struct slice text);
 
 static inline void answer_bytes(struct buf *out, struct slice bytes)

@@ -279,12 +279,14 @@ static bool has_absent_name(const struct operation *o)
 
 static unsigned level_of_arguments(const struct operation *o)
 {
+    unsigned level = call_addition_level(o); /* not below any of the others */
+
+    if (level)
+        return level;
     if (o->argument & CALL_NEW_OPTION && has_absent_name(o))
         return LEVEL_OF_ABSENT_NAMES;
     if (call_adds_long_member(o))
         return LEVEL_OF_LONG_MEMBERS;
-    if (call_has_argument_of_7(o))
-        return SINCE_7;
     return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS
                                          : LEVEL_OF_CALLS;
 }
@@ -317,25 +319,43 @@ static unsigned level_of_list(struct slice checks, struct slice calls)
     return level;
 }
 
-unsigned call_level(const struct operation *o)
+/* Returns the level that replicas need to accept the reply in an EXEC. */
+static unsigned level_of_answer(struct slice answer)
 {
-    struct exec list;
-    struct eval e;
+    struct reader r = reader_of(answer);
+    struct answer_item item;
 
-    if (o->op == OP_EVAL && o->argument & EVAL_RULES &&
-        eval_decode(o, &e) == STATUS_OK && e.has_channel_rules)
-        return LEVEL_OF_CHANNEL_RULES;
-    if (o->op == OP_EVAL &&
-        o->argument & (EVAL_BATCH | EVAL_SILENT | EVAL_RULES))
+    while (answer_read(&r, &item) == STATUS_OK)
+        if (item.kind == ANSWER_DECIMAL)
+            return LEVEL_OF_VALUE_CONDITIONS;
+    return LEVEL_OF_CALLS;
+}
+
+static unsigned level_of_eval_flags(const struct operation *o)
+{
+    if (o->argument & (EVAL_BATCH | EVAL_SILENT | EVAL_RULES))
         return SINCE_7;
     if (eval_is_of_libraries(o) || function_is_called(o))
         return LEVEL_OF_FUNCTIONS;
-    if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK)
-        return level_of_list(list.checks, list.calls);
-    if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK)
-        return e.flags & (EVAL_MAY_CROSS | EVAL_TRACKED)
-                   ? LEVEL_OF_ROUNDS
-                   : level_of_list(e.checks, e.steps);
-    return o->op != OP_EXEC && o->op != OP_EVAL ? level_of_call(o)
-                                                : LEVEL_OF_CALLS;
+    return o->argument & (EVAL_MAY_CROSS | EVAL_TRACKED) ? LEVEL_OF_ROUNDS
+                                                         : LEVEL_OF_CALLS;
+}
+
+unsigned call_level(const struct operation *o)
+{
+    unsigned own = LEVEL_OF_CALLS, inside = LEVEL_OF_CALLS;
+    struct exec list;
+    struct eval e;
+
+    if (o->op != OP_EXEC && o->op != OP_EVAL)
+        return level_of_call(o);
+    if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK) {
+        own = level_of_answer(list.answer);
+        inside = level_of_list(list.checks, list.calls);
+    } else if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK) {
+        own = e.has_channel_rules ? LEVEL_OF_CHANNEL_RULES
+                                  : level_of_eval_flags(o);
+        inside = level_of_list(e.checks, e.steps);
+    }
+    return MAX_OF(own, inside);
 }

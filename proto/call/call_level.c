@@ -20,8 +20,7 @@ static uint32_t of_set(const struct call_words *w)
         struct slice word = w->words[i];
         if (call_word_is(word, "IFEQ"))
             return i;
-        i += call_word_is(word, "EX") || call_word_is(word, "PX") ||
-             call_word_is(word, "EXAT") || call_word_is(word, "PXAT");
+        i += call_word_is_time_unit(word);
     }
     return 0;
 }
@@ -119,32 +118,53 @@ static bool asks_for_seed(const struct call_words *w)
     return call_word_is(w->words[1], "SEED");
 }
 
-static bool (*const needs_7[CALL_NEXT])(const struct call_words *w) = {
-    [CALL_OBJECT] = asks_for_seed,
-    [CALL_XADD] = has_trim_policy,
-    [CALL_XTRIM] = has_trim_policy,
-    [CALL_BITOP] = has_new_logic,
-    [CALL_RESTORE] = has_new_payload,
-    [CALL_RESTORE_ASKING] = has_new_payload,
+static bool has_new_condition(const struct call_words *w)
+{
+    return call_set_condition(w) > IF_EQ;
+}
+
+/* The arguments that were added to a call from level 7 on. */
+static const struct {
+    bool (*used)(const struct call_words *w);
+    unsigned level;
+} additions[CALL_NEXT] = {
+    [CALL_OBJECT] = {asks_for_seed, SINCE_7},
+    [CALL_XADD] = {has_trim_policy, SINCE_7},
+    [CALL_XTRIM] = {has_trim_policy, SINCE_7},
+    [CALL_BITOP] = {has_new_logic, SINCE_7},
+    [CALL_RESTORE] = {has_new_payload, SINCE_7},
+    [CALL_RESTORE_ASKING] = {has_new_payload, SINCE_7},
+    [CALL_SET] = {has_new_condition, LEVEL_OF_VALUE_CONDITIONS},
 };
 
-bool call_has_argument_of_7(const struct operation *o)
+static unsigned level_of_addition(const struct call_words *w)
+{
+    unsigned i = w->kind->number;
+
+    return additions[i].used && additions[i].used(w) ? additions[i].level : 0;
+}
+
+unsigned call_addition_level(const struct operation *o)
 {
     const struct call_kind *k = call_kind_of(o);
     struct buf room = {0};
     struct call_words w;
-    bool has = k && needs_7[k->number] &&
-               call_decode(o, &room, &w) == STATUS_OK && needs_7[k->number](&w);
+    unsigned level = 0;
 
+    if (k && additions[k->number].used &&
+        call_decode(o, &room, &w) == STATUS_OK)
+        level = level_of_addition(&w);
     buf_release(&room);
-    return has;
+    return level;
 }
 
 unsigned call_words_level(const struct call_words *w)
 {
-    if (needs_7[w->kind->number] && needs_7[w->kind->number](w))
-        return SINCE_7;
-    return call_new_option(w) ? LEVEL_OF_NEW_OPTIONS : call_kind_level(w->kind);
+    unsigned level = level_of_addition(w);
+
+    if (!level && call_new_option(w))
+        level = LEVEL_OF_NEW_OPTIONS;
+    return MAX_OF(level, call_kind_level(w->kind));
 }
 
 bool call_adds_long_member(const struct operation *o)

@@ -23,10 +23,10 @@ void call_hide_new_option(struct call_words *w, struct buf *room);
 /* Returns the feature level that the call and its options need. */
 unsigned call_words_level(const struct call_words *w);
 
-/* Returns true if the encoded command has an option or payload that needs
- * feature level 7. This only serves to refuse a whole request. The log entry's
- * level decides how a command is executed. */
-bool call_has_argument_of_7(const struct operation *o);
+/* Returns the feature level, from 7 on, that an option or payload of the
+ * encoded command needs, or 0. This only serves to refuse a whole request. The
+ * log entry's level decides how a command is executed. */
+unsigned call_addition_level(const struct operation *o);
 
 /* ---- long members of sorted sets ----
  *

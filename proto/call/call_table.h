@@ -230,6 +230,10 @@
       STRING, 3, W | T | F, 1, 1, 1, 0)                                        \
     X(MSETEX, 189, "msetex", string_msetex, STRING, -4, W | A, 0, 0, 0, 1)     \
     X(XDELEX, 190, "xdelex", xdelex, STREAM, -5, W | F, 1, 1, 1, 0)            \
-    X(XACKDEL, 191, "xackdel", xdelex, STREAM, -6, W | F, 1, 1, 1, 0)
+    X(XACKDEL, 191, "xackdel", xdelex, STREAM, -6, W | F, 1, 1, 1, 0)          \
+    X(INCREX, 192, "increx", string_increx,                                    \
+      STRING, -2, W | A | T | F, 1, 1, 1, 0)                                   \
+    X(DELEX, 193, "delex", string_delex, STRING, -2, W | O | F, 1, 1, 1, 0)    \
+    X(DIGEST, 194, "digest", string_digest, STRING, 2, F, 1, 1, 1, 0)
 
 #endif

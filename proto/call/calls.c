@@ -73,6 +73,33 @@ bool call_word_integer(struct slice text, int64_t *out)
     return true;
 }
 
+enum call_condition call_word_condition(struct slice text)
+{
+    static const char *const names[] = {"", "IFEQ", "IFNE", "IFDEQ", "IFDNE"};
+
+    for (enum call_condition i = IF_EQ; text.size > 3 && i <= IF_DIGEST_NE; i++)
+        if (call_word_is(text, names[i]))
+            return i;
+    return IF_NONE;
+}
+
+enum call_condition call_set_condition(const struct call_words *w)
+{
+    enum call_condition found = IF_NONE;
+
+    for (uint32_t i = 3; i < w->n && !found; i++) {
+        found = call_word_condition(w->words[i]);
+        i += call_word_is_time_unit(w->words[i]);
+    }
+    return found;
+}
+
+bool call_word_is_time_unit(struct slice text)
+{
+    return call_word_is(text, "EX") || call_word_is(text, "PX") ||
+           call_word_is(text, "EXAT") || call_word_is(text, "PXAT");
+}
+
 bool call_arity_fits(const struct call_kind *kind, uint32_t n)
 {
     return kind->arity < 0 ? n >= (uint32_t)-kind->arity
@@ -93,7 +120,9 @@ static bool has_word(const struct call_words *w, uint32_t from, uint32_t to,
 static bool reveals_data(const struct call_words *w)
 {
     if (w->kind->number == CALL_SET)
-        return has_word(w, 3, w->n, "GET") || has_word(w, 3, w->n, "IFEQ");
+        return has_word(w, 3, w->n, "GET") || call_set_condition(w);
+    if (w->kind->number == CALL_DELEX)
+        return w->n > 2;
     /* ZADD reveals a score only with INCR. INCR allows just one score and
      * member, so the third-last argument is then an option. Skip the search if
      * that argument is too long to be one. */

@@ -126,8 +126,16 @@ struct call_words {
 bool call_arity_fits(const struct call_kind *kind, uint32_t n);
 /* Compares `text` with `word`, ignoring ASCII case. */
 bool call_word_is(struct slice text, const char *word);
+/* Returns true for EX, PX, EXAT and PXAT. */
+bool call_word_is_time_unit(struct slice text);
 /* Parses an integer as Redis does: no plus sign, spaces or leading zeros. */
 bool call_word_integer(struct slice text, int64_t *out);
+
+/* A condition of SET or DELEX on a string's value, or on its digest. */
+enum call_condition { IF_NONE, IF_EQ, IF_NE, IF_DIGEST_EQ, IF_DIGEST_NE };
+enum call_condition call_word_condition(struct slice text);
+/* Returns the first condition among the options of a SET. */
+enum call_condition call_set_condition(const struct call_words *w);
 
 /* How a call uses a key, which determines the rights that it requires. */
 enum call_use { USE_READ = 1, USE_WRITE = 2 };

@@ -401,7 +401,7 @@ unsigned operation_level(const struct operation *o)
     unsigned level = operation_kind(o->op)->since;
 
     if (o->flags & (OPERATION_ANY_GROUP | OPERATION_ABSENCE))
-        return LEVEL_OF_ROUNDS;
+        level = MAX_OF(level, (unsigned)LEVEL_OF_ROUNDS);
     return operation_has_calls(o->op) || o->op == OP_EVAL
                ? MAX_OF(level, call_level(o))
                : level;

@@ -37,7 +37,8 @@ static const char *const vocabulary[] = {
     "FROMLONLAT", "BYRADIUS", "BYBOX", "BYPOLYGON", "ANY", "STOREDIST",
     "WITHDIST", "WITHHASH", "WITHCOORD",
     "KEEPREF", "DELREF", "ACKED", "IDS", "DIFF", "DIFF1", "ANDOR", "ONE",
-    "ENCODING", "IDX", "LEN", "BIT"};
+    "ENCODING", "IDX", "LEN", "BIT", "IFNE", "IFDEQ", "IFDNE", "BYINT",
+    "BYFLOAT", "LBOUND", "UBOUND", "SATURATE", "ENX", "9555e8555c62dcfd"};
 
 static struct slice long_word(size_t size)
 {

@@ -145,8 +145,20 @@ XDELEX queue [policy] IDS numbered; XACKDEL queue group [policy] IDS numbered
 XACKDEL queue group IDS numbered policy; SET string text
 BITOP (DIFF|DIFF1|ANDOR|ONE) string string [string] [string]; GET string
 """) if p.strip()]
+# Bounded counters and conditions on values, as in Redis 8.8.
+CONDITIONAL = [p.strip() for p in re.split(r"[;\n]", """
+INCREX string [BYINT number] [LBOUND number] [UBOUND number] [SATURATE] [expiry]
+INCREX string [expiry] [ENX] [SATURATE] [UBOUND whole] [BYINT whole]
+INCREX string [LBOUND real] BYFLOAT real [UBOUND real] [SATURATE] [expiry]
+INCREX float BYFLOAT real [(LBOUND|UBOUND) real] [SATURATE]; SET float real
+INCREX string (ENX|expiry|BYINT 1|LBOUND x) (ENX|expiry|BYFLOAT x|LBOUND 1)
+SET string (text|whole); HSET hash name 1; DIGEST string; PEXPIRETIME string
+SET string text [XX] (IFNE text|IFDEQ digest|IFDNE digest) [GET] [KEEPTTL]
+SET string x (IFNE|IFDEQ|IFDNE) (x|digest) [(EXAT far|EX 0|IFEQ x)]
+DELEX string [(IFEQ|IFNE|IFDEQ|IFDNE|foo) (x|text|digest)]
+""") if p.strip()]
 NAMES = {p.split()[0].replace("-", "_")
-         for p in PATTERNS + NEWER + CONSUMING + REDIS_8_ONLY}
+         for p in PATTERNS + NEWER + CONSUMING + REDIS_8_ONLY + CONDITIONAL}
 
 TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
          "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
@@ -244,6 +256,22 @@ class Grammar:
 
     def number(self):
         return self.r.choice([1, -3, 40, 2 ** 63 - 1, -2 ** 63, "x", "1.5"])
+
+    def real(self):
+        r = self.r
+        return r.choice([r.randrange(-50, 50) / 10, r.uniform(-1e4, 1e4),
+                         r.choice(["inf", "-inf", "1e4932", "-1e4932", "1e-30",
+                                   "-0", "0x1p70", "nan", " 1", ""])])
+
+    def expiry(self):
+        return self.r.choice([["EXAT", self.far()], ["PXAT", self.moment()],
+                              ["PERSIST"], ["PXAT", 1],
+                              self.r.choice([["EX", 0], ["PX", "x"]])])
+
+    def digest(self):
+        """Returns the digest of "x" or of "", or one that nothing has."""
+        return self.r.choice(["eaf06c6480b2cd11", "EAF06C6480B2CD11",
+                              "2d06800538d394c2", "z" * 16])
 
     def index(self):
         r = self.r

@@ -70,8 +70,16 @@ static const char *take_time(const struct call_words *w, struct time_given t,
     return NULL;
 }
 
-/* Parses the options from argument `i` on. NX, XX and IFEQ exclude each
- * other. */
+const char *args_time(const struct call_words *w, uint32_t i,
+                      struct operation *o, struct args_error *room)
+{
+    struct time_given t = {UNIT_NONE, 0};
+
+    return take_unit(w, i, &t) ? take_time(w, t, o, room) : ARGS_SYNTAX;
+}
+
+/* Parses the options from argument `i` on. NX, XX and conditions such as IFEQ
+ * exclude each other. */
 static bool set_options(const struct call_words *w, uint32_t i,
                         struct operation *o, struct time_given *t)
 {
@@ -86,7 +94,7 @@ static bool set_options(const struct call_words *w, uint32_t i,
             *flags |= XX;
         else if (set && is(w, i, "GET"))
             *flags |= OPERATION_PREVIOUS;
-        else if (set && is(w, i, "IFEQ") && i + 1 < w->n &&
+        else if (set && call_word_condition(w->words[i]) && i + 1 < w->n &&
                  !(*flags & (NX | XX)) && !o->argument)
             o->argument = ++i;
         else if (is(w, i, "KEEPTTL") && t->unit == UNIT_NONE)

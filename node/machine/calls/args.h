@@ -37,14 +37,17 @@ struct args_error {
  * NULL. The resulting operation borrows from the arguments. */
 
 /* Parses SET, SETEX, PSETEX, SETNX or GETSET into an OP_SET. OP_SET cannot
- * express IFEQ: `op` is then OP_CALL (a generic Redis command), and `argument`
- * is the index of the value to compare with. */
+ * express a condition such as IFEQ: `op` is then OP_CALL (a generic Redis
+ * command), and `argument` is the index of the value to compare with. */
 const char *args_set(const struct call_words *w, struct operation *o,
                      struct args_error *room);
 /* Parses the options of MSETEX into an OP_SET without key and value. `*end` is
  * the index after the last value. */
 const char *args_msetex(const struct call_words *w, struct operation *o,
                         uint32_t *end, struct args_error *room);
+/* Parses EX, PX, EXAT or PXAT at index `i`, and its number, into `o`. */
+const char *args_time(const struct call_words *w, uint32_t i,
+                      struct operation *o, struct args_error *room);
 /* Parses PERSIST or a variant of EXPIRE into an OP_EXPIRE. */
 const char *args_expire(const struct call_words *w, struct operation *o,
                         struct args_error *room);

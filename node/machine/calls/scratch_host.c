@@ -150,7 +150,7 @@ static bool keeps_ttl(const struct call *c)
 
     if (c->kind->counted && call_word_integer(c->words[1], &keys))
         i = (uint32_t)(2 + 2 * keys);
-    for (; i < c->n; i += call_is(c, i, "IFEQ") ? 2 : 1)
+    for (; i < c->n; i += call_word_condition(c->words[i]) ? 2 : 1)
         if (call_is(c, i, "KEEPTTL"))
             return true;
     return false;

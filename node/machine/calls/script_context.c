@@ -443,10 +443,26 @@ static bool deny(struct script_context *c, const struct slice *words,
                                      text, sizeof text));
 }
 
+/* Scripts that were written for several servers try a command of Redis 8 with
+ * pcall(), and fall back if it fails. Until the cluster is upgraded, they get
+ * the errors of release 0.2.0, whichever release runs them. */
+static bool is_below_level_8(const struct script_context *c)
+{
+    return c->level && c->level < SINCE_8;
+}
+
+static const struct call_kind *kind_named(const struct script_context *c,
+                                          struct slice name)
+{
+    const struct call_kind *k = call_kind_named(name);
+
+    return k && is_below_level_8(c) && call_kind_level(k) >= SINCE_8 ? NULL : k;
+}
+
 bool script_context_command(struct script_context *c, const struct slice *words,
                             uint32_t n, bool read_only, struct buf *answer)
 {
-    const struct call_words w = {call_kind_named(words[0]), words, n};
+    const struct call_words w = {kind_named(c, words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
 
     if (c->stop != STATUS_OK)
@@ -464,6 +480,8 @@ bool script_context_command(struct script_context *c, const struct slice *words,
                             : w.kind->traits & CALL_WRITES))
         return fail(answer, "ERR Write commands are not allowed from read-only "
                             "scripts.");
+    if (!other && is_below_level_8(c) && call_words_level(&w) >= SINCE_8)
+        return fail(answer, "ERR syntax error");
     if (!other)
         return script_context_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
     other->run(c, words, n, answer);
@@ -490,7 +508,7 @@ enum script_context_access script_context_allows(const struct script_context *c,
                                                  const struct slice *words,
                                                  uint32_t n)
 {
-    const struct call_words w = {call_kind_named(words[0]), words, n};
+    const struct call_words w = {kind_named(c, words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
     struct slice user;
     bool may;

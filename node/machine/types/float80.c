@@ -262,6 +262,18 @@ struct float80 float80_sum(struct float80 a, struct float80 b)
     return rounded(&x, small.exponent, false, large.minus);
 }
 
+const struct float80 float80_max = {.mantissa = UINT64_MAX,
+                                    .exponent = EXPONENT_MAX};
+
+bool float80_less(struct float80 a, struct float80 b)
+{
+    struct float80 difference = float80_sum(a, float80_negated(b));
+
+    if (a.infinite && b.infinite)
+        return a.minus && !b.minus;
+    return difference.minus && (difference.mantissa || difference.infinite);
+}
+
 struct slice float80_text(struct float80 x, char room[FLOAT80_TEXT_SIZE])
 {
     const uint64_t unit = power(10, DECIMALS);

@@ -27,6 +27,17 @@ MUST_CHECK bool float80_parse(struct slice text, struct float80 *out);
 /* Returns a + b, which is infinite on overflow or if an operand is infinite. */
 struct float80 float80_sum(struct float80 a, struct float80 b);
 
+extern const struct float80 float80_max; /* the largest finite number */
+
+static inline struct float80 float80_negated(struct float80 x)
+{
+    x.minus = !x.minus;
+    return x;
+}
+
+/* Returns true if a < b. Either may be infinite. */
+bool float80_less(struct float80 a, struct float80 b);
+
 /* Formats a finite `x` in `room` like "%.17Lf", without trailing zeroes, a
  * trailing point, or a sign on 0. */
 struct slice float80_text(struct float80 x, char room[FLOAT80_TEXT_SIZE]);

@@ -6,6 +6,7 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <xxhash.h>
 
 #include "node/machine/calls/args.h"
 #include "node/machine/types/number.h"
@@ -43,6 +44,48 @@ static void answer_value(struct call *c, const struct held *h)
         answer_bytes(c->out, h->body);
     else
         answer_null(c->out);
+}
+
+/* ---- digests and conditions ---- */
+
+enum { DIGEST_DIGITS = 16 };
+
+static const char *digest_of(struct slice value, char text[DIGEST_DIGITS + 1])
+{
+    snprintf(text, DIGEST_DIGITS + 1, "%016llx",
+             (unsigned long long)XXH3_64bits(value.data, value.size));
+    return text;
+}
+
+void call_string_digest(struct call *c)
+{
+    char text[DIGEST_DIGITS + 1];
+    struct held h;
+
+    if (!read_string(c, HELD_WHOLE, &h))
+        return;
+    if (h.present)
+        answer_bytes(c->out, slice_str(digest_of(h.body, text)));
+    else
+        answer_null(c->out);
+}
+
+/* Returns true if the string, read in full, meets the condition. An absent key
+ * differs from everything. A digest of the wrong length fails the call. */
+static bool meets(struct call *c, const struct held *h, enum call_condition how,
+                  struct slice operand)
+{
+    bool equal = how == IF_EQ || how == IF_DIGEST_EQ;
+    char text[DIGEST_DIGITS + 1];
+
+    if (!h->present)
+        return !equal;
+    if (how == IF_EQ || how == IF_NE)
+        return slice_equal(h->body, operand) == equal;
+    if (operand.size == DIGEST_DIGITS)
+        return call_word_is(operand, digest_of(h->body, text)) == equal;
+    call_error(c, "ERR must be exactly 16 hexadecimal characters");
+    return false;
 }
 
 /* ---- whole values ---- */
@@ -96,12 +139,17 @@ static void store(struct call *c, const struct operation *o,
 void call_string_set(struct call *c)
 {
     const struct call_words w = call_words_of(c);
+    enum call_condition how =
+        c->kind->number == CALL_SET ? call_set_condition(&w) : IF_NONE;
+    /* Earlier releases logged the newer conditions, and then rejected them. */
+    bool known = how <= IF_EQ || call_allows(c, LEVEL_OF_VALUE_CONDITIONS);
     struct args_error room;
     struct operation o;
+    const char *error = args_set(&w, &o, &room);
     struct held h;
     bool sets;
 
-    if (call_fails(c, args_set(&w, &o, &room)))
+    if (call_fails(c, known ? error : ARGS_SYNTAX))
         return;
     if (!(o.flags & OPERATION_PREVIOUS) && o.op == OP_SET)
         call_read(c, o.key, 0, &h);
@@ -110,7 +158,7 @@ void call_string_set(struct call *c)
     sets = !(o.flags &
              (h.present ? OPERATION_IF_ABSENT : OPERATION_IF_PRESENT));
     if (o.op == OP_CALL)
-        sets = h.present && slice_equal(h.body, c->words[o.argument]);
+        sets = meets(c, &h, how, c->words[o.argument]);
     if (o.flags & OPERATION_PREVIOUS)
         answer_value(c, &h);
     else if (c->kind->number == CALL_SETNX)
@@ -123,19 +171,42 @@ void call_string_set(struct call *c)
         store(c, &o, &h);
 }
 
-void call_string_delifeq(struct call *c)
+static void delete_if(struct call *c, bool met)
 {
-    struct held h;
-    bool equal;
-
-    if (!read_string(c, HELD_WHOLE, &h))
-        return;
-    equal = h.present && slice_equal(h.body, c->words[2]);
-    if (equal) {
+    if (met) {
         call_remove(c, c->words[1]);
         call_key_event(c, c->words[1], KEY_EVENT_DEL);
     }
-    answer_integer(c->out, equal);
+    answer_integer(c->out, met);
+}
+
+void call_string_delifeq(struct call *c)
+{
+    struct held h;
+
+    if (read_string(c, HELD_WHOLE, &h))
+        delete_if(c, meets(c, &h, IF_EQ, c->words[2]));
+}
+
+/* As in Redis, the condition is validated only if the key holds a string. */
+void call_string_delex(struct call *c)
+{
+    struct held h;
+
+    if (c->n == 2)
+        call_key_del(c);
+    else if (c->n != 4)
+        call_arity_error(c);
+    else if (!call_read(c, c->words[1], HELD_WHOLE, &h))
+        answer_integer(c->out, 0);
+    else if (h.type != LAYOUT_TYPE_BYTES)
+        call_error(c, "ERR Key should be of string type if conditions are "
+                      "specified");
+    else if (!call_word_condition(c->words[2]))
+        call_error(c, "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+    else
+        delete_if(c,
+                  meets(c, &h, call_word_condition(c->words[2]), c->words[3]));
 }
 
 void call_string_mget(struct call *c)

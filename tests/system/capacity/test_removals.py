@@ -37,6 +37,7 @@ def removals(key):
             (("RPUSH", *NAMES), ("LTRIM", 1, 0)),
             (("RPUSH", *NAMES), ("LPOP", len(NAMES))),
             (("SET", value), ("DELIFEQ", value)),
+            (("SET", value), ("DELEX", "IFEQ", value)),
             (("XADD", IDS[0], "f", 1), ("XDEL", *IDS)),
             (("XADD", IDS[0], "f", 1), ("XTRIM", "MAXLEN", 0)))):
         yield [(name, f"{key}{i}", *rest) for name, *rest in (make, remove)]

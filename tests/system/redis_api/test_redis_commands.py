@@ -34,7 +34,8 @@ NEWER = {
     "server": "COMMANDLOG GET, COMMANDLOG HELP, COMMANDLOG LEN, "
               "COMMANDLOG RESET",
     "stream": "XACKDEL, XDELEX",  # from Redis 8.2
-    "string": "DELIFEQ, MSETEX",
+    "string": "DELIFEQ, MSETEX, "
+              "DELEX, DIGEST, INCREX",  # from Redis 8.8
 }
 
 

@@ -157,8 +157,9 @@ def rules_and_categories_are_those_of_valkey():
         ours, theirs = redis_as(c.nodes[1], "root"), Resp(real.port)
         same(ours.ask("ACL", "CAT"), theirs.ask("ACL", "CAT"))
         known = {*ours.ask("COMMAND", "LIST"), b"move", b"swapdb"}
+        of_redis = set(b"xdelex xackdel delex digest increx".split())
         for name in ours.ask("ACL", "CAT"):
-            same(set(ours.ask("ACL", "CAT", name)) - {b"xdelex", b"xackdel"},
+            same(set(ours.ask("ACL", "CAT", name)) - of_redis,
                  {command for command in theirs.ask("ACL", "CAT", name)
                   if command.split(b"|")[0] in known})
             listed = ours.ask("COMMAND", "LIST", "FILTERBY", "ACLCAT", name)

@@ -4,7 +4,7 @@ import concurrent.futures
 from cluster import expect, wait_until
 from harness import test
 from history.agents import ask
-from redis_grammar import CONSUMING, NEWER, PATTERNS, Grammar
+from redis_grammar import CONDITIONAL, CONSUMING, NEWER, PATTERNS, Grammar
 from resp import Error, Resp
 from standby.regions import expect_equal, regions, wait_caught_up
 
@@ -24,7 +24,7 @@ def switch(old, new):
 @test(full=True)
 def every_command_reads_like_the_primary_or_is_refused():
     """Scripts take the writes past the frontend's own check."""
-    grammar = Grammar(1, PATTERNS + NEWER + CONSUMING)
+    grammar = Grammar(1, PATTERNS + NEWER + CONSUMING + CONDITIONAL)
     with regions(west=(3, 3)) as (east, west):
         e, w = redis(east), redis(west)
         writes = {row[0].decode().upper() for row in e.ask("COMMAND")

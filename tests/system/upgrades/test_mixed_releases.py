@@ -1,5 +1,6 @@
 """test_mixed_releases.py - rolling upgrades, with daemons of earlier releases
 that are built from this repository's history."""
+import itertools
 import json
 import os
 import subprocess
@@ -33,6 +34,7 @@ CALLS = [
     (("DELIFEQ", "s:old", "changed"), 1)]
 OTHERS = [(("FUNCTION", "LOAD", LIBRARY), b"a"), (("FCALL", "f", 0), 7),
           (("CLIENT", "TRACKING", "ON"), "OK")]
+LEVEL_8_KEYS = "8:{a}", "8:{b}", "8:{c}"  # one in each third of the slots
 # An RDB file with one string and no checksum.
 RDB = b"REDIS0009\xfe\0\0\x08s:loaded\1v\xff" + bytes(8)
 EVICTING = [
@@ -360,6 +362,37 @@ def unused_is_refused(c):
                    f"{command} through {n}: {done.code} {done.err}")
 
 
+def level_8_changes_nothing(c):
+    """Checks that each node refuses the calls of level 8, but not their
+    neighbors in a pipeline. An old node logs SET IFNE inside MULTI."""
+    source = "return {redis.pcall(unpack(ARGV))}"
+    unknown = "ERR Unknown Redis command called from script"
+    for node, key in itertools.product(c.nodes.values(), LEVEL_8_KEYS):
+        r = Resp(node.redis_port)
+        for words, error in ((("SET", key, 1, "IFNE", 2), "ERR syntax error"),
+                             (("INCREX", key), unknown),
+                             (("DIGEST", key), unknown)):
+            script = "EVAL", source, 1, key, *words
+            got = r.pipeline([script, words, ("DEL", "absent")] * 3)
+            expect(got[::3] == [[error]] * 3 and got[2::3] == [0] * 3 and
+                   all(isinstance(e, Error) for e in got[1::3]), f"{got}")
+            for other in ("PING",), ("DEL", "absent"), script:
+                got = r.pipeline([("MULTI",), other, words, ("EXEC",)])[-1]
+                expect(node.daemon == FOURTH or "coatcheck upgrade" in got,
+                       f"{other}, {words}: {got}")
+        expect(r.ask("EXISTS", key) == 0, f"{key} was written")
+        r.close()
+
+
+def level_8_works(c):
+    r = Resp(c.nodes[1].redis_port)
+    for key in LEVEL_8_KEYS:
+        got = r.pipeline([("SET", key, 1, "IFNE", 1), ("INCREX", key),
+                          ("DELEX", key, "IFEQ", 2)])
+        expect(got == ["OK", [2, 1], 1], f"{key}: {got}")
+    r.close()
+
+
 @test(ci=True)
 def a_cluster_of_the_fourth_release_is_upgraded_under_load():
     """Breaks if release 4 and this one cannot serve level 7 together, if a
@@ -379,6 +412,8 @@ def a_cluster_of_the_fourth_release_is_upgraded_under_load():
             c.wait_homes()  # so that both releases lead groups
             count = transfer_through_each(c, count)
             level_7_through_each(c, step)
+            if step < 2:
+                level_8_changes_nothing(c)
             if number == 2:
                 check_mixed(c, "0.2.0", "copy")
                 unused_is_refused(c)
@@ -390,6 +425,7 @@ def a_cluster_of_the_fourth_release_is_upgraded_under_load():
         old_daemon_stays_out(c, FOURTH)
         transfer_through_each(c, count)
         level_7_through_each(c, len(steps))
+        level_8_works(c)
         expect(hammer.acknowledged(), "there was no load")
         hammer.verify()
 

@@ -71,6 +71,9 @@ static void write_item(struct buf *out, unsigned protocol,
         line_or_bulk(out, protocol, ',',
                      slice_of(text, score_text(item->number, text)));
         break;
+    case ANSWER_DECIMAL:
+        line_or_bulk(out, protocol, ',', item->bytes);
+        break;
     case ANSWER_BYTES:
         resp_bulk(out, item->bytes);
         break;

@@ -209,9 +209,29 @@ static void an_entry_that_has_done_enough_is_busy(void **state)
     assert_string_equal(rig_said(r, 7), "!BUSY");
 }
 
+/* Would break: a replica executes a SET that release 0.2.0 has logged and
+ * rejected, or takes the value to compare with for an option. */
+static void newer_conditions_go_by_the_level_of_the_entry(void **state)
+{
+    struct rig *r = *state;
+
+    limit(r, (struct keyspace_limits){.flags = KEYSPACE_UNCOUNTED,
+                                      .default_ttl_ms = 50});
+    for (r->level = 6; r->level < 8; r->level++) {
+        says("SET k v IFNE KEEPTTL", "-ERR syntax error");
+        says("SET k v IFDNE IFEQ", "-ERR syntax error");
+        says("SET k v EX 0 IFDEQ x", "-ERR syntax error");
+        says("SET k v IFEQ IFNE", "null");
+    }
+    rig_exec(r, (struct exec){0},
+             "SET k v IFNE KEEPTTL; PTTL k; INCREX n; PTTL n");
+    assert_string_equal(rig_ends(r), "[+OK 50 [1 1] -1]");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        RIG_TEST(newer_conditions_go_by_the_level_of_the_entry),
         RIG_TEST(a_tree_is_buried_wherever_its_header_goes),
         RIG_TEST(ids_of_trees_survive_a_restart),
         RIG_TEST(values_of_a_collection_are_the_wrong_type),

@@ -8,8 +8,10 @@
 
 #include <cmocka.h>
 
+#include "proto/call/answer.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_level.h"
+#include "proto/call/eval.h"
 #include "tests/unit/proto/typed_call.h"
 
 static void assert_level(const char *line, unsigned level)
@@ -128,9 +130,48 @@ static void the_additions_of_redis_8_need_level_7(void **state UNUSED)
     assert_level("BITOP OR one one", 6);
 }
 
+/* Breaks if an argument of a lower level hides what the call needs. */
+static void value_conditions_need_level_8(void **state UNUSED)
+{
+    assert_level("INCREX k", 8);
+    assert_level("DELEX k IFEQ v", 8);
+    assert_level("DIGEST \"\"", 8);
+    assert_level("SET k v GET EX 1 ifdeq d", 8);
+    assert_level("SET k v IFNE IFEQ", 8);
+    assert_level("SET k v IFEQ IFNE", 6);
+    assert_level("SET ifne ifne EX ifne", 5);
+}
+
+/* Breaks if a request's flags hide the level of its commands or its reply. */
+static void a_request_needs_the_highest_level_in_it(void **state UNUSED)
+{
+    static const unsigned flags[] = {0, EVAL_BATCH, EVAL_RULES, EVAL_MAY_CROSS};
+    struct buf room = {0}, value = {0};
+    struct operation o = typed_exec((struct exec){0}, "GET k;DELEX k", &room);
+    struct exec e;
+
+    assert_int_equal(exec_decode(o.value, &e), STATUS_OK);
+    eval_encode_multi(&e, &value);
+    for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
+        struct operation multi = eval_of_multi(o.key, buf_slice(&value));
+        multi.argument |= flags[i];
+        assert_int_equal(operation_level(&multi), 8);
+    }
+    o.flags = OPERATION_ANY_GROUP;
+    assert_int_equal(operation_level(&o), 8);
+    buf_clear(&value);
+    answer_text(&value, ANSWER_DECIMAL, slice_str("1"));
+    o = typed_exec((struct exec){.answer = buf_slice(&value)}, "DEL k", &room);
+    assert_int_equal(operation_level(&o), 8);
+    buf_release(&room);
+    buf_release(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_needs_the_highest_level_in_it),
+        cmocka_unit_test(value_conditions_need_level_8),
         cmocka_unit_test(an_absent_name_needs_its_mark_and_level),
         cmocka_unit_test(new_options_and_calls_need_level_6),
         cmocka_unit_test(keys_values_and_patterns_are_no_options),

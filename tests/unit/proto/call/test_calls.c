@@ -65,6 +65,10 @@ static void keys_and_their_use_are_found(void **state UNUSED)
     has_keys("OBJECT HELP", "");
     has_keys("SET a 1 IFEQ 2", "a<> ");
     has_keys("DELIFEQ a 1", "a<> ");
+    has_keys("SET a 1 EX 1 IFDNE 2", "a<> ");
+    has_keys("DELEX a IFNE 1", "a<> ");
+    has_keys("DELEX a", "a> ");
+    has_keys("INCREX a", "a<> ");
     has_keys("MSETEX 2 a 1 b 2 EX 5", "a> b> ");
     has_keys("MSETEX 2 a 1 b", "");
     has_keys("PFMERGE a b c", "a<> b< c< ");

@@ -64,7 +64,7 @@ static bool item_text(const struct answer_item *item, struct buf *out)
 {
     static const char *const begins[ANSWER_LAST + 1] = {
         "null", "noarray", "", "", "'", "+", "-", "[", "set[", "map[",
-        "pairs[", "#", "(", "=", "keyed["};
+        "pairs[", "#", "(", "=", "keyed[", ","};
     char text[ANSWER_DOUBLE_SIZE + 1] = "";
 
     add(out, begins[item->kind]);

@@ -136,9 +136,24 @@ static void counts_and_channels_need_rights(void **state UNUSED)
         "[1 1 1 1 1]");
 }
 
+/* Would break: a script that falls back on older commands under release 0.2.0
+ * fails during an upgrade. */
+static void level_7_knows_no_commands_of_level_8(void **state UNUSED)
+{
+    lua_rig_clear(t);
+    t->script_run.level = 7;
+    lua_rig_script(t, "return {redis.pcall('delex'), "
+                      "redis.pcall('set', 'k', 1, 'ifne', 2), "
+                      "redis.call('incr', 'k')}", "0");
+    assert_non_null(strstr(lua_rig_run(t),
+                           "[-ERR Unknown Redis command called from script "
+                           "-ERR syntax error 1]"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        LUA_RIG_TEST(level_7_knows_no_commands_of_level_8),
         LUA_RIG_TEST(counts_and_channels_need_rights),
         LUA_RIG_TEST(blocking_commands_do_not_wait),
         LUA_RIG_TEST(new_calls_and_options_wait_for_their_level),

@@ -125,9 +125,27 @@ static void msetex_sets_all_keys_or_none(void **state)
     assert_says(c, "ttl c", "-1");
 }
 
+static void conditions_compare_values_or_digests(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "set k hello ifne hello", "+OK");
+    assert_says(c, "digest k", "'9555e8555c62dcfd'");
+    assert_says(c, "set k b ifdne 9555E8555C62DCFD", "null");
+    /* Redis 8.8.0 sends two replies to the first, and accepts the others. */
+    assert_says(c, "set k b ifdne 95 get",
+                "-ERR must be exactly 16 hexadecimal characters");
+    assert_says(c, "set k b ifne a xx", "-ERR syntax error");
+    assert_says(c, "set k b ifne a ifne b", "-ERR syntax error");
+    assert_says(c, "delex k ifne hello", "0");
+    assert_says(c, "delex k ifdeq 9555e8555c62dcfd", "1");
+    assert_says(c, "digest k", "null");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        CALLER_TEST(conditions_compare_values_or_digests),
         CALLER_TEST(msetex_sets_all_keys_or_none),
         CALLER_TEST(a_value_is_replaced_or_deleted_only_if_it_is_equal),
         CALLER_TEST(values_are_set_by_their_options),
