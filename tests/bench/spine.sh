@@ -6,12 +6,13 @@
 #                             jobs|data_types|large|snapshot|scale|moves|
 #                             backup|idle|console|secure|transactions|
 #                             limits|listing|archive|images|replay|streams|
-#                             switchover|idle_archive|hit_ratio|
+#                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|order|ycsb|kvrocks|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
+#   instructions  per command, against the last release; not part of all
 #   operations what operations cost, as ratios to a plain set
 #   data       load, scan, watchers, expiry: all, or those that are named
 #   failover   how long a group takes no writes when its leader dies or hangs
@@ -59,6 +60,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
+    instructions | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
@@ -80,7 +82,7 @@ make_release() {
         cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
             -DCOAT_TESTS=ON &&
         ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk \
-            ycsb_client job_load
+            ycsb_client job_load driven_clock
 }
 
 if [[ " $* " =~ \ --build[\ =] ]]; then

@@ -33,6 +33,9 @@ add_executable(job_load ${CMAKE_SOURCE_DIR}/tests/bench/job_load.c)
 # An emulated volume: tests/bench/cloud.py.
 add_library(slow_disk MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/slow_disk.c)
+# The daemons' time in tests/bench/instructions.py.
+add_library(driven_clock MODULE
+  ${CMAKE_SOURCE_DIR}/tests/bench/emulation/driven_clock.c)
 # Counts reads in flight: test_cold_reads.py. Shells load it too.
 add_library(read_depth MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/read_depth.c)
