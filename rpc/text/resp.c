@@ -234,15 +234,38 @@ static enum resp_result parse_words(struct resp_parser *p, struct slice bytes,
 
 /* ---- arrays of bulk strings ---- */
 
+/* A shortcut for the usual line at `p->at`: a type byte, a number from 1 to
+ * 999, and CR LF. Steps over it, or returns false and changes nothing. */
+static inline bool take_small(struct resp_parser *p, struct slice bytes,
+                              uint32_t *n)
+{
+    const uint8_t *s = bytes.data + p->at;
+    uint32_t i = 1, value = 0;
+
+    if (bytes.size - p->at < sizeof "$999\r\n" - 1)
+        return false;
+    for (; i <= 3 && s[i] >= '0' && s[i] <= '9'; i++)
+        value = value * 10 + (uint32_t)(s[i] - '0');
+    if (!value || s[1] == '0' || s[i] != '\r' || s[i + 1] != '\n')
+        return false;
+    *n = value;
+    p->at += i + 2;
+    return true;
+}
+
 static enum resp_result parse_count(struct resp_parser *p, struct slice bytes,
                                     size_t *size)
 {
     struct slice line;
     size_t next;
     int64_t n;
-    enum resp_result r = take_line(p, bytes, false,
-                                   "too big mbulk count string", &line, &next);
+    enum resp_result r;
 
+    if (take_small(p, bytes, &p->wanted)) {
+        p->state = AT_LENGTH;
+        return RESP_COMMAND;
+    }
+    r = take_line(p, bytes, false, "too big mbulk count string", &line, &next);
     if (r != RESP_COMMAND)
         return r;
     line = slice_of(line.data + 1, line.size - 1);
@@ -298,8 +321,14 @@ static enum resp_result parse_length(struct resp_parser *p,
                                      struct slice bytes, size_t *size)
 {
     size_t next;
-    enum resp_result r = take_length(p, bytes, &p->bulk, &next);
+    enum resp_result r;
 
+    if (p->at < RESP_COMMAND_MAX / 2 && bytes.data[p->at] == '$' &&
+        take_small(p, bytes, &p->bulk)) { /* far below the limits */
+        p->state = AT_BULK;
+        return RESP_COMMAND;
+    }
+    r = take_length(p, bytes, &p->bulk, &next);
     if (r != RESP_COMMAND)
         return r;
     *size = next;

@@ -205,6 +205,28 @@ static void what_is_malformed_is_named_as_redis_does(void **state)
     must_fail("a 'b'c\r\n", "Protocol error: unbalanced quotes in request");
 }
 
+/* Would break: the shortcut for small numbers accepts more than the parser. */
+static void small_numbers_are_checked_like_others(void **state UNUSED)
+{
+    static const char *const bad[] = {"", "01", "00", "+1", "1 ", "1\r", ":"};
+    char text[1200];
+
+    for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+        snprintf(text, sizeof text, "*%s\r\n$1\r\na\r\n", bad[i]);
+        must_fail(text, "Protocol error: invalid multibulk length");
+        snprintf(text, sizeof text, "*1\r\n$%s\r\na\r\n", bad[i]);
+        must_fail(text, "Protocol error: invalid bulk length");
+    }
+    must_fail("*1\r\n:1\r\na\r\n", "Protocol error: expected '$', got ':'");
+    for (int n = 0; n <= 1100; n++) {
+        struct resp_parser p = {0};
+        snprintf(text, sizeof text, "*1\r\n$%d\r\n%*s\r\n", n, n, "");
+        must_parse(&p, slice_str(text));
+        assert_int_equal(resp_argument(&p, 0).size, n);
+        resp_parser_release(&p);
+    }
+}
+
 /* Would break: a client that never ends a line fills the node's memory. */
 static void lines_have_a_limit(void **state)
 {
@@ -411,6 +433,7 @@ int main(void)
         cmocka_unit_test(a_command_that_was_not_taken_is_given_again),
         cmocka_unit_test(lines_are_split_into_words_with_quotes),
         cmocka_unit_test(what_is_malformed_is_named_as_redis_does),
+        cmocka_unit_test(small_numbers_are_checked_like_others),
         cmocka_unit_test(lines_have_a_limit),
         cmocka_unit_test(what_is_over_a_limit_is_stepped_over),
         cmocka_unit_test(a_command_has_a_limit_in_all),
