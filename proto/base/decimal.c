@@ -116,3 +116,20 @@ int decimal_compare(struct slice a, struct slice b)
         return sign(&x) - sign(&y);
     return sign(&x) * compare_magnitudes(&x, &y);
 }
+
+unsigned decimal_write(char *at, int64_t v)
+{
+    uint64_t u = v < 0 ? 0 - (uint64_t)v : (uint64_t)v;
+    unsigned size = v < 0 ? 2 : 1;
+
+    for (uint64_t power = 10; power <= u; power *= 10) /* 10^19 fits */
+        size++;
+    if (v < 0)
+        *at = '-';
+    at += size;
+    do {
+        *--at = (char)('0' + u % 10);
+        u /= 10;
+    } while (u);
+    return size;
+}

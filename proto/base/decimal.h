@@ -22,4 +22,8 @@ MUST_CHECK bool decimal_is(struct slice text);
 /* Compares two valid numbers, with a result like that of strcmp(). */
 int decimal_compare(struct slice a, struct slice b);
 
+/* Writes an integer, much faster than snprintf() and without a NUL. Returns its
+ * size, which is at most 20 bytes. */
+unsigned decimal_write(char *at, int64_t v);
+
 #endif

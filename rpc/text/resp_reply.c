@@ -3,21 +3,11 @@
 
 #include <stdio.h>
 
+#include "proto/base/decimal.h"
+
 unsigned resp_from_integer(char *at, int64_t v)
 {
-    char digits[RESP_INTEGER_SIZE];
-    uint64_t u = v < 0 ? 0 - (uint64_t)v : (uint64_t)v;
-    unsigned n = 0, size = 0;
-
-    do {
-        digits[n++] = (char)('0' + u % 10);
-        u /= 10;
-    } while (u);
-    if (v < 0)
-        at[size++] = '-';
-    while (n)
-        at[size++] = digits[--n];
-    return size;
+    return decimal_write(at, v);
 }
 
 /* A type's byte, a number, the end of the line. */

@@ -80,10 +80,7 @@ void machine_incr(struct doing *d, const struct operation *o,
         r->status = STATUS_OVERFLOW;
         return;
     }
-    store_text(d, o, &c, text,
-               (unsigned)snprintf(text, sizeof text, "%lld",
-                                  (long long)number),
-               r);
+    store_text(d, o, &c, text, decimal_write(text, number), r);
     if (r->status == STATUS_OK)
         r->argument = (uint64_t)number;
 }

@@ -1,11 +1,10 @@
 /* type_hash.c - the hash commands. HSCAN and HRANDFIELD are in type_members.c,
  * and field expiry is in type_hash_expiry.c. */
-#include <stdio.h>
-
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
 #include "node/machine/collection/collection.h"
 #include "node/machine/types/float80.h"
+#include "proto/base/decimal.h"
 
 static struct collection *open_hash(struct call *c)
 {
@@ -84,7 +83,7 @@ void call_hincrby(struct call *c)
     } else if (__builtin_add_overflow(number, by, &number)) {
         call_error(c, "ERR increment or decrement would overflow");
     } else {
-        snprintf(text, sizeof text, "%lld", (long long)number);
+        text[decimal_write(text, number)] = 0;
         set_field(c, k, slice_str(text), KEY_EVENT_HINCRBY);
         answer_integer(c->out, number);
     }

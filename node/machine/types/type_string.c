@@ -283,7 +283,7 @@ void call_string_incr(struct call *c)
     } else if (__builtin_add_overflow(n, by, &n)) {
         call_error(c, "ERR increment or decrement would overflow");
     } else {
-        snprintf(text, sizeof text, "%lld", (long long)n);
+        text[decimal_write(text, n)] = 0;
         string_write(c, c->words[1], slice_str(text), h.deadline,
                      KEY_EVENT_INCRBY);
         answer_integer(c->out, n);

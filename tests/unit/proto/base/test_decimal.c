@@ -107,12 +107,34 @@ static void every_way_to_write_a_number_is_that_number(void **state)
     }
 }
 
+static void must_write(int64_t v)
+{
+    char got[21] = "", wanted[21];
+
+    assert_int_equal(decimal_write(got, v),
+                     snprintf(wanted, sizeof wanted, "%lld", (long long)v));
+    assert_string_equal(got, wanted);
+}
+
+/* Replicas of earlier releases store the text that snprintf() gives. */
+static void integers_are_written_as_by_printf(void **state UNUSED)
+{
+    must_write(INT64_MIN);
+    must_write(INT64_MAX);
+    for (int64_t power = 1000000000000000000; power; power /= 10)
+        for (int64_t v = power - 1; v <= power + 1; v++) {
+            must_write(v);
+            must_write(-v);
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_a_number),
         cmocka_unit_test(numbers_have_their_order),
         cmocka_unit_test(every_way_to_write_a_number_is_that_number),
+        cmocka_unit_test(integers_are_written_as_by_printf),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
