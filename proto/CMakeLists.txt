@@ -3,6 +3,8 @@ add_library(coat_base STATIC
   base/arena.c base/blob.c base/bytes.c base/hash_table.c base/log.c
   base/status.c)
 set_property(TARGET coat_base PROPERTY POSITION_INDEPENDENT_CODE ON)
+# With -fPIC alone, GCC inlines only static functions.
+target_compile_options(coat_base PRIVATE -fno-semantic-interposition)
 
 set(pb ${CMAKE_CURRENT_BINARY_DIR})
 add_custom_command(
@@ -60,6 +62,7 @@ add_library(coat_proto STATIC
   $<TARGET_OBJECTS:coat_pb>)
 add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)
+target_compile_options(coat_proto PRIVATE -fno-semantic-interposition)
 target_link_libraries(coat_proto PUBLIC coat_base PkgConfig::ISAL
   PkgConfig::XXHASH PkgConfig::PROTOBUF_C)
 if(COAT_SANITIZE)

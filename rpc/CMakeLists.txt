@@ -10,6 +10,8 @@ add_library(coat_rpc_pure STATIC
   text/event_source.c text/http.c text/http_body.c text/resp.c
   text/resp_reply.c)
 set_property(TARGET coat_rpc_pure PROPERTY POSITION_INDEPENDENT_CODE ON)
+# With -fPIC alone, GCC inlines only static functions.
+target_compile_options(coat_rpc_pure PRIVATE -fno-semantic-interposition)
 target_link_libraries(coat_rpc_pure PUBLIC coat_proto)
 
 add_library(coat_rpc STATIC
@@ -19,6 +21,7 @@ add_library(coat_rpc STATIC
   tls/accept_queue.c tls/tls.c tls/tls_context.c tls/tls_flaws.c
   tls/tls_handshake.c tls/tls_hub.c tls/tls_pem.c tls/tls_verify.c)
 set_property(TARGET coat_rpc PROPERTY POSITION_INDEPENDENT_CODE ON)
+target_compile_options(coat_rpc PRIVATE -fno-semantic-interposition)
 target_link_libraries(coat_rpc PUBLIC coat_rpc_pure coat_proto PkgConfig::LIBUV
   PkgConfig::OPENSSL Threads::Threads)
 

@@ -49,7 +49,8 @@ static void *allocate(void *arg, void *old, size_t old_size, size_t size)
     _Static_assert(LUAI_EXTRASPACE == 0, "a coroutine begins its block");
     if (old == s->running) /* do not keep a pointer to a freed coroutine */
         s->running = s->L;
-    free(old);
+    if (old) /* Lua frees many empty arrays */
+        free(old);
     return NULL;
 }
 

@@ -1,7 +1,6 @@
 /* sha.c - see sha.h. */
 #include "node/script/sha.h"
 
-#include <ctype.h>
 #include <openssl/sha.h>
 #include <stdlib.h>
 
@@ -23,7 +22,9 @@ bool sha_normalize(struct slice word, char out[EVAL_SHA_BYTES])
 {
     if (word.size != EVAL_SHA_BYTES)
         return false;
+    /* In place and without tolower(), so that the compiler vectorizes it. */
+    memmove(out, word.data, EVAL_SHA_BYTES);
     for (size_t i = 0; i < EVAL_SHA_BYTES; i++)
-        out[i] = (char)tolower(word.data[i]);
+        out[i] = (char)(out[i] | (out[i] >= 'A' && out[i] <= 'Z' ? 0x20 : 0));
     return true;
 }

@@ -26,7 +26,8 @@ void store_value_release(struct store_value *v)
     table_unref(v->table);
     row_segment_unref(v->rows);
     blob_unref(v->page);
-    free(v->copy);
+    if (v->copy) /* free(NULL) takes jemalloc's slow path */
+        free(v->copy);
     *v = (struct store_value){0};
 }
 

@@ -39,7 +39,8 @@ void *xcalloc(size_t n, size_t size)
 
 void *xrealloc(void *old, size_t size)
 {
-    void *p = realloc(old, size ? size : 1);
+    /* Only malloc() has a fast path in jemalloc. */
+    void *p = old ? realloc(old, size ? size : 1) : xmalloc(size);
     if (!p)
         out_of_memory(size);
     return p;
@@ -53,7 +54,8 @@ char *xstrdup(const char *text)
 
 void buf_release(struct buf *b)
 {
-    free(b->data);
+    if (b->data) /* free(NULL) takes jemalloc's slow path */
+        free(b->data);
     *b = (struct buf){0};
 }
 

@@ -103,9 +103,10 @@ enum status answer_read(struct reader *r, struct answer_item *out)
 
 enum status answer_skip(struct reader *r)
 {
-    uint32_t left[ANSWER_DEPTH_MAX + 1] = {1};
+    uint32_t left[ANSWER_DEPTH_MAX + 1]; /* set up to `depth` */
     unsigned depth = 0;
 
+    left[0] = 1;
     while (depth || left[0]) {
         struct answer_item item;
         if (!left[depth]) {

@@ -68,8 +68,19 @@ static int compare(const void *x, const void *y)
 
 int64_t clock_median(int64_t *offsets, unsigned n)
 {
+    /* Each Redis write gets here, and qsort() is slow for a few nodes. */
+    enum { INSERTION_SORT_MAX = 32 };
+
     assert(n > 0);
-    qsort(offsets, n, sizeof *offsets, compare);
+    if (n > INSERTION_SORT_MAX)
+        qsort(offsets, n, sizeof *offsets, compare);
+    for (unsigned i = 1; i < n; i++) {
+        int64_t offset = offsets[i];
+        unsigned at = i;
+        for (; at && offsets[at - 1] > offset; at--)
+            offsets[at] = offsets[at - 1];
+        offsets[at] = offset;
+    }
     return offsets[(n - 1) / 2];
 }
 

@@ -73,9 +73,11 @@ static void pool_give(struct redis *d, struct redis_cmd *cmd)
         cmd->release(cmd);
     redis_writes_forget(cmd);
     d->gathered -= cmd->counted;
-    free(cmd->parts);
-    free(cmd->again);
-    free(cmd->state);
+    if (cmd->parts || cmd->again || cmd->state) { /* most have none */
+        free(cmd->parts);
+        free(cmd->again);
+        free(cmd->state);
+    }
     keep_small(d, &cmd->reply);
     keep_small(d, &cmd->keep);
     blob_unref(cmd->large);

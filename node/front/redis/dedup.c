@@ -116,6 +116,8 @@ struct redis_write *redis_write_of(struct redis_cmd *cmd, uint32_t part)
 void redis_writes_forget(struct redis_cmd *cmd)
 {
     redis_write_end(&cmd->write);
+    if (!cmd->writes)
+        return;
     for (uint32_t i = 0; i < cmd->n_writes; i++)
         redis_write_end(&cmd->writes[i]);
     free(cmd->writes);

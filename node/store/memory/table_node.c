@@ -11,13 +11,15 @@ enum {
 
 static uint64_t head_of(struct slice key, size_t prefix)
 {
-    uint8_t bytes[8] = {0};
+    uint64_t head = 0;
 
     if (key.size >= prefix + 8)
         return get_be64(key.data + prefix);
-    if (key.size > prefix)
-        memcpy(bytes, key.data + prefix, key.size - prefix);
-    return get_be64(bytes);
+    if (key.size > prefix && key.size >= 8)
+        return get_be64(key.data + key.size - 8) << 8 * (prefix + 8 - key.size);
+    for (size_t i = key.size; i > prefix; i--)
+        head = head >> 8 | (uint64_t)key.data[i - 1] << 56;
+    return head;
 }
 
 static size_t common(const uint8_t *a, const uint8_t *b, size_t max)
