@@ -8,7 +8,7 @@
 #                             limits|listing|archive|images|replay|streams|
 #                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
-#                             cloud|cuts|order|ycsb|kvrocks|all]
+#                             cloud|cuts|soak|order|ycsb|kvrocks|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -46,6 +46,7 @@
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
 #   hit_ratio  of the eviction policies, beside Valkey; not part of all
 #   cuts       void cuts and latency while archiving; not part of all
+#   soak       whether costs stay level for an hour; not part of all
 #   order      versus: standalone mode, ordered against unordered
 #   ycsb       half an hour on data 20 times the memory; not part of all
 #   kvrocks    one node beside Kvrocks, with small caches; not part of all
@@ -60,7 +61,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
-    instructions | \
+    instructions | soak | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
