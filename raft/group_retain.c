@@ -223,6 +223,14 @@ uint64_t group_retained_bytes(const struct group *g)
                : 0;
 }
 
+uint64_t group_first_needed(const struct group *g)
+{
+    struct log_need lowest = g->need;
+
+    lowest.estimated = true;
+    return MIN_OF(first_for(g, &lowest), g->tail.last);
+}
+
 static uint64_t lacks(const struct group *g, const struct log_need *n,
                       duration patience)
 {

@@ -26,4 +26,8 @@ struct group_backlog {
  * and it has made progress within `patience`. */
 struct group_backlog group_backlog(const struct group *g, duration patience);
 
+/* Returns the first entry that a member may need, including the last one that
+ * it has. While that is unknown, the result is as low as the limits allow. */
+uint64_t group_first_needed(const struct group *g);
+
 #endif

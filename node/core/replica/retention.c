@@ -103,15 +103,13 @@ uint64_t retention_release(const struct replica *r, uint64_t index,
 uint64_t retention_release_replicated(const struct shard *s, struct replica *r,
                                       struct effects *fx)
 {
-    const duration patience = retention_of(s, r).time;
-    uint64_t index = group_last(r->raft);
+    uint64_t index;
 
-    if (r->mode != REPLICA_SERVING || !patience.ms ||
+    if (r->mode != REPLICA_SERVING || !retention_of(s, r).time.ms ||
         has_disconnected_member(s, r))
         return 0;
-    /* Keep the slowest member's last entry too, to match its log against. */
-    index -= MIN_OF(index, group_backlog(r->raft, patience).entries + 1);
-    index = retention_release(r, MIN_OF(index, group_spare(r->raft)), fx);
+    index = MIN_OF(group_first_needed(r->raft) - 1, group_spare(r->raft));
+    index = retention_release(r, index, fx);
     group_abandon(r->raft, index);
     return index;
 }
