@@ -52,9 +52,11 @@ static uint64_t share_of(uint64_t excess, uint64_t own, uint64_t all,
 }
 
 static void share(const struct eviction_facts *f, struct eviction_plan *p,
-                  uint64_t earliest, struct amount pledged)
+                  struct amount pledged)
 {
-    const uint64_t last = MIN_OF(with_slack(f, p, earliest), FRONT_BLOCKED - 1);
+    const uint64_t last =
+        MIN_OF(f->unordered ? p->earliest : with_slack(f, p, p->earliest),
+               FRONT_BLOCKED - 1);
     const struct amount excess = amount_less(p->over, pledged);
     struct amount all = {0};
 
@@ -83,7 +85,7 @@ static bool has_turn(const struct eviction_facts *f)
     uint64_t all = 0, before = 0, drawn;
 
     for (const struct quota_use *u = f->uses; u < f->uses + f->n; u++) {
-        if (!is_heard(f, u) || u->front >= FRONT_BLOCKED)
+        if (!is_heard(f, u) || u->front != f->own->front)
             continue;
         all += u->keys;
         before += u->group < f->own->group ? u->keys : 0;
@@ -111,6 +113,8 @@ struct eviction_plan eviction_plan(const struct eviction_facts *f)
             return (struct eviction_plan){.preparing = true};
         pledged.keys += u->pledge.keys;
         pledged.bytes += u->pledge.bytes;
+        if (u->front < FRONT_BLOCKED)
+            p.latest = MAX_OF(p.latest, u->front);
         if (u == own)
             continue;
         others = MIN_OF(others, u->front);
@@ -125,7 +129,8 @@ struct eviction_plan eviction_plan(const struct eviction_facts *f)
     if (f->unordered)
         p.first = has_turn(f);
     p.spare = own->keys / EVICTION_SPARE;
-    share(f, &p, MIN_OF(others, own->front), pledged);
+    p.earliest = MIN_OF(others, own->front);
+    share(f, &p, pledged);
     return p;
 }
 

@@ -12,8 +12,8 @@
  * roughly global order, even from a group without writes. A group takes a new
  * share only after the other sharing groups have reported again.
  *
- * With the policy UNUSED, times do not compare. Every group that can evict
- * reports FRONT_UNKNOWN, so all of them share the excess.
+ * With the policy UNUSED, times do not compare. A group that can evict reports
+ * FRONT_UNKNOWN plus its hand's lap. Those in the lowest lap share the excess.
  *
  * Each report also gives the number of SLOTS that its usage covers. If the
  * reports cover more slots than exist, some keys are counted twice, and no
@@ -65,6 +65,8 @@ struct eviction_plan {
     uint64_t until;
     /* Number of keys past `until` that may be evicted too. */
     uint64_t spare;
+    /* The range of the fronts. `latest` is 0 if no group can evict. */
+    uint64_t earliest, latest;
 };
 
 struct eviction_plan eviction_plan(const struct eviction_facts *f);

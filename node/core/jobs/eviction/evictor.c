@@ -459,6 +459,9 @@ static bool evict(struct shard *s, struct replica *r, struct eviction *e,
     e->full = (keys || bytes) && over;
     e->hand.urgent = now.over.keys > k->keys_max / URGENT_MARGIN ||
                      now.over.bytes > k->bytes_max / URGENT_MARGIN;
+    if (eviction_has_hand(e) && now.latest)
+        hand_follow(&e->hand, now.earliest - FRONT_UNKNOWN,
+                    now.latest - FRONT_UNKNOWN, s->now);
     if (now.exhausted)
         e->refusals = (now.over.keys ? KEYSPACE_NO_KEYS : 0) |
                       (now.over.bytes ? KEYSPACE_NO_BYTES : 0);
@@ -559,7 +562,8 @@ void evictor_note(struct shard *s, uint32_t group, uint32_t keyspace,
     struct eviction *e =
         s->jobs->evictor.uses_bytes ? find(s, group, keyspace) : NULL;
 
-    if (e && eviction_has_hand(e))
+    /* A write that has to wait comes again, which is no second use. */
+    if (e && eviction_has_hand(e) && !(e->full && operation_adds(o)))
         hand_note(&e->hand, o);
 }
 
@@ -620,6 +624,8 @@ static uint64_t reported_front(const struct eviction *e,
         (g && g->lowest_rank < UINT64_MAX) || p->move != m->move.last ||
         p->phase != m->move.phase;
 
+    if (eviction_has_hand(e) && p->front == FRONT_UNKNOWN)
+        return FRONT_UNKNOWN + e->hand.lap;
     return may_have_lines ? MIN_OF(p->front, FRONT_BLOCKED) : p->front;
 }
 

@@ -46,6 +46,17 @@ void hand_wrap(struct hand *h)
     h->skip = h->cold ? h->keys / 2 : 0;
 }
 
+void hand_follow(struct hand *h, uint64_t lowest, uint64_t highest, instant now)
+{
+    /* A new leader, or a group that could not evict, does not make up laps. */
+    if (highest > h->lap + 1 || (h->cold && !h->lap))
+        h->lap = highest;
+    if (h->lap <= lowest)
+        h->wrapped = now;
+    else if (instant_since(now, h->wrapped).ms >= HAND_REST_MS)
+        h->barren = h->debt = 0;
+}
+
 static bool must_evict(const struct hand *h)
 {
     return h->run == HAND_RUN_MAX &&
@@ -54,9 +65,13 @@ static bool must_evict(const struct hand *h)
 
 bool hand_pass(struct hand *h, struct slice key)
 {
-    if (must_evict(h) || (!h->skip && !recent_uses_spare(&h->uses, key)))
+    h->skip = MIN_OF(h->skip, h->keys / 2);
+    if (h->skip) {
+        h->skip--;
+        return true;
+    }
+    if (must_evict(h) || !recent_uses_spare(&h->uses, key))
         return false;
-    h->skip -= h->skip > 0;
     h->barren++;
     h->run += h->run < HAND_RUN_MAX;
     h->debt += h->debt < HAND_DEBT_MAX;

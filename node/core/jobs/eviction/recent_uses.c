@@ -2,6 +2,8 @@
 #include "node/core/jobs/eviction/recent_uses.h"
 
 #include <stdlib.h>
+
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include "proto/base/macros.h"

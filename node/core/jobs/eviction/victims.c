@@ -108,7 +108,8 @@ static bool choose_unused(struct eviction *e, const struct machine *m,
     }
     buf_clear(&p->from);
     hand_wrap(&e->hand);
-    return p->front == FRONT_UNKNOWN;
+    e->hand.lap += p->front == FRONT_UNKNOWN;
+    return false;
 }
 
 bool victims_choose(struct eviction *e, const struct machine *m,

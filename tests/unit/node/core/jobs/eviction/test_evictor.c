@@ -203,6 +203,21 @@ static void keys_that_are_read_stay_without_a_write(void **state UNUSED)
     assert_int_equal(left("session", 0, 10), 0);
 }
 
+/* Would break: groups without new keys lose those that are in use, or keep
+ * those that are not. */
+static void idle_groups_give_up_only_unused_keys(void **state UNUSED)
+{
+    change(KEYSPACE_CREATE, LRU, 150);
+    fill("old", 60, 0);
+    fill("session", 12, 0);
+    for (unsigned i = 0; i < 700; i++) {
+        assert_int_equal(ask(OP_SET, "{page}", i, 0), STATUS_OK);
+        assert_int_equal(ask(OP_GET, "session", i % 12, 0), STATUS_OK);
+        trial_run(&t, 20);
+    }
+    assert_in_range(left("old", 0, 60), 0, 10);
+}
+
 /* Would break: a leader without notes starts with the most popular keys. */
 static void new_leaders_keep_the_popular_keys(void **state UNUSED)
 {
@@ -259,6 +274,7 @@ int main(void)
         TEST(keys_that_were_there_are_counted_and_evicted),
         TEST(a_first_limit_is_shared_by_the_groups),
         TEST(keys_that_are_read_stay_without_a_write),
+        TEST(idle_groups_give_up_only_unused_keys),
         TEST(new_leaders_keep_the_popular_keys),
         TEST(tables_fit_their_keys_and_the_budget),
     };

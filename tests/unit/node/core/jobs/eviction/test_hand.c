@@ -47,6 +47,9 @@ static void a_cold_hand_passes_the_older_half(void **state UNUSED)
     assert_int_equal(victims(h, 60, false), 60);
     h.cold = 1;
     assert_int_equal(victims(h, 60, false), 10);
+    h.urgent = true;
+    h.keys = 4ul * HAND_DEBT_MAX;
+    assert_int_equal(victims(h, 2 * HAND_DEBT_MAX, false), 0);
 }
 
 int main(void)
