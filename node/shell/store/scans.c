@@ -109,9 +109,12 @@ static void advance(struct store_iter *it, struct slice target, bool reverse)
 static bool fits_loop(const struct scan_run *run, const struct store_iter *it,
                       size_t *bytes)
 {
-    struct slice value = store_iter_value(it);
+    struct slice value = store_iter_value(it), pattern = run->scan.pattern;
+    size_t once = 0; /* only the part from the first star on can backtrack */
 
-    *bytes += store_iter_key(it).size * (1 + run->scan.pattern.size);
+    while (once < pattern.size && pattern.data[once] != '*')
+        once++;
+    *bytes += once + store_iter_key(it).size * (1 + pattern.size - once);
     if (run->writer.values) {
         if (value.size < store_iter_size(it) || record_is_paged(value))
             return false;

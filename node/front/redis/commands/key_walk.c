@@ -259,7 +259,9 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
 
     glob_prefix(pattern, &w->within);
     w->within.size = MIN_OF(w->within.size, (size_t)ACCESS_PREFIX_MAX);
-    tagged = w->n > 1 && slot_is_decided(0, buf_slice(&w->within));
+    tagged = w->n > 1 && slot_is_decided(0, buf_slice(&w->within)) &&
+             (!w->visible ||
+              redis_is_spread(cmd->client->door->l, cmd->database));
     if (tagged)
         keep_group_of_tag(cmd, w);
     if (tagged || (h && !rights_cover(h, RIGHT_READ,
