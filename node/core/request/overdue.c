@@ -156,11 +156,13 @@ static bool reread_ready(struct shard *s, struct replica *r, struct effects *fx)
     (void)timekeeper_stamp(s, r, &now_ms);
     for (unsigned left = r->reads.overdue.n; left; left--) {
         struct read *x = read_list_pop(&r->reads.overdue);
+        bool waits;
         /* Do not wait for a future time if the clock has been set back. */
         x->due_ms = MIN_OF(x->due_ms, now_ms);
-        wants_entry |= may_be_overdue(s, r, x);
-        if (may_be_overdue(s, r, x) || is_behind_reread(x) ||
-            (x->swept && x->after > r->done_seq && !s->log_full))
+        waits = may_be_overdue(s, r, x) ||
+                (x->swept && x->after > r->done_seq && !s->log_full);
+        wants_entry |= waits;
+        if (waits || is_behind_reread(x))
             read_list_add(&r->reads.overdue, x);
         else
             readpath_read(s, r, x, fx);

@@ -121,7 +121,8 @@ def counts_deadlines(c, r):
                 500000 < int(got["db2.avg_ttl"]) <= 1005000)
     wait_until(lambda: all(is_settled(info(x)) for x in each), 60,
                "every node has two keys left, one with a deadline")
-    same(sum(int(info(x)["expired_keys"]) for x in each), 10)
+    wait_until(lambda: sum(int(info(x)["expired_keys"]) for x in each) == 10,
+               60, "ten keys have expired")
     wait_until(lambda: sum(int(info(x)["expired_fields"]) for x in each) == 5,
                60, "five fields have expired")
     got = info(r)
