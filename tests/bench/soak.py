@@ -17,11 +17,12 @@ SESSION_SECONDS, IDLE_SECONDS = 60, 30
 
 def measure(name: str, load: UnevenLoad, step: Callable[[], None],
             seconds: float, rate: int) -> None:
-    a, start = load.totals(), time.monotonic()
+    a = load.totals()
     for i in range(1, int(seconds * rate) + 1):
         step()
-        time.sleep(max(0, start + i / rate - time.monotonic()))
-    took, b = time.monotonic() - start, load.totals()
+        time.sleep(max(0, a.seconds + i / rate - time.monotonic()))
+    b = load.totals()
+    took = b.seconds - a.seconds
     commands, cpu = b.commands - a.commands, b.cpu - a.cpu
     each = f"{cpu / commands * 1e6:.0f}" if commands else ""
     print(f"| {name} | {commands / took:.0f} | {b.flushes - a.flushes:.0f} "

@@ -2,6 +2,7 @@
 costs: a busy queue, quiet counters, expiring sessions and a full cache."""
 import glob
 import random
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -18,6 +19,7 @@ COUNTERS = 24
 @dataclass
 class Totals:
     """Sums over all nodes since their start; memory is the current value."""
+    seconds: float
     commands: int
     flushes: float
     tables: int
@@ -105,7 +107,8 @@ class UnevenLoad:
 
         self.note_tables()
         return Totals(
-            self.commands, total("coatcheck_store_flushes_total"),
+            time.monotonic(), self.commands,
+            total("coatcheck_store_flushes_total"),
             len(self.tables), sum(map(written_by, nodes)),
             total("coatcheck_log_sync_duration_seconds_count"),
             total("process_cpu_seconds_total"),

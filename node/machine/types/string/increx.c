@@ -3,13 +3,12 @@
  * Floats use float80.h, so that all replicas store the same text. */
 #include "node/machine/calls/functions.h"
 
-#include <stdio.h>
-
 #include "node/machine/calls/args.h"
 #include "node/machine/types/float80.h"
 #include "node/machine/types/number.h"
 #include "node/machine/types/type_key.h"
 #include "node/machine/types/type_string.h"
+#include "proto/base/decimal.h"
 
 /* The options up to TIME take an argument. */
 enum option { BY, LBOUND, UBOUND, TIME, PERSIST, ENX, SATURATE, OPTIONS };
@@ -137,7 +136,7 @@ static const char *add_integer(struct call *c, const struct increx *x,
     if (__builtin_sub_overflow(sum, was, &applied))
         return "ERR applied increment would overflow";
     if (fits || x->at[SATURATE]) {
-        snprintf(text, sizeof text, "%lld", (long long)sum);
+        text[decimal_write(text, sum)] = 0;
         store(c, x, h, slice_str(text));
     }
     answer_integer(c->out, sum);
