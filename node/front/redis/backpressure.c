@@ -101,7 +101,8 @@ void redis_count_write(struct redis_cmd *cmd)
     cmd->tells = !cmd->is_read &&
                  (cmd->op.flags & OPERATION_PREVIOUS || op == OP_EXEC ||
                   op == OP_EVAL ||
-                  (op == OP_CALL && call && call->traits & CALL_REVEALS));
+                  (op == OP_CALL && call &&
+                   (call->traits & CALL_REVEALS || call->number == CALL_SET)));
     cmd->client->telling += cmd->tells;
 }
 

@@ -173,6 +173,15 @@ static void a_write_waits_for_large_replies_of_its_group(void **state UNUSED)
     assert_memory_equal(client->conn->out.data, "-TRYAGAIN", 9);
 }
 
+/* Breaks if a client that does not read can pile up the old values. */
+static void a_conditional_set_may_have_a_large_reply(void **state UNUSED)
+{
+    assert_true(staged_says(client, "set a 1 ifeq 2 get\r\n"));
+    assert_int_equal(client->telling, 1);
+    find_large(0);
+    assert_int_equal(client->telling, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +194,7 @@ int main(void)
         ANSWERING(a_refused_write_acknowledges_later_replies),
         ANSWERING(a_lost_write_keeps_its_sequence_number),
         ANSWERING(a_write_waits_for_large_replies_of_its_group),
+        ANSWERING(a_conditional_set_may_have_a_large_reply),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
