@@ -103,12 +103,14 @@ uint64_t retention_release(const struct replica *r, uint64_t index,
 uint64_t retention_release_replicated(const struct shard *s, struct replica *r,
                                       struct effects *fx)
 {
+    const struct group_retention limits = retention_of(s, r);
     uint64_t index;
 
-    if (r->mode != REPLICA_SERVING || !retention_of(s, r).time.ms ||
-        has_disconnected_member(s, r))
+    if (r->mode != REPLICA_SERVING || !limits.time.ms || limits.absence)
         return 0;
     index = MIN_OF(group_first_needed(r->raft) - 1, group_spare(r->raft));
+    if (index < group_first(r->raft))
+        return 0;
     index = retention_release(r, index, fx);
     group_abandon(r->raft, index);
     return index;

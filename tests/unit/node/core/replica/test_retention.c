@@ -286,6 +286,18 @@ static void trailing_entries_fit_into_a_trimmed_log(void **state)
     trial_release(&t);
 }
 
+/* Would break: beside a dead node, trailing entries are rewritten forever. */
+static void nothing_is_kept_for_a_member_that_stays_away(void **state UNUSED)
+{
+    struct sim_node *absent, *leader = start(&absent);
+
+    trial_run(&t, 61000);
+    assert_int_equal(write_while_pinning(), 0);
+    assert_true(wal_first(leader->journal.wal, 1) >=
+                trial_replica(leader, 1)->flushed);
+    finish(absent, true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +312,7 @@ int main(void)
         cmocka_unit_test(a_small_retained_log_is_rewritten),
         cmocka_unit_test(an_idle_group_gives_up_a_large_last_entry),
         cmocka_unit_test(flushed_entries_are_released_without_a_flush),
+        cmocka_unit_test(nothing_is_kept_for_a_member_that_stays_away),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
