@@ -17,6 +17,11 @@ enum {
     /* Sizes the block cache so that all indexes and filters fit. They take up
      * to a 32nd of compressed files, and have priority in half of the cache. */
     FILE_BYTES_PER_CACHE_BYTE = 16,
+    /* RocksDB keeps the blocks of deleted tables until the cache is full. A
+     * large cache is therefore limited to a multiple of the files' size, which
+     * allows for compression. */
+    LARGE_CACHE_BYTES = 256 << 20,
+    CACHE_BYTES_PER_FILE_BYTE = 4,
     /* Most that the block cache shrinks per tick, because the calling thread
      * does the freeing. */
     SHRINK_BYTES = 4 << 20,
@@ -59,11 +64,12 @@ static void size_caches(struct store_env *e)
         least + own - MIN_OF(own, atomic_load(&e->lent_bytes));
     const uint64_t size = rocksdb_cache_get_capacity(e->cache);
     const uint64_t rows = atomic_load(&e->rows.bytes);
-    uint64_t want =
-        atomic_load(&e->load.file_bytes) / FILE_BYTES_PER_CACHE_BYTE;
+    const uint64_t files = atomic_load(&e->load.file_bytes);
+    const uint64_t useful =
+        MAX_OF(files * CACHE_BYTES_PER_FILE_BYTE, (uint64_t)LARGE_CACHE_BYTES);
+    uint64_t want = MIN_OF(files / FILE_BYTES_PER_CACHE_BYTE, total / 4 * 3);
 
-    want = e->options.cache_grows ? MAX_OF(MIN_OF(want, total / 4 * 3), least)
-                                  : least;
+    want = e->options.cache_grows ? MAX_OF(want, MIN_OF(least, useful)) : least;
     if (want + SHRINK_BYTES < size)
         want = size - SHRINK_BYTES;
     atomic_store(&e->rows.bytes_max, total - want);

@@ -91,6 +91,25 @@ static void the_block_cache_follows_the_data(void **state UNUSED)
     }
 }
 
+/* Would break: beside a small, busy queue, memory grows for hours with the
+ * blocks of deleted tables. */
+static void a_small_store_does_not_fill_a_large_cache(void **state UNUSED)
+{
+    static const uint64_t files[] = {1, 100, 9000}, cache[] = {256, 400, 1024};
+
+    fixture_init(&f, &(struct store_env_options){.cache_bytes = 1024 * MIB,
+                                                 .cache_grows = true});
+    fixture_open(&f);
+    for (unsigned i = 0; i < ARRAY_LEN(files); i++) {
+        f.env->load.file_bytes = files[i] * MIB;
+        for (unsigned tick = 0; tick < 200; tick++)
+            store_env_tick(f.env);
+        assert_int_equal(rocksdb_cache_get_capacity(f.env->cache),
+                         cache[i] * MIB);
+    }
+    fixture_release(&f);
+}
+
 /* Would break: the evictors' tables come on top of memory-mib. */
 static void lent_memory_leaves_the_row_caches(void **state UNUSED)
 {
@@ -114,6 +133,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_backlog_is_pressure_while_compactions_move),
         cmocka_unit_test(the_block_cache_follows_the_data),
+        cmocka_unit_test(a_small_store_does_not_fill_a_large_cache),
         cmocka_unit_test(lent_memory_leaves_the_row_caches),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
