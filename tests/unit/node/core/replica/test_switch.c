@@ -46,6 +46,17 @@ static bool committing(struct trial *x UNUSED, void *arg)
     return r->install && r->install->committing;
 }
 
+/* The store is slow meanwhile, or the commit could end between two checks. */
+static void start_until_commit(struct sim_node *lost)
+{
+    const unsigned store_max = t.c.store_max;
+
+    start_node(&t.c, lost);
+    t.c.store_max = 200;
+    trial_wait(&t, 60000, committing, lost, "a commit");
+    t.c.store_max = store_max;
+}
+
 /* Makes the replica on `n` fail by sending it an append from a second leader of
  * the same term. */
 static void second_leader(struct sim_node *n)
@@ -118,8 +129,7 @@ static void a_failed_switch_is_tried_again(void **state)
 
     (void)state;
     lost = left_behind(&o);
-    start_node(&t.c, lost);
-    trial_wait(&t, 60000, committing, lost, "a commit");
+    start_until_commit(lost);
     t.c.stall = 4000; /* all store operations fail */
     trial_wait(&t, 10000, failed, lost, "a failure");
     t.c.stall = 0;
@@ -139,8 +149,7 @@ static void a_switch_is_tried_however_often_it_failed(void **state)
 
     (void)state;
     lost = left_behind(&o);
-    start_node(&t.c, lost);
-    trial_wait(&t, 60000, committing, lost, "a commit");
+    start_until_commit(lost);
     trial_replica(lost, 1)->restarts = 8;
     t.c.stall = 4000;
     trial_wait(&t, 10000, failed, lost, "a failure");

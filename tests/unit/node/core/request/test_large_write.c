@@ -251,7 +251,7 @@ static unsigned window_after(unsigned sync_ms, unsigned ms, bool lose_first)
     if (lose_first) {
         trial_run(&t, 1);
         network_break(&t.c, n->place, leader->place, CHANNEL_BULK);
-        trial_run(&t, 20);
+        trial_run(&t, 31); /* a node notices within 30 ms */
     }
     for (; !asking.answered; trial_run(&t, 1))
         widest = MAX_OF(widest, n->loops[0].shard->forwards.count);
