@@ -226,9 +226,15 @@ uint64_t group_retained_bytes(const struct group *g)
 uint64_t group_first_needed(const struct group *g)
 {
     struct log_need lowest = g->need;
+    uint64_t first;
 
     lowest.estimated = true;
-    return MIN_OF(first_for(g, &lowest), g->tail.last);
+    first = MIN_OF(first_for(g, &lowest), g->tail.last);
+    /* A quiet group's trailing entries save a snapshot after any absence. */
+    for (unsigned i = 0; g->role == GROUP_LEADER && i < g->n_peers; i++)
+        if (g->peers[i].need.index >= g->tail.first)
+            first = MIN_OF(first, g->peers[i].need.index);
+    return first;
 }
 
 static uint64_t lacks(const struct group *g, const struct log_need *n,

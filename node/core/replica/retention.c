@@ -108,10 +108,11 @@ uint64_t retention_release_replicated(const struct shard *s, struct replica *r,
 
     if (r->mode != REPLICA_SERVING || !limits.time.ms || limits.absence)
         return 0;
-    index = MIN_OF(group_first_needed(r->raft) - 1, group_spare(r->raft));
-    if (index < group_first(r->raft))
+    /* The last flushed entry stays, because a snapshot's log begins there. */
+    index = MIN_OF(group_first_needed(r->raft), group_spare(r->raft));
+    if (index <= group_first(r->raft))
         return 0;
-    index = retention_release(r, index, fx);
+    index = retention_release(r, index - 1, fx);
     group_abandon(r->raft, index);
     return index;
 }

@@ -35,8 +35,8 @@ bool retention_is_large(const struct shard *s, const struct replica *r);
  * flushed. Returns the last entry dropped. */
 uint64_t retention_release(const struct replica *r, uint64_t index,
                            struct effects *fx);
-/* Releases the flushed entries that are not retained for any member, including
- * the trailing ones. Returns the last entry dropped, or 0. */
+/* Releases the flushed entries that no member can use, including the trailing
+ * ones. Returns the last entry dropped, or 0. */
 uint64_t retention_release_replicated(const struct shard *s, struct replica *r,
                                       struct effects *fx);
 /* Call regularly: renews the limits and releases what is no longer retained. */

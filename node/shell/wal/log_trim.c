@@ -3,7 +3,7 @@
  * A group that is seldom written keeps its last entries in an old segment, and
  * with it every younger one. When the log has grown beyond SEGMENTS_MANY, the
  * group that holds the oldest segment is flushed. Entries that are flushed
- * already are released if every member has them, and otherwise written again
+ * already are released if no member can use them, and otherwise written again
  * into the newest segment.
  *
  * When no new segment can be made, all who hold the oldest one have to let go
