@@ -53,8 +53,9 @@ def main() -> int:
         for i in range(6):
             measure(f"{i * length:g} to {(i + 1) * length:g}", load, load.step,
                     60 * length, o.rate)
-        time.sleep(SESSION_SECONDS + 10)
-        measure("idle", load, load.note_tables, IDLE_SECONDS, 1)
+        time.sleep(SESSION_SECONDS)
+        for _ in range(4):  # the last deletes have yet to be compacted
+            measure("idle", load, load.note_tables, 60, 1)
         agent.wait_shipped()
     return 0
 
