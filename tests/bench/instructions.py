@@ -20,7 +20,6 @@ from pathlib import Path
 
 import common
 import cluster
-from cluster import expect
 from resp import Resp, encode
 
 RELEASES = Path(common.HERE).parent / "system" / "releases"

@@ -320,6 +320,7 @@ static void how_much_has_come_is_told(void **state)
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, installing, lost, "an install");
+    lost->disk.lag_ms = 5; /* the install must outlast its last piece */
     while (installing(&t, lost)) {
         shard_replicas(loop_of(lost, 1)->shard, s, 4);
         assert_true(s[1].install_bytes >= come);
