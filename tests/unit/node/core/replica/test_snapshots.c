@@ -545,6 +545,9 @@ static void whole_files_outlive_both_sides(void **state)
 
         (void)state;
         lost = left_behind(&o);
+        /* The first file has half of the rows. With a third key, it stays the
+         * same if the next leader adds a row before its checkpoint. */
+        trial_answer(&t, trial_leader(&t, 1), OP_SET, 0);
         start_node(&t.c, lost);
         trial_wait(&t, 20000, near_the_end, lost, "half a store");
         assert_int_equal(t.c.count.kept_files, 0);
