@@ -43,6 +43,7 @@ add_library(coat_proto STATIC
   base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
   call/call_level.c call/exec.c call/function.c call/score_text.c
+  call/table/command_docs.c
   codec/activity.c codec/top.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c
   codec/codec_plan.c codec/codec_stream.c codec/envelope.c codec/join.c

@@ -16,21 +16,49 @@ enum {
     COMMAND_RULES_BYTES_MAX = 4096,
     COMMAND_RULE_BYTES_MAX = 64,
     COMMAND_ROWS_MAX = 512,
-    COMMAND_CATEGORIES = 21,
+};
+
+#define COMMAND_CATEGORY_LIST(X)                                               \
+    X(KEYSPACE, "keyspace")                                                    \
+    X(READ, "read")                                                            \
+    X(WRITE, "write")                                                          \
+    X(SET, "set")                                                              \
+    X(SORTEDSET, "sortedset")                                                  \
+    X(LIST, "list")                                                            \
+    X(HASH, "hash")                                                            \
+    X(STRING, "string")                                                        \
+    X(BITMAP, "bitmap")                                                        \
+    X(HYPERLOGLOG, "hyperloglog")                                              \
+    X(GEO, "geo")                                                              \
+    X(STREAM, "stream")                                                        \
+    X(PUBSUB, "pubsub")                                                        \
+    X(ADMIN, "admin")                                                          \
+    X(FAST, "fast")                                                            \
+    X(SLOW, "slow")                                                            \
+    X(BLOCKING, "blocking")                                                    \
+    X(DANGEROUS, "dangerous")                                                  \
+    X(CONNECTION, "connection")                                                \
+    X(TRANSACTION, "transaction")                                              \
+    X(SCRIPTING, "scripting")
+
+enum {
+#define X(constant, name) CATEGORY_INDEX_##constant,
+    COMMAND_CATEGORY_LIST(X)
+#undef X
+    COMMAND_CATEGORIES
 };
 
 /* Bit i stands for command_categories[i]. */
 enum {
-    CATEGORY_READ = 1 << 1,
-    CATEGORY_WRITE = 1 << 2,
-    CATEGORY_PUBSUB = 1 << 12,
-    CATEGORY_TRANSACTION = 1 << 19,
-    CATEGORY_SCRIPTING = 1 << 20,
+#define X(constant, name) CATEGORY_##constant = 1 << CATEGORY_INDEX_##constant,
+    COMMAND_CATEGORY_LIST(X)
+#undef X
 };
 
 struct command_row {
     const char *name; /* "get" or "config|get" */
     uint32_t categories;
+    int arity; /* 0 if we do not support it */
 };
 
 extern const char *const command_categories[COMMAND_CATEGORIES];

@@ -1,26 +1,19 @@
 /* calls.c - see calls.h. */
 #include "proto/call/calls.h"
 
+#include <stdlib.h>
+
 #include "proto/call/call_level.h"
 #include "proto/call/call_names.h"
-
-enum {
-    W = CALL_WRITES,
-    A = CALL_ADDS,
-    T = CALL_REVEALS,
-    S = CALL_STORES,
-    C = CALL_COPIES,
-    B = CALL_BLOCKS,
-    O = CALL_OPTIONS,
-    F = CALL_FAST,
-    I = CALL_INTERNAL,
-};
+#include "proto/call/table/trait_letters.h"
 
 static const struct call_kind kinds[CALL_NEXT] = {
-#define X(name, number, text, function, family, arity, traits, ...)            \
-    [number] = {text, number, FAMILY_##family, traits, arity, __VA_ARGS__},
-    CALL_TABLE(X)
-#undef X
+#define CALL(constant, number, name, function, family, arity, traits, first,   \
+             last, step, counted, level, ...)                                  \
+    [number] = {name, number, FAMILY_##family, traits, arity, first, last,     \
+                step, counted, level},
+#define INTERNAL CALL
+#include "proto/call/table/commands.def"
 };
 
 const struct call_kind *call_kind(unsigned number)
@@ -43,15 +36,32 @@ bool call_word_is(struct slice text, const char *word)
     return i == text.size && !word[i];
 }
 
+int call_word_compare(struct slice text, const char *word)
+{
+    size_t i = 0;
+
+    for (; i < text.size && word[i]; i++)
+        if (to_lower(text.data[i]) != (uint8_t)word[i])
+            return to_lower(text.data[i]) - (uint8_t)word[i];
+    return (i < text.size) - (word[i] != 0);
+}
+
+static int by_name(const void *name, const void *number)
+{
+    return call_word_compare(*(const struct slice *)name,
+                             kinds[*(const uint16_t *)number].name);
+}
+
 const struct call_kind *call_kind_named(struct slice name)
 {
-    uint8_t first = name.size ? to_lower(name.data[0]) : 0;
+    static const uint16_t sorted[] = {
+#define CALL(constant, number, ...) number,
+#include "proto/call/table/commands.def"
+    };
+    const uint16_t *number =
+        bsearch(&name, sorted, ARRAY_LEN(sorted), sizeof *sorted, by_name);
 
-    for (const struct call_kind *k = kinds; k < kinds + CALL_NEXT; k++)
-        if (k->name && (uint8_t)k->name[0] == first && !(k->traits & I) &&
-            call_word_is(name, k->name))
-            return k;
-    return NULL;
+    return number ? &kinds[*number] : NULL;
 }
 
 bool call_word_integer(struct slice text, int64_t *out)

@@ -23,7 +23,6 @@
 
 #include <assert.h>
 
-#include "proto/call/call_table.h"
 #include "proto/levels.h"
 #include "proto/limits.h"
 #include "proto/op/operation.h"
@@ -69,11 +68,19 @@ enum call_trait {
 };
 
 enum call_number {
-#define X(name, number, ...) CALL_##name = number,
-    CALL_TABLE(X)
-#undef X
-    CALL_NEXT, /* the next unused number */
+#define CALL(constant, number, ...) CALL_##constant = (number),
+#define INTERNAL CALL
+#include "proto/call/table/commands.def"
 };
+
+/* Its size is the highest call number. */
+union call_numbers {
+#define CALL(constant, number, ...) char of_##constant[number];
+#define INTERNAL CALL
+#include "proto/call/table/commands.def"
+};
+
+enum { CALL_NEXT = sizeof(union call_numbers) + 1 }; /* the next unused one */
 
 struct call_kind {
     const char *name; /* lowercase */
@@ -82,6 +89,7 @@ struct call_kind {
     uint16_t traits;  /* enum call_trait */
     int8_t arity;
     int8_t first, last, step, counted;
+    uint8_t level;    /* the feature level that introduced it */
 };
 
 /* Both return NULL for an unknown call. Names are case-insensitive. */
@@ -91,12 +99,7 @@ const struct call_kind *call_kind_named(struct slice name);
 /* Returns the feature level that introduced the call. */
 static inline unsigned call_kind_level(const struct call_kind *k)
 {
-    static_assert(FEATURE_LEVEL == 8, "name the last call of level 8 here");
-
-    return k->number <= CALL_MEMORY    ? SINCE_5
-           : k->number <= CALL_MSETEX  ? SINCE_6
-           : k->number <= CALL_XACKDEL ? SINCE_7
-                                       : SINCE_8;
+    return k->level;
 }
 
 /* Returns true if a STORE option can name a second key, as in SORT. */
@@ -126,6 +129,8 @@ struct call_words {
 bool call_arity_fits(const struct call_kind *kind, uint32_t n);
 /* Compares `text` with `word`, ignoring ASCII case. */
 bool call_word_is(struct slice text, const char *word);
+/* Orders `text`, in lowercase, and the lowercase `word`, like strcmp(). */
+int call_word_compare(struct slice text, const char *word);
 /* Returns true for EX, PX, EXAT and PXAT. */
 bool call_word_is_time_unit(struct slice text);
 /* Parses an integer as Redis does: no plus sign, spaces or leading zeros. */

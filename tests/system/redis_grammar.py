@@ -1,4 +1,4 @@
-"""redis_grammar.py - random commands for every row of proto/call/call_table.h.
+"""redis_grammar.py - random commands for every call in proto/call/table/.
 
 There are few keys, of all types, so WRONGTYPE is common. Sizes are near the
 limits of packed collections and pages. In a pattern, a lowercase word is

@@ -52,8 +52,8 @@ static bool is_archived_rename(const struct redis_client *c,
 {
     const struct loop *l = c->door->l;
 
-    return (what->start == redis_rename || what->start == redis_renamenx) &&
-           a->n == 3 && l->shard && shard_map(l->shard)->archive_interval_ms &&
+    return what->flags & REDIS_RENAMES && a->n == 3 && l->shard &&
+           shard_map(l->shard)->archive_interval_ms &&
            redis_slot(l, c->database, redis_arg(a, 1)) !=
                redis_slot(l, c->database, redis_arg(a, 2));
 }
@@ -102,12 +102,9 @@ bool redis_crosses(const struct redis_client *c,
         return is_large_restore(c, a);
     if (!(script || what->call) || (what->last == 1 && !redis_keys_move(what)))
         return false;
-    if (what->start == redis_mget || what->start == redis_exists ||
-        !redis_has_rounds(c->door->l))
-        /* MGET and EXISTS span groups without a coordinator
-         * (commands/several.c). */
+    if (redis_reads_per_key(what) || !redis_has_rounds(c->door->l))
         return false;
-    if ((what->start == redis_mset || what->start == redis_del) &&
+    if (what->flags & REDIS_PER_KEY &&
         (a->n == 1u + (unsigned)what->step ||
          !redis_is_atomic(c->door->l, c->database)))
         return false;

@@ -171,7 +171,7 @@ static bool has_too_many_words(const struct redis_command *what, uint32_t n)
 static bool waits_for_watch(const struct redis_client *c,
                             const struct redis_command *what)
 {
-    return c->alone && (what->now == redis_multi || what->now == redis_unwatch);
+    return c->alone && what->flags & REDIS_PREPARES && what->now;
 }
 
 /* A command after SUBSCRIBE may cause a message, which must not be missed. */
@@ -204,8 +204,9 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     if (refusal)
         return answer(c, NULL, a, refusal);
     if (what && what->flags & REDIS_ATTACK) {
-        log_warn("redis_attack", "why=\"%s\"", what->summary);
-        conn_close(c->conn, STATUS_BAD_FRAME, what->summary);
+        const char *why = "an HTTP request was sent to the Redis port";
+        log_warn("redis_attack", "why=\"%s\"", why);
+        conn_close(c->conn, STATUS_BAD_FRAME, why);
         return true;
     }
     if (fits && what->now == redis_exec && c->multi && c->multi->phase)

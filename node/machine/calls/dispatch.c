@@ -2,9 +2,9 @@
 #include "node/machine/calls/functions.h"
 
 static call_function *const functions[CALL_NEXT] = {
-#define X(name, number, text, function, ...) [number] = call_##function,
-    CALL_TABLE(X)
-#undef X
+#define CALL(name, number, text, function, ...) [number] = call_##function,
+#define INTERNAL CALL
+#include "proto/call/table/commands.def"
 };
 
 call_function *call_function_of(unsigned number)

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "node/machine/calls/script_scan.h"
 #include "proto/auth/channel_rules.h"
@@ -389,41 +390,29 @@ static void help_only(struct script_context *c, const struct slice *words,
         fail(answer, not_allowed);
 }
 
-/* How scripts handle the Redis commands that are not in call_table.h. Every
- * such command of the Redis frontend needs a row. */
+/* How scripts handle the Redis commands that are not calls. Unlike Valkey, we
+ * refuse FLUSHALL, FLUSHDB, MOVE and SWAPDB, because our transactions cannot
+ * contain them. */
 static const struct other {
     const char *name;
-    uint32_t words;      /* argument count; 0: any */
+    int arity;           /* if negative, `run` checks it */
     other_function *run; /* NULL: not allowed in scripts */
 } others[] = {
-    {"PUBLISH", 3, publish}, {"SPUBLISH", 3, publish}, {"TIME", 1, answer_time},
-    {"PING", 0, echo},       {"ECHO", 2, echo},
-    {"KEYS", 2, script_scan_keys},     {"SCAN", 0, script_scan_scan},
-    {"DBSIZE", 1, script_scan_dbsize}, {"RANDOMKEY", 1, script_scan_randomkey},
-    {"ASKING", 1, query},   {"CLUSTER", 0, query},   {"COMMAND", 0, query},
-    {"INFO", 0, query},     {"LASTSAVE", 1, query},  {"PUBSUB", 0, query},
-    {"READONLY", 1, query}, {"READWRITE", 1, query}, {"SELECT", 2, query},
-    {"SLOWLOG", 0, query},  {"WAIT", 3, query},      {"WAITAOF", 4, query},
-    {"ACL", 0, help_only},     {"CLIENT", 0, help_only},
-    {"CONFIG", 0, help_only},  {"FUNCTION", 0, help_only},
-    {"LATENCY", 0, help_only}, {"MODULE", 0, help_only},
-    {"SCRIPT", 0, help_only},
-    /* Valkey allows these four in scripts. We refuse them, because our
-     * transactions cannot contain them. */
-    {"FLUSHALL"}, {"FLUSHDB"}, {"MOVE"}, {"SWAPDB"},
-    {"AUTH"}, {"BGSAVE"}, {"DISCARD"}, {"EVAL"}, {"EVALSHA"}, {"EVALSHA_RO"},
-    {"EVAL_RO"}, {"EXEC"}, {"FCALL"}, {"FCALL_RO"}, {"HELLO"}, {"MONITOR"},
-    {"MULTI"}, {"PSUBSCRIBE"}, {"PUNSUBSCRIBE"}, {"QUIT"}, {"RESET"}, {"ROLE"},
-    {"SAVE"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"}, {"SUNSUBSCRIBE"}, {"UNSUBSCRIBE"},
-    {"UNWATCH"}, {"WATCH"},
+#define COMMAND(name, arity, first, last, step, handler, categories, need,     \
+                flags, contexts, in_script, ...)                               \
+    {name, arity, in_script},
+#include "proto/call/table/commands.def"
 };
+
+static int by_name(const void *name, const void *other)
+{
+    return call_word_compare(*(const struct slice *)name,
+                             ((const struct other *)other)->name);
+}
 
 static const struct other *other_named(struct slice name)
 {
-    for (size_t i = 0; i < ARRAY_LEN(others); i++)
-        if (call_word_is(name, others[i].name))
-            return &others[i];
-    return NULL;
+    return bsearch(&name, others, ARRAY_LEN(others), sizeof *others, by_name);
 }
 
 /* ---- commands ---- */
@@ -469,7 +458,8 @@ bool script_context_command(struct script_context *c, const struct slice *words,
         return false;
     if (!w.kind && !other)
         return fail(answer, "ERR Unknown Redis command called from script");
-    if (other ? other->words && other->words != n : !call_arity_fits(w.kind, n))
+    if (other ? other->run && other->arity > 0 && other->arity != (int)n
+              : !call_arity_fits(w.kind, n))
         return fail(answer, "ERR Wrong number of args calling Redis command "
                             "from script");
     if (c->eval->flags & EVAL_RULES && deny(c, words, n, answer))

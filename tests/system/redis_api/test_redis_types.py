@@ -13,7 +13,7 @@ from redis_grammar import ALL_KEYS, NAMES, NEWER, PATTERNS, Grammar
 from redis_grammar import CONSUMING
 from resp import Resp
 
-TABLE = os.path.join(ROOT, "proto/call/call_table.h")
+TABLE = os.path.join(ROOT, "proto/call/table")
 SPREAD, ONE_GROUP = 0, 11  # database numbers
 SCRIPT = "return redis.pcall(unpack(ARGV))"
 NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP"}
@@ -180,11 +180,10 @@ def compare(database, seeds, rounds, package=REDIS_7, patterns=PATTERNS,
 def every_call_is_answered_as_a_real_redis_does():
     """Breaks if a reply, an error's text or what is stored differs, or if a row
     of the table is not compared."""
-    with open(TABLE) as f:
-        rows = set(re.findall(r"^    X\((\w+),", f.read(), re.M))
-    # Internal calls, not Redis commands.
-    rows -= {"ASSIGN", "EXTRACT", "MESSAGE"}
-    rows -= {"HSWEEP"}
+    rows = set()
+    for name in os.listdir(TABLE):
+        with open(os.path.join(TABLE, name)) as f:
+            rows.update(re.findall(r"^CALL\((\w+),", f.read(), re.M))
     expect(rows == NAMES, f"in the table or the grammar alone: {rows ^ NAMES}")
     compare(SPREAD, [1, 2], 300)
     compare(ONE_GROUP, [3], 200)

@@ -13,7 +13,7 @@ coat_unit_tests(
   standby/diagnosis standby/promotion standby/switchover
   text/base64 text/json_scan text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
-  call/function
+  call/function call/table/command_docs
   codec/activity codec/top
   call/call_level call/score_text
   codec/codec codec/codec_fast codec/envelope codec/codec_operate

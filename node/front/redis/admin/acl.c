@@ -324,16 +324,16 @@ void redis_acl(struct redis_client *c, const struct redis_args *a,
                struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"WHOAMI", "whoami", 2, whoami},
-        {"USERS", "users", 2, users},
-        {"LIST", "list", 2, list},
-        {"GETUSER", "getuser", 3, getuser},
-        {"SETUSER", "setuser", -3, NULL}, /* handled in acl_change.c */
-        {"DELUSER", "deluser", -3, NULL},
-        {"DRYRUN", "dryrun", -4, dryrun},
-        {"CAT", "cat", -2, cat},
-        {"GENPASS", "genpass", -2, genpass},
-        {"LOG", "log", -2, show_log},
+        {"whoami", whoami},
+        {"users", users},
+        {"list", list},
+        {"getuser", getuser},
+        {"setuser", NULL}, /* handled in acl_change.c */
+        {"deluser", NULL},
+        {"dryrun", dryrun},
+        {"cat", cat},
+        {"genpass", genpass},
+        {"log", show_log},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "acl", c, a, out);

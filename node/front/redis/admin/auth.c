@@ -84,13 +84,6 @@ const char *redis_stranger_fault(const struct redis_client *c, size_t bytes,
                : NULL;
 }
 
-static bool needs_no_login(const struct redis_command *what)
-{
-    return what->now == redis_auth || what->now == redis_hello ||
-           what->now == redis_ping || what->now == redis_quit ||
-           what->now == redis_reset;
-}
-
 static bool has_keys(const struct redis_command *what)
 {
     return (what->first && !(what->flags & REDIS_PUBSUB)) || what->call;
@@ -104,7 +97,7 @@ static const char *login_refusal(struct redis_client *c,
 
     /* Let a command with keys pass while this node has not loaded the users
      * yet. It is retried until its rights can be checked. */
-    if (needs_no_login(what) ||
+    if (what->contexts & REDIS_BEFORE_LOGIN ||
         (c->door->l->rights_unknown && !c->pass.stranger && has_keys(what)))
         return NULL;
     redis_audit_flush(c, what, false);

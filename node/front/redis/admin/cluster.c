@@ -376,12 +376,12 @@ void redis_cluster(struct redis_client *c, const struct redis_args *a,
                    struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"SLOTS", "slots", 2, cluster_slots},
-        {"SHARDS", "shards", 2, cluster_shards},
-        {"NODES", "nodes", 2, cluster_nodes},
-        {"INFO", "info", 2, cluster_info},
-        {"MYID", "myid", 2, cluster_myid},
-        {"KEYSLOT", "keyslot", 3, cluster_keyslot},
+        {"slots", cluster_slots},
+        {"shards", cluster_shards},
+        {"nodes", cluster_nodes},
+        {"info", cluster_info},
+        {"myid", cluster_myid},
+        {"keyslot", cluster_keyslot},
     };
     bool needs_cluster = !redis_arg_is(a, 1, "KEYSLOT"); /* as in Valkey */
 

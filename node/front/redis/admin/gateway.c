@@ -33,22 +33,7 @@ enum status redis_gateway_connect(struct loop *l,
  * qualify, because they can publish. */
 static bool only_reads(const struct redis_command *what)
 {
-    return what->flags & REDIS_READONLY ||
-           what->now == redis_ping || what->now == redis_echo ||
-           what->now == redis_time || what->start == redis_info;
-}
-
-static bool is_of_events(const struct redis_command *what)
-{
-    return (what->flags & REDIS_PUBSUB && what->now) ||
-           what->start == redis_monitor;
-}
-
-static bool is_of_transactions(const struct redis_command *what)
-{
-    return what->now == redis_multi || what->now == redis_exec ||
-           what->now == redis_discard || what->start == redis_watch ||
-           what->now == redis_unwatch;
+    return what->flags & REDIS_READONLY || what->contexts & REDIS_IN_HTTP_GET;
 }
 
 static bool changes_connection(const struct redis_command *what,
@@ -57,8 +42,7 @@ static bool changes_connection(const struct redis_command *what,
     if (what->now == redis_client_command)
         return a->n > 1 &&
                (redis_arg_is(a, 1, "REPLY") || redis_arg_is(a, 1, "TRACKING"));
-    return what->now == redis_auth || what->now == redis_hello ||
-           what->now == redis_reset || what->now == redis_quit;
+    return what->flags & REDIS_CHANGES_CONNECTION;
 }
 
 /* Returns true if the command can publish, or change data, stored code or
@@ -66,14 +50,14 @@ static bool changes_connection(const struct redis_command *what,
  * while groups are unavailable. */
 static bool has_effects(const struct redis_command *what)
 {
-    if (only_reads(what) || is_of_events(what))
+    if (only_reads(what) || what->flags & REDIS_EVENTS)
         return false;
     /* Read-only subcommands of SCRIPT and FUNCTION also have REDIS_WRITE. Only
      * those with REDIS_ALONE count as having effects. */
     if (what->flags & REDIS_WRITE && strchr(what->name, '|'))
         return what->flags & REDIS_ALONE;
-    return what->call || what->flags & (REDIS_WRITE | REDIS_PUBSUB) ||
-           what->start == redis_acl_setuser || what->start == redis_acl_deluser;
+    return what->call ||
+           what->flags & (REDIS_WRITE | REDIS_PUBSUB | REDIS_CHANGES_USERS);
 }
 
 static enum redis_gateway_plan plan_of(struct loop *l,
@@ -142,11 +126,11 @@ const char *redis_gateway_refusal(const struct redis_client *c,
         return "ERR unknown command";
     if (o->read_only && !only_reads(what))
         return "READONLY GET and HEAD run only commands that read: use POST";
-    if (is_of_events(what) && !o->events)
+    if (what->flags & REDIS_EVENTS && !o->events)
         return "ERR not available over HTTP in this form: POST to "
                "/redis/subscribe/CHANNEL, /redis/psubscribe/PATTERN or "
                "/redis/monitor";
-    if (is_of_transactions(what))
+    if (what->flags & REDIS_TRANSACTION)
         return "ERR not available over HTTP: use /redis/multi-exec or a script";
     if (what->now == redis_select)
         return "ERR not available over HTTP: use ?db=N or ?keyspace=NAME";

@@ -13,12 +13,9 @@ static enum pacing_kind kind_of(const struct redis_client *c,
         return PACING_EXECUTED;
     if (!what || c->over_http || redis_multi_is_open(c))
         return PACING_PATIENT;
-    if (what->now == redis_auth || what->now == redis_hello ||
-        what->now == redis_select || what->now == redis_reset ||
-        what->now == redis_quit)
+    if (what->flags & REDIS_CHANGES_CONNECTION || what->now == redis_select)
         return PACING_CONTROL;
-    if (what->now == redis_multi || what->start == redis_watch ||
-        what->now == redis_unwatch || redis_is_muted(c) || c->seen > c->ends)
+    if (what->flags & REDIS_PREPARES || redis_is_muted(c) || c->seen > c->ends)
         return PACING_PATIENT;
     return PACING_REFUSABLE_IF_LAST;
 }

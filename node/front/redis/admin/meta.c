@@ -6,6 +6,7 @@
 #include "node/front/redis/call.h"
 #include "proto/auth/command_rules.h"
 #include "proto/call/call_names.h"
+#include "proto/call/table/command_docs.h"
 
 static void reply_flags(struct redis_client *c, const struct redis_command *w,
                         struct buf *out)
@@ -190,10 +191,11 @@ static void command_count(struct redis_client *c, const struct redis_args *a,
 static void reply_docs(struct redis_client *c, const struct redis_command *w,
                        struct buf *out)
 {
-    const char *const pairs[][2] = {{"summary", w->summary},
-                                    {"since", w->since},
-                                    {"group", w->group},
-                                    {"complexity", w->complexity}};
+    const struct command_doc *d = command_doc_find(slice_str(w->name));
+    const char *const pairs[][2] = {{"summary", d->summary},
+                                    {"since", d->since},
+                                    {"group", d->group},
+                                    {"complexity", d->complexity}};
     unsigned n = 0;
 
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
@@ -208,7 +210,7 @@ static void reply_docs(struct redis_client *c, const struct redis_command *w,
     }
 }
 
-static void command_docs(struct redis_client *c, const struct redis_args *a,
+static void command_help(struct redis_client *c, const struct redis_args *a,
                          struct buf *out)
 {
     const struct redis_command *w;
@@ -249,7 +251,7 @@ static void list_flags(struct listing *x, unsigned use)
     bool moves = k && k->last == 2 && k->traits & CALL_REVEALS;
 
     if (x->what->flags & REDIS_SCRIPT)
-        use = strchr(x->what->name, '_') ? USE_READ : USE_READ | USE_WRITE;
+        use = USE_READ | (x->what->flags & REDIS_SCRIPT_RO ? 0 : USE_WRITE);
     resp_set(&x->keys, x->protocol, use == (USE_READ | USE_WRITE) ? 3 : 2);
     resp_simple(&x->keys, use & USE_WRITE ? "RW" : "RO");
     if (use & USE_READ)
@@ -347,12 +349,12 @@ void redis_command(struct redis_client *c, const struct redis_args *a,
                    struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"COUNT", "count", 2, command_count},
-        {"DOCS", "docs", -2, command_docs},
-        {"INFO", "info", -2, command_info},
-        {"LIST", "list", -2, command_list},
-        {"GETKEYS", "getkeys", -3, command_getkeys},
-        {"GETKEYSANDFLAGS", "getkeysandflags", -3, command_getkeys},
+        {"count", command_count},
+        {"docs", command_help},
+        {"info", command_info},
+        {"list", command_list},
+        {"getkeys", command_getkeys},
+        {"getkeysandflags", command_getkeys},
     };
 
     if (a->n == 1)

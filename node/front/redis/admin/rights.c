@@ -10,94 +10,6 @@
 #include "proto/call/call_names.h"
 #include "proto/call/key_event.h"
 
-enum need {
-    NEED_ADMIN,
-    NEED_LOGIN,
-    NEED_OPERATE,
-    NEED_MATCHES,  /* read all keys that the pattern may match */
-    NEED_READ_ALL, /* read all keys of the database */
-    NEED_ALL,      /* read and write all keys of the database */
-    NEED_GLOBAL,
-    NEED_ACL,
-    NEED_PUBLISH,  /* write the key with the channel's name */
-    NEED_LISTEN,   /* read the keys with the channels' names */
-    NEED_PUBSUB,
-    NEED_SCRIPTS,  /* run scripts, and access the declared keys */
-};
-
-/* Commands that name no keys. */
-static const struct {
-    const char *name;
-    enum need need;
-} keyless[] = {
-    {"ping", NEED_LOGIN},        {"scan", NEED_MATCHES},
-    {"keys", NEED_MATCHES},      {"dbsize", NEED_READ_ALL},
-    {"randomkey", NEED_READ_ALL}, {"flushdb", NEED_ALL},
-    {"flushall", NEED_GLOBAL},
-    {"config", NEED_OPERATE},    {"client|list", NEED_OPERATE},
-    {"acl", NEED_ACL},           {"acl|setuser", NEED_ADMIN},
-    {"acl|deluser", NEED_ADMIN},
-    {"client|kill", NEED_OPERATE}, {"client|unblock", NEED_OPERATE},
-    {"config|set", NEED_OPERATE},
-    {"config|resetstat", NEED_OPERATE}, {"slowlog", NEED_OPERATE},
-    {"latency", NEED_OPERATE},   {"monitor", NEED_ADMIN},
-    /* Pub/sub. PSUBSCRIBE needs no rights on keys, because push.c checks them
-     * for each message that it delivers. */
-    {"publish", NEED_PUBLISH},   {"spublish", NEED_PUBLISH},
-    {"subscribe", NEED_LISTEN},  {"ssubscribe", NEED_LISTEN},
-    {"psubscribe", NEED_LOGIN},  {"unsubscribe", NEED_LOGIN},
-    {"punsubscribe", NEED_LOGIN}, {"sunsubscribe", NEED_LOGIN},
-    {"pubsub", NEED_PUBSUB},
-    {"eval", NEED_SCRIPTS},      {"eval_ro", NEED_SCRIPTS},
-    {"evalsha", NEED_SCRIPTS},   {"evalsha_ro", NEED_SCRIPTS},
-    {"script", NEED_LOGIN},      {"script|load", NEED_SCRIPTS},
-    {"script|exists", NEED_SCRIPTS}, {"script|show", NEED_OPERATE},
-    {"script|flush", NEED_OPERATE}, {"script|kill", NEED_OPERATE},
-    {"fcall", NEED_SCRIPTS},     {"fcall_ro", NEED_SCRIPTS},
-    {"function|list", NEED_SCRIPTS}, {"function|stats", NEED_SCRIPTS},
-    {"function|dump", NEED_SCRIPTS}, {"function|kill", NEED_OPERATE},
-    /* Changing a library requires rights to all keys, because its functions
-     * later run with the rights of whoever calls them. */
-    {"function|load", NEED_GLOBAL}, {"function|restore", NEED_GLOBAL},
-    {"function|delete", NEED_GLOBAL}, {"function|flush", NEED_GLOBAL},
-    /* Connection commands, and queries that libraries send at startup. */
-    {"echo", NEED_LOGIN},        {"hello", NEED_LOGIN},
-    {"auth", NEED_LOGIN},        {"select", NEED_LOGIN},
-    {"quit", NEED_LOGIN},        {"reset", NEED_LOGIN},
-    {"time", NEED_LOGIN},        {"command", NEED_LOGIN},
-    {"info", NEED_LOGIN},        {"client", NEED_LOGIN},
-    {"readonly", NEED_LOGIN},    {"readwrite", NEED_LOGIN},
-    {"asking", NEED_LOGIN},      {"module", NEED_LOGIN},
-    {"cluster", NEED_LOGIN},     {"function", NEED_LOGIN},
-    {"multi", NEED_LOGIN},       {"exec", NEED_LOGIN},
-    {"discard", NEED_LOGIN},     {"unwatch", NEED_LOGIN},
-    /* A login suffices for these, as they change nothing (durability.h). */
-    {"wait", NEED_LOGIN},        {"waitaof", NEED_LOGIN},
-    {"save", NEED_LOGIN},        {"bgsave", NEED_LOGIN},
-    {"lastsave", NEED_LOGIN},    {"role", NEED_LOGIN},
-    /* A login suffices for these, as they always fail. */
-    {"move", NEED_LOGIN},        {"swapdb", NEED_LOGIN},
-};
-
-static const enum need *need_of(const struct redis_command *what)
-{
-    for (unsigned i = 0; i < ARRAY_LEN(keyless); i++)
-        if (!strcmp(keyless[i].name, what->name))
-            return &keyless[i].need;
-    return NULL;
-}
-
-static bool names_keys(const struct redis_command *what)
-{
-    return what->call || what->start == redis_watch ||
-           (what->first && what->flags & (REDIS_READONLY | REDIS_WRITE));
-}
-
-bool redis_has_rule(const struct redis_command *what)
-{
-    return names_keys(what) || need_of(what);
-}
-
 /* ---- keys ---- */
 
 static enum lack for_key(const struct holder *h, unsigned rights,
@@ -206,7 +118,8 @@ static enum lack for_script(const struct holder *h, uint64_t keyspace,
                             const struct redis_command *what,
                             const struct redis_args *a, uint32_t *key)
 {
-    unsigned rights = strchr(what->name, '_') ? RIGHT_READ : RIGHTS_OF_KEYS;
+    unsigned rights =
+        what->flags & REDIS_SCRIPT_RO ? RIGHT_READ : RIGHTS_OF_KEYS;
     bool makes = what->flags & REDIS_SCRIPT && keyspace == RIGHTS_NO_KEYSPACE;
     enum lack lack =
         makes ? rights_lack_for_first_script(h) : rights_lack_for_scripts(h);
@@ -239,8 +152,7 @@ const char *redis_denied(const struct holder *h,
                          const struct redis_command *what,
                          const struct redis_args *a)
 {
-    if (!h->denied || what->now == redis_auth || what->now == redis_hello ||
-        what->now == redis_quit || what->now == redis_reset)
+    if (!h->denied || what->flags & REDIS_CHANGES_CONNECTION)
         return NULL;
     return denials_command(h, redis_arg(a, 0), first_argument(a));
 }
@@ -292,7 +204,7 @@ void redis_audit_flush(const struct redis_client *c,
         keyspace = c->database
                        ? redis_keyspace_in(c->door->l, c->database, name)
                        : slice_str("default");
-    else if (what->start != redis_flushall)
+    else if (!(what->flags & REDIS_FLUSHES))
         return;
     audit_flush(login_context_name(&c->pass), c->pass.from, what->name,
                 keyspace, allowed);
@@ -302,14 +214,15 @@ void redis_audit_flush(const struct redis_client *c,
 
 /* Returns the index of the first channel that the rules of `h` deny, or 0. */
 static uint32_t denied_channel(const struct holder *h,
-                               const struct redis_command *what, enum need need,
+                               const struct redis_command *what,
                                const struct redis_args *a)
 {
     bool patterns = !strcmp(what->name, "psubscribe");
+    bool listens = what->flags & REDIS_SUBSCRIBES;
 
-    if (need == NEED_PUBLISH)
+    if (what->need == NEED_PUBLISH)
         return channel_rules_allow(h, redis_arg(a, 1), false) ? 0 : 1;
-    for (uint32_t i = 1; (patterns || need == NEED_LISTEN) && i < a->n; i++)
+    for (uint32_t i = 1; listens && i < a->n; i++)
         if (!channel_rules_allow_subscription(h, redis_arg(a, i), patterns))
             return i;
     return 0;
@@ -339,18 +252,16 @@ enum lack redis_lack(const struct holder *h, uint64_t keyspace,
                      const struct redis_args *a, uint32_t *key)
 {
     const struct slice all = slice_of("", 0);
-    const enum need *need;
 
     *key = 0;
     if (redis_denied(h, what, a))
         return LACK_COMMAND;
-    if (names_keys(what))
-        return for_keys(h, keyspace, what, a, key);
-    need = need_of(what);
-    *key = need ? denied_channel(h, what, *need, a) : 0;
+    *key = denied_channel(h, what, a);
     if (*key)
         return LACK_CHANNEL;
-    switch (need ? *need : NEED_ADMIN) {
+    switch (what->need) {
+    case NEED_KEYS:
+        return for_keys(h, keyspace, what, a, key);
     case NEED_LOGIN:
         return LACK_NOTHING;
     case NEED_OPERATE:

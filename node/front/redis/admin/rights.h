@@ -2,7 +2,7 @@
  *
  * Each operation is authorized again when it is sent. The early check keeps a
  * multi-key command from being partly executed, and covers commands that send
- * no operation. A command without a rule in rights.c requires admin rights. */
+ * no operation. A command's row names the right that it requires. */
 #ifndef NODE_FRONT_REDIS_ADMIN_RIGHTS_H
 #define NODE_FRONT_REDIS_ADMIN_RIGHTS_H
 
@@ -31,7 +31,5 @@ bool redis_may_keep_subscriptions(const struct redis_client *c);
 /* Audits the command if it is FLUSHDB or FLUSHALL. */
 void redis_audit_flush(const struct redis_client *c,
                        const struct redis_command *what, bool allowed);
-/* Returns true if the command has an explicit rule. Used by tests. */
-bool redis_has_rule(const struct redis_command *what);
 
 #endif

@@ -18,6 +18,7 @@
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/slowlog.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/auth/command_rules.h"
 #include "proto/call/calls.h"
 
 /* In capitals. */
@@ -26,7 +27,7 @@ static void shout(const char *word, char *text, size_t size)
     size_t n = 0;
 
     for (; word[n] && n + 1 < size; n++)
-        text[n] = (char)(word[n] - ('a' - 'A'));
+        text[n] = (char)(word[n] == '-' ? '-' : word[n] - ('a' - 'A'));
     text[n] = 0;
 }
 
@@ -40,8 +41,10 @@ static void sub_help(const struct redis_sub *table, unsigned n,
              name);
     resp_array(out, n + 2);
     resp_simple(out, text);
-    for (unsigned i = 0; i < n; i++)
-        resp_simple(out, table[i].name);
+    for (unsigned i = 0; i < n; i++) {
+        shout(table[i].name, text, sizeof text);
+        resp_simple(out, text);
+    }
     resp_simple(out, "HELP");
 }
 
@@ -58,17 +61,19 @@ void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
     }
     for (unsigned i = 0; i < n; i++) {
         const struct redis_sub *s = &table[i];
-        if (!redis_is(name, s->name))
+        int arity = s->arity;
+        if (call_word_compare(name, s->name))
             continue;
-        if (s->arity < 0 ? a->n < (uint32_t)-s->arity
-                         : a->n != (uint32_t)s->arity) {
+        if (!arity)
+            arity = command_row_find(slice_str(command), name)->arity;
+        if (arity < 0 ? a->n < (uint32_t)-arity : a->n != (uint32_t)arity) {
             snprintf(text, sizeof text,
                      "ERR wrong number of arguments for '%s|%s' command",
-                     command, s->small);
+                     command, s->name);
             redis_error(out, text);
         } else {
             s->run(c, a, out);
-            c->door->stats.subcommand = s->small;
+            c->door->stats.subcommand = s->name;
         }
         return;
     }
@@ -282,7 +287,7 @@ static void module_list(struct redis_client *c, const struct redis_args *a,
 void redis_module(struct redis_client *c, const struct redis_args *a,
                   struct buf *out)
 {
-    static const struct redis_sub subs[] = {{"LIST", "list", 2, module_list}};
+    static const struct redis_sub subs[] = {{"list", module_list}};
 
     redis_sub(subs, ARRAY_LEN(subs), "module", c, a, out);
 }
@@ -437,22 +442,22 @@ void redis_client_command(struct redis_client *c, const struct redis_args *a,
                           struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"ID", "id", 2, client_id},
-        {"SETNAME", "setname", 3, client_setname},
-        {"GETNAME", "getname", 2, client_getname},
-        {"SETINFO", "setinfo", 4, client_setinfo},
-        {"INFO", "info", 2, client_info},
-        {"LIST", "list", -2, NULL}, /* a command of its own for us */
-        {"KILL", "kill", -3, NULL}, /* so are these two */
-        {"UNBLOCK", "unblock", -3, NULL},
-        {"REPLY", "reply", 3, client_reply},
-        {"NO-EVICT", "no-evict", 3, client_on_off},
-        {"NO-TOUCH", "no-touch", 3, client_on_off},
-        {"CAPA", "capa", -3, client_capa},
-        {"TRACKING", "tracking", -3, redis_client_tracking},
-        {"TRACKINGINFO", "trackinginfo", 2, redis_client_trackinginfo},
-        {"CACHING", "caching", 3, redis_client_caching},
-        {"GETREDIR", "getredir", 2, redis_client_getredir},
+        {"id", client_id},
+        {"setname", client_setname},
+        {"getname", client_getname},
+        {"setinfo", client_setinfo},
+        {"info", client_info},
+        {"list", NULL}, /* a command of its own for us */
+        {"kill", NULL}, /* so are these two */
+        {"unblock", NULL},
+        {"reply", client_reply},
+        {"no-evict", client_on_off},
+        {"no-touch", client_on_off},
+        {"capa", client_capa},
+        {"tracking", redis_client_tracking},
+        {"trackinginfo", redis_client_trackinginfo},
+        {"caching", redis_client_caching},
+        {"getredir", redis_client_getredir},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "client", c, a, out);
@@ -617,9 +622,9 @@ void redis_config(struct redis_client *c, const struct redis_args *a,
                   struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"GET", "get", -3, config_get},
-        {"SET", "set", -4, config_set},
-        {"RESETSTAT", "resetstat", 2, NULL}, /* a command of its own for us */
+        {"get", config_get},
+        {"set", config_set},
+        {"resetstat", NULL}, /* a command of its own for us */
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "config", c, a, out);

@@ -29,7 +29,7 @@ static inline bool redis_arg_is(const struct redis_args *a, uint32_t i,
 /* Matches the lowercase `name` against a glob pattern, ignoring case. */
 bool redis_glob(struct slice pattern, const char *name);
 
-/* ---- the table of commands: table.c ---- */
+/* ---- the table of commands: table.c, from proto/call/table/ ---- */
 
 enum redis_flag {
     REDIS_WRITE = 1u << 0,
@@ -50,7 +50,52 @@ enum redis_flag {
     /* Sent to the group unparsed if the feature level allows; `start` is only
      * the fallback for lower levels. */
     REDIS_AS_CALL = 1u << 15,
-    REDIS_PUBSUB = 1u << 20,
+    REDIS_PUBSUB = 1u << 16,
+    REDIS_PUBLISHES = 1u << 17,
+    REDIS_SUBSCRIBES = 1u << 18,
+    REDIS_EVENTS = 1u << 19,      /* starts or ends a stream of events */
+    REDIS_TRANSACTION = 1u << 20, /* controls a transaction */
+    REDIS_PREPARES = 1u << 21,    /* a later EXEC depends on it */
+    /* May replace the login or end the connection. No rule can deny it. */
+    REDIS_CHANGES_CONNECTION = 1u << 22,
+    REDIS_CHANGES_USERS = 1u << 23,
+    REDIS_FLUSHES = 1u << 24,     /* empties databases */
+    REDIS_SCANS = 1u << 25,       /* lists a database's keys */
+    REDIS_RENAMES = 1u << 26,
+    REDIS_PER_KEY = 1u << 27,     /* its handler can send a request per key */
+    REDIS_SCRIPT_RO = 1u << 28,   /* runs a script that must not write */
+    REDIS_UNMONITORED = 1u << 29, /* hidden from MONITOR, like REDIS_ADMIN */
+};
+
+/* Restricted contexts in which a command is allowed. */
+enum redis_context {
+    REDIS_BEFORE_LOGIN = 1u << 0,
+    REDIS_WHILE_SUBSCRIBED = 1u << 1, /* in RESP2 */
+    REDIS_ON_SENTINEL = 1u << 2,
+    REDIS_IN_HTTP_GET = 1u << 3, /* implied by REDIS_READONLY */
+    /* Has no keys, and can be postponed until a batch has executed. */
+    REDIS_IN_BATCH = 1u << 4,
+};
+
+/* The right that a command requires. */
+enum redis_need {
+    NEED_ADMIN,
+    NEED_LOGIN,
+    NEED_OPERATE,
+    NEED_KEYS,     /* access the keys that it names */
+    NEED_MATCHES,  /* read all keys that the pattern may match */
+    NEED_READ_ALL, /* read all keys of the database */
+    NEED_ALL,      /* read and write all keys of the database */
+    /* Read and write all keys of all databases. Changing a library requires
+     * this, because its functions run with the rights of whoever calls them. */
+    NEED_GLOBAL,
+    NEED_ACL,
+    NEED_PUBLISH,  /* write the key with the channel's name */
+    /* Read the keys with the channels' names. PSUBSCRIBE does not require this,
+     * because push.c checks each message that it delivers. */
+    NEED_LISTEN,
+    NEED_PUBSUB,
+    NEED_SCRIPTS,  /* run scripts, and access the declared keys */
 };
 
 /* A handler that writes its reply to `out` immediately. */
@@ -67,10 +112,21 @@ struct redis_command {
     int first, last, step;  /* key positions, as COMMAND reports them */
     redis_now *now;         /* either `now` or `start` is set */
     redis_start *start;
-    const char *group, *since, *complexity, *summary;
+    unsigned contexts;
+    enum redis_need need;
     /* How a group executes the command, or NULL. */
     const struct call_kind *call;
+    /* Subcommands; those with `start` run as commands of their own. */
+    const struct redis_command *subs;
+    unsigned n_subs;
 };
+
+/* Returns true if the command reads keys of several groups without a
+ * coordinator (several.c). */
+static inline bool redis_reads_per_key(const struct redis_command *what)
+{
+    return what->flags & REDIS_PER_KEY && what->flags & REDIS_READONLY;
+}
 
 extern const struct redis_command *const redis_commands;
 extern unsigned redis_commands_count;
@@ -82,11 +138,11 @@ const struct redis_command *redis_command_find(struct slice name);
 const struct redis_command *redis_command_of(const struct redis_args *a);
 bool redis_arity_fits(const struct redis_command *what, uint32_t n);
 
-/* A subcommand; `arity` counts the command's name too. */
+/* A subcommand's function. */
 struct redis_sub {
-    const char *name, *small; /* uppercase and lowercase */
-    int arity;
+    const char *name; /* lowercase */
     redis_now *run;
+    int arity; /* only for SENTINEL, which is not in the table of commands */
 };
 /* Runs the subcommand named by argument 1, or writes an error (server.c). */
 void redis_sub(const struct redis_sub *table, unsigned n, const char *command,

@@ -32,7 +32,7 @@ static bool answer_without_store(struct redis_cmd *cmd,
     return true;
 }
 
-static void ask_store(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_function_store(struct redis_cmd *cmd, const struct redis_args *a)
 {
     struct redis *d = cmd->client->door;
     struct call_words w;
@@ -49,39 +49,11 @@ static void ask_store(struct redis_cmd *cmd, const struct redis_args *a)
     redis_call_made(d);
 }
 
-const struct redis_command *redis_function_row(const struct redis_command *what,
-                                               const struct redis_args *a)
-{
-    /* Even the reading subcommands have REDIS_WRITE, because they are sent like
-     * scripts, under a write session. */
-    enum { READS = REDIS_HIDDEN | REDIS_WRITE, CHANGES = READS | REDIS_ALONE };
-#define ROW(sub, words, how, run)                                              \
-    {.name = "function|" sub, .arity = (words), .flags = (how), .start = (run)}
-    static const struct redis_command rows[] = {
-        ROW("load", -3, CHANGES, ask_store),
-        ROW("restore", -3, CHANGES, ask_store),
-        ROW("delete", 3, CHANGES, ask_store),
-        ROW("flush", -2, CHANGES, ask_store),
-        ROW("list", -2, READS, ask_store),
-        ROW("stats", 2, READS, ask_store),
-        ROW("dump", 2, READS, ask_store),
-        ROW("kill", 2, REDIS_HIDDEN, redis_script_kill),
-    };
-#undef ROW
-
-    for (size_t i = 0; a->n > 1 && i < ARRAY_LEN(rows); i++)
-        if (call_word_is(redis_arg(a, 1), strchr(rows[i].name, '|') + 1))
-            return &rows[i];
-    return what;
-}
-
 void redis_function(struct redis_cmd *cmd, const struct redis_args *a)
 {
     static const struct redis_sub subs[] = {
-        {"DELETE", "delete", 3, NULL},    {"DUMP", "dump", 2, NULL},
-        {"FLUSH", "flush", -2, NULL},     {"KILL", "kill", 2, NULL},
-        {"LIST", "list", -2, NULL},       {"LOAD", "load", -3, NULL},
-        {"RESTORE", "restore", -3, NULL}, {"STATS", "stats", 2, NULL},
+        {"delete"}, {"dump"}, {"flush"},   {"kill"},
+        {"list"},   {"load"}, {"restore"}, {"stats"},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "function", cmd->client, a,
@@ -95,7 +67,7 @@ const char *redis_function_queue(struct redis_client *c,
     struct redis_multi *m = c->multi;
 
     m->changes_libraries |=
-        what->start == ask_store && what->flags & REDIS_ALONE;
+        what->start == redis_function_store && what->flags & REDIS_ALONE;
     return m->changes_libraries && redis_is_fcall(what)
                ? "ERR Command not allowed inside a transaction: FCALL cannot "
                  "follow a change of the function libraries"

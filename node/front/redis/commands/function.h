@@ -10,9 +10,9 @@
 
 /* Handles HELP and unknown subcommands. */
 redis_start redis_function;
-/* Returns the subcommand's table row, or `what` if it has none. */
-const struct redis_command *redis_function_row(const struct redis_command *what,
-                                               const struct redis_args *a);
+/* Handles the subcommands that the library store executes. Even those that read
+ * have REDIS_WRITE, because they are sent like scripts, in a write session. */
+redis_start redis_function_store;
 
 bool redis_is_fcall(const struct redis_command *what);
 

@@ -288,7 +288,7 @@ static const char *queue_refusal(const struct redis_client *c,
     if (c->multi->logs_in && uses_data(what))
         return "ERR Command not allowed inside a transaction: a command on "
                "keys or channels cannot follow a login";
-    if (what->start == redis_flushdb || what->start == redis_flushall)
+    if (what->flags & REDIS_FLUSHES)
         return "ERR Command not allowed inside a transaction: it operates on "
                "all keys";
     return leaves_database(c, what, a)
@@ -351,9 +351,7 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             add_keyless(c->multi, a);
         c->multi->logs_in |= logs_in(what, a);
         redis_script_queued(c->door, what, a);
-        if ((what->start == redis_publish_command ||
-             what->start == redis_spublish_command) &&
-            redis_has_rounds(c->door->l))
+        if (what->flags & REDIS_PUBLISHES && redis_has_rounds(c->door->l))
             error = add_message(c, what, a);
         redis_call_made(c->door);
         if (added && !error)

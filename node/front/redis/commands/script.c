@@ -128,6 +128,7 @@ static const char *operation_of(struct redis *d,
                                 const struct redis_command *what,
                                 const struct redis_args *a, struct operation *o)
 {
+    bool read_only = what->flags & REDIS_SCRIPT_RO;
     struct buf source = {0};
     char sha[EVAL_SHA_BYTES];
     struct slice *words;
@@ -139,7 +140,7 @@ static const char *operation_of(struct redis *d,
     buf_clear(&d->value);
     if (redis_is_fcall(what))
         return function_encode_call(words + 1, a->n - 1,
-                                    strchr(what->name, '_'), &d->value, o);
+                                    read_only, &d->value, o);
     if (is_by_sha(what)) {
         known = sha_normalize(words[1], sha) &&
                 sources_find(sources_of(d), sha, &source);
@@ -147,7 +148,7 @@ static const char *operation_of(struct redis *d,
     } else {
         sources_add(sources_of(d), words[1], sha);
     }
-    error = eval_encode(words + 1, a->n - 1, strchr(what->name, '_'), &d->value,
+    error = eval_encode(words + 1, a->n - 1, read_only, &d->value,
                         o);
     if (!known)
         o->argument |= EVAL_UNKNOWN;
@@ -356,7 +357,7 @@ static bool answer_load(struct redis_cmd *cmd, const struct operation_reply *r,
     return true;
 }
 
-static void load(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_script_load(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct slice source = redis_arg(a, 2);
     char sha[EVAL_SHA_BYTES];
@@ -370,7 +371,7 @@ void redis_script_queued(struct redis *d, const struct redis_command *what,
 {
     char sha[EVAL_SHA_BYTES];
 
-    if (what->start == load)
+    if (what->start == redis_script_load)
         sources_add(sources_of(d), redis_arg(a, 2), sha);
 }
 
@@ -396,7 +397,7 @@ static bool answer_exists(struct redis_cmd *cmd,
     return true;
 }
 
-static void exists(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_script_exists(struct redis_cmd *cmd, const struct redis_args *a)
 {
     struct buf *room = &cmd->client->door->words;
     uint32_t n = a->n - 2;
@@ -419,8 +420,8 @@ bool redis_script_may_run_late(struct redis *d,
 {
     char sha[EVAL_SHA_BYTES];
 
-    if (what->start != exists)
-        return what->start == load;
+    if (what->start != redis_script_exists)
+        return what->start == redis_script_load;
     for (uint32_t i = 2; i < a->n; i++)
         if (sha_normalize(redis_arg(a, i), sha) &&
             !sources_find(sources_of(d), sha, NULL))
@@ -439,7 +440,7 @@ static bool answer_source(struct redis_cmd *cmd,
     return true;
 }
 
-static void show(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_script_show(struct redis_cmd *cmd, const struct redis_args *a)
 {
     char sha[EVAL_SHA_BYTES] = "";
     const struct slice word = slice_of(sha, sizeof sha);
@@ -456,7 +457,7 @@ static void show(struct redis_cmd *cmd, const struct redis_args *a)
     buf_release(&source);
 }
 
-static void flush(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_script_flush(struct redis_cmd *cmd, const struct redis_args *a)
 {
     if (a->n > 3 || (a->n == 3 && !redis_arg_is(a, 2, "SYNC") &&
                      !redis_arg_is(a, 2, "ASYNC")))
@@ -472,33 +473,11 @@ void redis_script_kill(struct redis_cmd *cmd, const struct redis_args *a)
         ask_all(cmd, BROADCAST_MESSAGE_KILL);
 }
 
-const struct redis_command *redis_script_row(const struct redis_command *what,
-                                             const struct redis_args *a)
-{
-    enum { ASKS = REDIS_HIDDEN | REDIS_WRITE };
-    static const struct redis_command rows[] = {
-        {.name = "script|load", .arity = 3, .flags = ASKS, .start = load},
-        {.name = "script|exists", .arity = -3, .flags = ASKS, .start = exists},
-        {.name = "script|show", .arity = 3, .flags = ASKS, .start = show},
-        {.name = "script|flush", .arity = -2, .flags = ASKS | REDIS_ALONE,
-         .start = flush},
-        {.name = "script|kill", .arity = 2, .flags = REDIS_HIDDEN,
-         .start = redis_script_kill},
-    };
-
-    for (size_t i = 0; a->n > 1 && i < ARRAY_LEN(rows); i++)
-        if (call_word_is(redis_arg(a, 1), strchr(rows[i].name, '|') + 1))
-            return &rows[i];
-    return what;
-}
-
 /* Handles HELP and unknown subcommands. */
 void redis_script(struct redis_cmd *cmd, const struct redis_args *a)
 {
     static const struct redis_sub subs[] = {
-        {"EXISTS", "exists", -3, NULL}, {"FLUSH", "flush", -2, NULL},
-        {"KILL", "kill", 2, NULL},      {"LOAD", "load", 3, NULL},
-        {"SHOW", "show", 3, NULL},
+        {"exists"}, {"flush"}, {"kill"}, {"load"}, {"show"},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "script", cmd->client, a,

@@ -17,9 +17,8 @@
 /* The handlers for the commands that run a script (flag REDIS_SCRIPT), for
  * SCRIPT, and for SCRIPT KILL and FUNCTION KILL. */
 redis_start redis_eval, redis_script, redis_script_kill;
-/* Returns the table row of SCRIPT's subcommand, or `what` if it has none. */
-const struct redis_command *redis_script_row(const struct redis_command *what,
-                                             const struct redis_args *a);
+redis_start redis_script_load, redis_script_exists, redis_script_show,
+    redis_script_flush;
 
 /* Call before a script is run or queued. Returns false if the client is stalled
  * while the source is fetched; the command is then dispatched again. */

@@ -45,10 +45,6 @@ struct scan {
  * executed, because it neither depends on later writes nor affects them. */
 static bool is_keyless(const struct scan *s)
 {
-    static redis_now *const harmless[] = {
-        redis_ping,    redis_echo,     redis_time,   redis_unwatch,
-        redis_command, redis_config,   redis_role,   redis_lastsave,
-        redis_cluster, redis_readonly, redis_asking, redis_slowlog};
     const struct redis_command *what = s->what;
     int64_t n;
 
@@ -56,11 +52,7 @@ static bool is_keyless(const struct scan *s)
         return resp_to_integer(redis_arg(&s->a, 1), &n) && n == s->c->database;
     if (what->now == redis_client_command)
         return !redis_arg_is(&s->a, 1, "TRACKING");
-    for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
-        if (what->now == harmless[i])
-            return true;
-    return what->start == redis_wait || what->start == redis_waitaof ||
-           what->start == redis_info || what->start == redis_pubsub ||
+    return what->contexts & REDIS_IN_BATCH ||
            redis_script_may_run_late(s->c->door, what, &s->a);
 }
 
@@ -92,8 +84,7 @@ static enum role role_of(const struct scan *s)
                        redis_eval_has_source(d, what, &s->a)
                    ? ROLE_DATA
                    : ROLE_END;
-    if (what->start == redis_publish_command ||
-        what->start == redis_spublish_command)
+    if (what->flags & REDIS_PUBLISHES)
         return ROLE_MESSAGE;
     if (what->now == redis_multi)
         return s->in_multi ? ROLE_END : ROLE_MULTI;
@@ -171,8 +162,7 @@ static void add_data(struct unit *u)
     u->step.group = u->spread.group;
     u->step.several = u->spread.several;
     u->step.crosses = u->spread.several &&
-                      (s->in_multi || (what->start != redis_mget &&
-                                       what->start != redis_exists));
+                      (s->in_multi || !redis_reads_per_key(what));
     if (what->flags & REDIS_SCRIPT) {
         u->step.kind = RULE_SCRIPT;
         u->step.alone |= !u->keys;

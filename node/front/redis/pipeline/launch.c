@@ -215,8 +215,7 @@ static bool has_effect(const struct redis_client *c,
 {
     if (redis_multi_is_replying(c) && c->multi->writes)
         return false;
-    return what->flags & REDIS_WRITE || what->start == redis_publish_command ||
-           what->start == redis_spublish_command;
+    return what->flags & (REDIS_WRITE | REDIS_PUBLISHES);
 }
 
 /* Like redis_order_is_broken(), but a transaction arrives with its MULTI. */

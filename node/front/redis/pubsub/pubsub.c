@@ -37,8 +37,7 @@ bool redis_fail_without_messages(struct redis_cmd *cmd)
 const char *redis_listener_refusal(const struct redis_command *what, char *text,
                                    size_t size)
 {
-    if ((what->flags & REDIS_PUBSUB && what->now) || what->now == redis_ping ||
-        what->now == redis_quit || what->now == redis_reset)
+    if (what->contexts & REDIS_WHILE_SUBSCRIBED)
         return NULL;
     snprintf(text, size, "ERR Can't execute '%s': only (P|S)SUBSCRIBE / "
              "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
@@ -48,8 +47,7 @@ const char *redis_listener_refusal(const struct redis_command *what, char *text,
 
 static bool publishes(const struct redis_command *what)
 {
-    return what->start == redis_publish_command ||
-           what->start == redis_spublish_command;
+    return what->flags & REDIS_PUBLISHES;
 }
 
 static bool wants_keys(const struct redis_command *what,
@@ -80,9 +78,7 @@ bool redis_pubsub_first(struct redis_client *c,
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }
-    if (redis_is_sentinel(c) ||
-        (what->now != redis_subscribe && what->now != redis_psubscribe &&
-         what->now != redis_ssubscribe))
+    if (redis_is_sentinel(c) || !(what->flags & REDIS_SUBSCRIBES))
         return true;
     return (!wants_keys(what, a) || redis_notify_first(c)) &&
            redis_reporter_hold(c);
@@ -359,11 +355,11 @@ void redis_pubsub(struct redis_cmd *cmd, const struct redis_args *a)
 {
     /* This table serves only HELP and error messages. */
     static const struct redis_sub subs[] = {
-        {"CHANNELS", "channels", -2, too_many_words},
-        {"NUMPAT", "numpat", 2, NULL},
-        {"NUMSUB", "numsub", -2, NULL},
-        {"SHARDCHANNELS", "shardchannels", -2, too_many_words},
-        {"SHARDNUMSUB", "shardnumsub", -2, NULL},
+        {"channels", too_many_words},
+        {"numpat", NULL},
+        {"numsub", NULL},
+        {"shardchannels", too_many_words},
+        {"shardnumsub", NULL},
     };
 
     if (redis_fail_without_messages(cmd))

@@ -286,15 +286,15 @@ static void sentinel(struct redis_client *c, const struct redis_args *a,
                      struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"GET-MASTER-ADDR-BY-NAME", "get-master-addr-by-name", 3, get_address},
-        {"MASTER", "master", 3, get_master},
-        {"MASTERS", "masters", 2, get_masters},
-        {"SENTINELS", "sentinels", 3, get_sentinels},
-        {"REPLICAS", "replicas", 3, get_replicas},
-        {"SLAVES", "slaves", 3, get_replicas},
-        {"CKQUORUM", "ckquorum", 3, check_quorum},
-        {"MYID", "myid", 2, get_id},
-        {"REBALANCE", "rebalance", 2, rebalance},
+        {"get-master-addr-by-name", get_address, 3},
+        {"master", get_master, 3},
+        {"masters", get_masters, 2},
+        {"sentinels", get_sentinels, 3},
+        {"replicas", get_replicas, 3},
+        {"slaves", get_replicas, 3},
+        {"ckquorum", check_quorum, 3},
+        {"myid", get_id, 2},
+        {"rebalance", rebalance, 2},
     };
 
     if (redis_arg_is(a, 1, "FAILOVER"))
@@ -382,12 +382,11 @@ static void client(struct redis_client *c, const struct redis_args *a,
         redis_client_command(c, a, out);
 }
 
+#define OWN(function, words)                                                   \
+    {#function, words, .now = (function), .contexts = REDIS_ON_SENTINEL,       \
+     .need = NEED_LOGIN}
 static const struct redis_command own[] = {
-    {.name = "sentinel", .arity = -2, .now = sentinel},
-    {.name = "role", .arity = 1, .now = role},
-    {.name = "info", .arity = -1, .now = info},
-    {.name = "client", .arity = -2, .now = client},
-};
+    OWN(sentinel, -2), OWN(role, 1), OWN(info, -1), OWN(client, -2)};
 
 const struct redis_command *redis_sentinel_command(const struct redis_args *a)
 {
@@ -404,23 +403,15 @@ const char *redis_sentinel_refusal(const struct redis_client *c,
                                    const struct redis_command *what,
                                    const struct redis_args *a)
 {
-    static redis_now *const served[] = {
-        sentinel,   role,        info,              client,
-        redis_ping, redis_echo,  redis_hello,       redis_auth,
-        redis_quit, redis_reset, redis_unsubscribe, redis_punsubscribe,
-    };
-
     _Static_assert(SUBSCRIPTIONS_MAX == 64, "the error names it");
-    if (what->now == redis_subscribe || what->now == redis_psubscribe)
-        return c->subscriber.all + a->n - 1 <= SUBSCRIPTIONS_MAX
-                   ? NULL
-                   : "ERR not executed: a connection to the Sentinel port has "
-                     "at most 64 subscriptions";
     if (what->flags & REDIS_ATTACK) /* the caller closes the connection */
         return NULL;
-    for (unsigned i = 0; i < ARRAY_LEN(served); i++)
-        if (what->now == served[i])
-            return NULL;
-    return "ERR unknown command on the Sentinel port: send it to the address "
-           "that SENTINEL GET-MASTER-ADDR-BY-NAME returns";
+    if (!(what->contexts & REDIS_ON_SENTINEL))
+        return "ERR unknown command on the Sentinel port: send it to the "
+               "address that SENTINEL GET-MASTER-ADDR-BY-NAME returns";
+    if (what->flags & REDIS_SUBSCRIBES &&
+        c->subscriber.all + a->n - 1 > SUBSCRIPTIONS_MAX)
+        return "ERR not executed: a connection to the Sentinel port has at "
+               "most 64 subscriptions";
+    return NULL;
 }

@@ -26,12 +26,7 @@ enum {
  * does not show them. */
 static bool is_administrative(const struct redis_command *what)
 {
-    static const char *const prefixes[] = {"acl", "config|", "client|"};
-
-    for (unsigned i = 0; i < ARRAY_LEN(prefixes); i++)
-        if (!strncmp(what->name, prefixes[i], strlen(prefixes[i])))
-            return true;
-    return what->flags & REDIS_ADMIN;
+    return what->flags & (REDIS_ADMIN | REDIS_UNMONITORED);
 }
 
 static void append_quoted(struct buf *out, struct slice text)

@@ -46,7 +46,7 @@ static enum meter_kind kind_of(const struct redis_command *what)
 {
     if (what->flags & REDIS_WRITE || what->now == redis_exec)
         return METER_WRITE;
-    if (what->start == redis_scan || what->start == redis_keys)
+    if (what->flags & REDIS_SCANS)
         return METER_SCAN;
     return what->flags & REDIS_READONLY ? METER_READ : METER_OTHER;
 }

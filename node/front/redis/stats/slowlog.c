@@ -68,9 +68,9 @@ void redis_slowlog(struct redis_client *c, const struct redis_args *a,
                    struct buf *out)
 {
     static const struct redis_sub subs[] = {
-        {"GET", "get", -2, get},
-        {"LEN", "len", 2, len},
-        {"RESET", "reset", 2, reset},
+        {"get", get},
+        {"len", len},
+        {"reset", reset},
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "slowlog", c, a, out);

@@ -252,10 +252,10 @@ static void no_events(struct redis_client *c UNUSED, const struct redis_args *a,
 void redis_latency(struct redis_cmd *cmd, const struct redis_args *a)
 {
     static const struct redis_sub subs[] = {
-        {"HISTOGRAM", "histogram", -2, NULL},
-        {"HISTORY", "history", 3, no_events},
-        {"LATEST", "latest", 2, no_events},
-        {"RESET", "reset", -2, no_events},
+        {"histogram", NULL},
+        {"history", no_events},
+        {"latest", no_events},
+        {"reset", no_events},
     };
 
     if (redis_arg_is(a, 1, "HISTOGRAM")) {

@@ -133,12 +133,11 @@ void redis_tracking_launched(struct redis_client *c,
                              const struct redis_args *a)
 {
     struct visit v = {c->tracker, only_reads(c->door, what, a), a, NULL};
-    bool read_only_script =
-        what->flags & REDIS_SCRIPT && strchr(what->name, '_');
+    bool read_only_script = what->flags & REDIS_SCRIPT_RO;
 
     if (!(c->tracker->options & TRACKER_ON))
         return;
-    if (what->start == redis_flushdb || what->start == redis_flushall)
+    if (what->flags & REDIS_FLUSHES)
         tracker_invalidate(c->tracker,
                            &(struct invalidation){.cause = INVALIDATE_ALL});
     else if (!strcmp(what->name, "exec"))

@@ -145,11 +145,10 @@ static void released_calls_keep_their_level(void **state UNUSED)
 }
 
 /* Breaks if a new call can reach a replica of version 0.2.0. */
-static void the_next_call_needs_level_8(void **state UNUSED)
+static void later_calls_need_level_8(void **state UNUSED)
 {
-    const struct call_kind next = {.number = CALL_XACKDEL + 1};
-
-    assert_int_equal(call_kind_level(&next), 8);
+    for (unsigned number = CALL_XACKDEL + 1; number < CALL_NEXT; number++)
+        assert_int_equal(call_kind_level(call_kind(number)), 8);
 }
 
 int main(void)
@@ -160,7 +159,7 @@ int main(void)
         cmocka_unit_test(arguments_round_trip),
         cmocka_unit_test(integers_are_strict),
         cmocka_unit_test(released_calls_keep_their_level),
-        cmocka_unit_test(the_next_call_needs_level_8),
+        cmocka_unit_test(later_calls_need_level_8),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -155,15 +155,6 @@ static void what_is_finer_is_refused(void **state UNUSED)
     acl_edit_release(&e);
 }
 
-/* Breaks if a new command is admin-only by accident, because it has no rule. */
-static void every_command_has_a_rule(void **state UNUSED)
-{
-    redis_table_init();
-    for (unsigned i = 0; i < redis_commands_count; i++)
-        if (!redis_has_rule(&redis_commands[i]))
-            fail_msg("%s is not in rights.c", redis_commands[i].name);
-}
-
 /* Breaks if a new command escapes -@all, because it has no categories. */
 static void every_command_can_be_denied(void **state UNUSED)
 {
@@ -180,7 +171,6 @@ int main(void)
         cmocka_unit_test(channels_and_keys_are_reset_separately),
         cmocka_unit_test(ineffective_rules_get_a_warning),
         cmocka_unit_test(what_is_finer_is_refused),
-        cmocka_unit_test(every_command_has_a_rule),
         cmocka_unit_test(every_command_can_be_denied),
         cmocka_unit_test(command_rules_are_kept_in_order),
     };

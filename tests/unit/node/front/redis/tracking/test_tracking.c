@@ -141,8 +141,8 @@ static void start_script(struct redis_cmd *cmd,
 static void run_script(void)
 {
     static const struct redis_command script = {
-        .name = "eval_ro", .flags = REDIS_SCRIPT | REDIS_WRITE,
-        .start = start_script};
+        .name = "eval_ro", .start = start_script,
+        .flags = REDIS_SCRIPT | REDIS_SCRIPT_RO | REDIS_WRITE};
 
     assert_true(redis_launch(client, &script, &(struct redis_args){0},
                              (struct redis_plan){0}));
