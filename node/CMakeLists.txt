@@ -101,6 +101,7 @@ add_library(coat_front STATIC
   front/redis/admin/ignored_config.c front/redis/admin/info.c
   front/redis/admin/kill.c front/redis/admin/meta.c front/redis/admin/rights.c
   front/redis/admin/durability.c front/redis/admin/server.c
+  front/redis/reply/docs.c
   front/redis/blocking/attempts.c front/redis/blocking/key_batches.c
   front/redis/blocking/waits.c
   front/redis/commands/bits.c front/redis/commands/block.c
@@ -135,7 +136,7 @@ add_library(coat_front STATIC
   front/redis/tracking/key_table.c front/redis/tracking/prefixes.c
   front/redis/tracking/tracking.c
   front/redis/pubsub/slow_peers.c)
-target_link_libraries(coat_front PUBLIC coat_shell)
+target_link_libraries(coat_front PUBLIC coat_shell coat_command_docs)
 include(front/http/console/console.cmake)
 
 # The REST API for keys is built on the client library.

@@ -43,7 +43,6 @@ add_library(coat_proto STATIC
   base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
   call/call_level.c call/exec.c call/function.c call/score_text.c
-  call/table/command_docs.c
   codec/activity.c codec/top.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c
   codec/codec_plan.c codec/codec_stream.c codec/envelope.c codec/join.c
@@ -71,3 +70,8 @@ if(COAT_SANITIZE)
   set_source_files_properties(base/invariant.c PROPERTIES
     COMPILE_DEFINITIONS COAT_SANITIZED)
 endif()
+
+# Separate, because the static client library contains all of coat_proto.
+add_library(coat_command_docs STATIC
+  call/table/command_docs.c call/table/syntax.c)
+target_link_libraries(coat_command_docs PUBLIC coat_proto)

@@ -1,6 +1,6 @@
 /* command_docs.h - the documentation columns of commands.def.
  *
- * They have their own object file, so that the client library omits them. */
+ * They are in their own library, which clients do not link. */
 #ifndef PROTO_CALL_TABLE_COMMAND_DOCS_H
 #define PROTO_CALL_TABLE_COMMAND_DOCS_H
 
@@ -8,7 +8,7 @@
 
 struct command_doc {
     const char *name;   /* "get" or "config|get" */
-    const char *syntax; /* of the arguments after the name */
+    const char *syntax; /* of the arguments after the name: syntax.h */
     const char *summary;
     const char *group;              /* NULL for a subcommand */
     const char *since, *complexity; /* may be NULL */

@@ -158,8 +158,9 @@ def rules_and_categories_are_those_of_valkey():
         same(ours.ask("ACL", "CAT"), theirs.ask("ACL", "CAT"))
         known = {*ours.ask("COMMAND", "LIST"), b"move", b"swapdb"}
         of_redis = set(b"xdelex xackdel delex digest increx".split())
+        our_own = {b"object|seed", b"xgroup|import", b"xinfo|export"}
         for name in ours.ask("ACL", "CAT"):
-            same(set(ours.ask("ACL", "CAT", name)) - of_redis,
+            same(set(ours.ask("ACL", "CAT", name)) - of_redis - our_own,
                  {command for command in theirs.ask("ACL", "CAT", name)
                   if command.split(b"|")[0] in known})
             listed = ours.ask("COMMAND", "LIST", "FILTERBY", "ACLCAT", name)

@@ -13,7 +13,7 @@ coat_unit_tests(
   standby/diagnosis standby/promotion standby/switchover
   text/base64 text/json_scan text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
-  call/function call/table/command_docs
+  call/function
   codec/activity codec/top
   call/call_level call/score_text
   codec/codec codec/codec_fast codec/envelope codec/codec_operate
@@ -27,6 +27,8 @@ coat_unit_tests(
   op/scan_cover op/watch
   rdb/rdb rdb/rdb_io
   LIBS coat_proto)
+coat_unit_tests(call/table/command_docs call/table/syntax
+  LIBS coat_command_docs)
 coat_unit_tests(
   base/arena base/blob base/bytes base/hash_table base/latency_buckets base/log
   base/sorted base/status

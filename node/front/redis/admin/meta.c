@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/reply/docs.h"
 #include "proto/auth/command_rules.h"
 #include "proto/call/call_names.h"
-#include "proto/call/table/command_docs.h"
 
 static void reply_flags(struct redis_client *c, const struct redis_command *w,
                         struct buf *out)
@@ -188,54 +188,6 @@ static void command_count(struct redis_client *c, const struct redis_args *a,
     resp_integer(out, redis_commands_count);
 }
 
-static void reply_docs(struct redis_client *c, const struct redis_command *w,
-                       struct buf *out)
-{
-    const struct command_doc *d = command_doc_find(slice_str(w->name));
-    const char *const pairs[][2] = {{"summary", d->summary},
-                                    {"since", d->since},
-                                    {"group", d->group},
-                                    {"complexity", d->complexity}};
-    unsigned n = 0;
-
-    for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
-        n += pairs[i][1] != NULL;
-    resp_bulk_text(out, w->name);
-    resp_map(out, c->protocol, n);
-    for (unsigned i = 0; i < ARRAY_LEN(pairs); i++) {
-        if (!pairs[i][1])
-            continue;
-        resp_bulk_text(out, pairs[i][0]);
-        resp_bulk_text(out, pairs[i][1]);
-    }
-}
-
-static void command_help(struct redis_client *c, const struct redis_args *a,
-                         struct buf *out)
-{
-    const struct redis_command *w;
-    unsigned n = 0;
-
-    if (a->n < 3) {
-        resp_map(out, c->protocol, redis_commands_count);
-        for (unsigned i = 0; i < redis_commands_count; i++)
-            reply_docs(c, &redis_commands[i], out);
-        return;
-    }
-    for (unsigned write = 0; write < 2; write++) {
-        if (write)
-            resp_map(out, c->protocol, n);
-        for (uint32_t i = 2; i < a->n; i++) {
-            w = redis_command_find(redis_arg(a, i));
-            if (!w || w->flags & REDIS_HIDDEN)
-                continue;
-            n++;
-            if (write)
-                reply_docs(c, w, out);
-        }
-    }
-}
-
 struct listing {
     const struct redis_args *a;
     struct buf keys;
@@ -350,7 +302,7 @@ void redis_command(struct redis_client *c, const struct redis_args *a,
 {
     static const struct redis_sub subs[] = {
         {"count", command_count},
-        {"docs", command_help},
+        {"docs", redis_command_docs},
         {"info", command_info},
         {"list", command_list},
         {"getkeys", command_getkeys},

@@ -148,8 +148,7 @@ static const char *operation_of(struct redis *d,
     } else {
         sources_add(sources_of(d), words[1], sha);
     }
-    error = eval_encode(words + 1, a->n - 1, read_only, &d->value,
-                        o);
+    error = eval_encode(words + 1, a->n - 1, read_only, &d->value, o);
     if (!known)
         o->argument |= EVAL_UNKNOWN;
     buf_release(&source);

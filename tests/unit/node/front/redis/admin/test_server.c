@@ -171,7 +171,7 @@ static void the_table_of_commands_can_be_read(void **state)
          "-ERR Invalid number of arguments specified for command\r\n");
     talk(fd, "command list filterby pattern GE?\r\n", "*1\r\n$3\r\nget\r\n");
     talk(fd, "command docs get none\r\n",
-         "*2\r\n$3\r\nget\r\n*8\r\n$7\r\nsummary\r\n");
+         "*2\r\n$3\r\nget\r\n*10\r\n$7\r\nsummary\r\n");
     talk_close(fd);
     fd = talk_open();
     talk_send(fd, "command count\r\n");
