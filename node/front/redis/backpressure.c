@@ -23,8 +23,6 @@ void redis_room_init(struct redis_client *c)
     STAILQ_INIT(&c->held);
     c->usual = USUAL_FIRST;
     c->told = TOLD_FIRST;
-    c->fetching = 0;
-    c->admission.last.what = NULL;
     c->taking = (struct room_taking){.moved = c->door->l->ticks};
 }
 

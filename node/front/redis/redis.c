@@ -344,6 +344,14 @@ static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
 
 /* ---- clients ---- */
 
+/* Zeroes everything but the client's identity. It must own no memory. */
+static void client_clear(struct redis_client *c)
+{
+    *c = (struct redis_client){.door = c->door, .place = c->place,
+                               .generation = c->generation};
+    TAILQ_INIT(&c->cmds);
+}
+
 static struct redis_client *client_add(struct redis *d)
 {
     struct redis_client *c;
@@ -362,7 +370,7 @@ static struct redis_client *client_add(struct redis *d)
     c = xcalloc(1, sizeof *c);
     c->door = d;
     c->place = d->n_clients;
-    TAILQ_INIT(&c->cmds);
+    client_clear(c);
     d->clients[d->n_clients++] = c;
     return c;
 }
@@ -400,6 +408,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
 {
     struct redis_client *c = conn_user(conn);
     struct redis *d = c->door;
+    struct listener *listener = c->over_http ? NULL : d->listeners[c->port];
 
     if (why == STATUS_BAD_FRAME)
         log_info("redis_client_refused", "detail=\"%s\"", detail);
@@ -415,26 +424,16 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     assert(!c->count && !c->reads && !c->kept && !c->retrying);
     resp_parser_release(&c->parser);
     free(c->redirects);
-    c->redirects = NULL;
     free(c->name);
     free(c->lib_name);
     free(c->lib_version);
-    c->name = c->lib_name = c->lib_version = NULL;
-    c->conn = NULL;
     c->generation++;
-    c->alone = c->ending = c->garbled = c->clustered = false;
-    c->listens_soon = c->muted = c->capa_redirect = false;
-    c->skips = 0;
-    c->taken = c->seen = c->ends = c->commands = c->script.looked = 0;
-    c->arrivals[0].until = c->arrivals[1].until = 0;
-    c->stalled = REDIS_STALL_NONE;
-    c->in_vain = c->stale_map_until = (instant){0};
-    c->farewell[0] = 0;
+    client_clear(c);
     c->next_free = d->free_client;
     d->free_client = c->place + 1;
     d->open--;
-    if (d->listeners[c->port] && !c->over_http)
-        listener_left(d->listeners[c->port]);
+    if (listener)
+        listener_left(listener);
 }
 
 static const struct conn_events callbacks = {
@@ -452,14 +451,11 @@ struct redis_client *redis_accept(struct redis *d, struct stream *stream,
 
     c->id = redis_client_next_id(d);
     c->port = port;
-    c->over_http = false;
     c->pipeline.ordered =
         port == REDIS_PORT_ORDINARY && d->l->node->o.redis_ordered;
     c->protocol = 2;
-    c->database = 0;
     c->since_ms = node_now().ms;
     c->heard = d->l->ticks;
-    c->last = NULL;
     redis_room_init(c);
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
     conn_count_in(c->conn, &d->l->meter.frontends[FRONTEND_REDIS].traffic);

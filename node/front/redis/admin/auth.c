@@ -50,7 +50,6 @@ void redis_pass_begin(struct redis_client *c)
     static const struct login_context_events events = {.news = on_login_change,
                                                        .decided = on_decided};
 
-    c->login = (struct redis_login){0};
     login_context_begin(&c->pass, c->door->l, c->conn, LOGIN_BY_NETWORK,
                         &events);
 }
