@@ -33,12 +33,7 @@ add_library(coat_proto STATIC
   auth/denials.c auth/channel_rules.c
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
   backup/restore_split.c
-  archive/images.c archive/notice.c archive/shipper.c
-  archive/site.c archive/retention.c archive/rivals.c
-  standby/follower.c standby/follow/fetcher.c standby/follow/log_run.c
-  standby/follow/overview.c standby/follow/page_sender.c
-  standby/follow/probes.c standby/follow/transfers.c
-  standby/replay.c standby/replay_split.c standby/replay_torn.c
+  archive/images.c archive/notice.c standby/replay.c standby/replay_torn.c
   archive/archive_file.c archive/archive_name.c archive/lineage.c
   base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
@@ -51,9 +46,8 @@ add_library(coat_proto STATIC
   map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
   map/map_role.c map/map_zones.c
-  standby/diagnosis.c standby/promotion.c standby/step.c standby/switchover.c
+  standby/diagnosis.c
   standby/standby.c standby/standby_refusal.c standby/role_table.c
-  standby/deposed.c
   op/key_filter.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c

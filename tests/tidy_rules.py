@@ -28,7 +28,7 @@ ACYCLIC = ("node/front/http/",)
 # Folders and single files that decide things: they get time, bytes and
 # randomness as arguments, so that the simulator can run them.
 PURE = [
-    "proto/", "raft/", "node/machine/", "node/core/",
+    "proto/", "raft/", "node/machine/", "node/core/", "client/agent/",
     "rpc/frame.", "rpc/calls.", "rpc/types.", "rpc/dial_queue.", "rpc/text/",
     "rpc/net/address.",
     "node/front/http/redis/commands.", "node/front/http/redis/reply.",
@@ -100,6 +100,7 @@ MAY_INCLUDE = {
                     "node/store/", "node/script/", "node/shell/"],
     "node/script/": ["proto/", "node/machine/", "node/script/"],
     "node/": ["proto/", "rpc/", "raft/", "node/"],
+    "client/agent/": ["proto/", "client/agent/"],
     "client/view/": ["proto/", "rpc/net/address.h", "client/view/"],
     "node/front/http/console/": [*_FOR_FRONTENDS, "node/front/http/",
                                  "client/view/"],
@@ -109,7 +110,7 @@ MAY_INCLUDE = {
                    "node/store/write_set.h", "client/engine/routes.h",
                    "client/engine/retry.h", "client/engine/order.h",
                    "client/stream/merge.h", "client/stream/watch_moves.h",
-                   "tests/"],
+                   "client/agent/", "tests/"],
     "tests/": ["proto/", "rpc/", "raft/", "node/", "client/", "tests/"],
 }
 
@@ -174,7 +175,7 @@ ONLY_IN = [
 # ---- purity of what was really linked (nm -u) ----
 
 PURE_LIBRARIES = ["coat_base", "coat_proto", "coat_rpc_pure", "coat_wal",
-                  "coat_raft", "coat_machine", "coat_core"]
+                  "coat_raft", "coat_machine", "coat_core", "coat_agent"]
 PURE_SYMBOLS = (
     r"mem(cpy|move|set|cmp|chr|rchr|mem)|str(len|nlen|cmp|ncmp|chr|rchr)|"
     r"isal_(de|in)flate_\w+|"
@@ -258,7 +259,7 @@ TESTED_BY = {
     "node/core/history/history_vitals.c": "trimmer",
     "proto/archive/archive_name.c": "archive_file",
     "proto/auth/command_table.c": "command_rules",
-    "proto/standby/step.c": "switchover",
+    "client/agent/step.c": "switchover",
     "node/core/standby/startup_wait.c": "fence_keeper",
     "node/core/receivers.c": "shard_cluster",
     "node/core/history/archive_requests.c": "cut_driver",

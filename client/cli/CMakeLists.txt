@@ -56,7 +56,7 @@ add_library(coat_cli STATIC
   standby/role_report.c standby/torn.c
   storage/directory.c storage/rclone.c storage/rclone_http.c storage/remote.c
   storage/storage.c storage/space.c)
-target_link_libraries(coat_cli PUBLIC coat_secret coat_view)
+target_link_libraries(coat_cli PUBLIC coat_agent coat_secret coat_view)
 target_link_libraries(coat_cli PUBLIC coat_client PkgConfig::SMARTCOLS
   PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::ZLIB m)
 

@@ -31,11 +31,11 @@ add_library(coat_sim STATIC
   ${root}/client/engine/order.c ${root}/client/engine/retry.c
   ${root}/client/engine/routes.c ${root}/client/stream/merge.c
   ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
-  ${root}/proto/standby/replay_split.c ${root}/proto/standby/standby_refusal.c
-  ${root}/proto/standby/follower.c ${root}/proto/standby/follow/fetcher.c
-  ${root}/proto/standby/follow/log_run.c ${root}/proto/standby/switchover.c
-  ${root}/proto/archive/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
-target_link_libraries(coat_sim PUBLIC coat_core coat_checker)
+  ${root}/client/agent/replay_split.c ${root}/proto/standby/standby_refusal.c
+  ${root}/client/agent/follower.c ${root}/client/agent/follow/fetcher.c
+  ${root}/client/agent/follow/log_run.c ${root}/client/agent/switchover.c
+  ${root}/client/agent/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
+target_link_libraries(coat_sim PUBLIC coat_agent coat_core coat_checker)
 
 add_executable(sim_run main.c attempt.c shrink.c)
 target_link_libraries(sim_run PRIVATE coat_sim)
@@ -58,7 +58,7 @@ endforeach()
 add_library(coat_planted STATIC EXCLUDE_FROM_ALL ${again_sources})
 target_compile_definitions(coat_planted PUBLIC COAT_PLANT=1)
 target_compile_options(coat_planted PUBLIC -O2)
-target_link_libraries(coat_planted PUBLIC coat_checker coat_proto m
+target_link_libraries(coat_planted PUBLIC coat_checker coat_agent m
   PkgConfig::RAFT)
 # Link all of it, or a file of coat_proto could pull in that library's copy of
 # a source, which has no planted bugs.
@@ -99,7 +99,7 @@ planted_tests(
   node/machine/history/replay
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view proto/given_up)
-planted_tests(proto/archive/shipper proto/standby/follower)
+planted_tests(client/agent/shipper client/agent/follower)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
 planted_tests(
   node/shell/turns
@@ -132,7 +132,7 @@ if(COAT_RAFT_ASSERTED)
   target_link_options(coat_sim_asserted PUBLIC -fsanitize=address,undefined)
   target_include_directories(coat_sim_asserted BEFORE PUBLIC
     ${COAT_RAFT_ASSERTED}/include)
-  target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_proto m
+  target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_agent m
     ${COAT_RAFT_ASSERTED}/lib/libraft.a)
   add_executable(sim_run_asserted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
   target_link_libraries(sim_run_asserted PRIVATE coat_sim_asserted)

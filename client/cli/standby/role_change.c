@@ -4,6 +4,8 @@
 #include <signal.h>
 #include <strings.h>
 
+#include "client/agent/promotion.h"
+#include "client/agent/switchover.h"
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/archive/moment.h"
 #include "client/cli/report.h"
@@ -11,8 +13,6 @@
 #include "client/cli/standby/torn.h"
 #include "client/cli/words.h"
 #include "proto/standby/diagnosis.h"
-#include "proto/standby/promotion.h"
-#include "proto/standby/switchover.h"
 
 enum {
     POLL_MS = 25,

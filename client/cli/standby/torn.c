@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "client/agent/replay_split.h"
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/archive/agent/calls.h"
 #include "client/cli/archive/moment.h"
@@ -14,7 +15,6 @@
 #include "proto/backup/copy_item.h"
 #include "proto/call/eval.h"
 #include "proto/codec/codec.h"
-#include "proto/standby/replay_split.h"
 #include "proto/standby/replay_torn.h"
 
 enum { ATTEMPTS_MAX = 100, RETRY_MS = 50, KEY_PREFIX_BYTES = 5 };

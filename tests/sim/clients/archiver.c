@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "proto/archive/base_plan.h"
-#include "proto/archive/shipper.h"
+#include "client/agent/base_plan.h"
+#include "client/agent/shipper.h"
 #include "proto/backup/backup.h"
 
 enum {

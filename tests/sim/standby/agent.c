@@ -3,7 +3,7 @@
  *
  * During storms they crash, pause beyond their lease and lose their spool.
  * Transfers fail, and finish in any order. */
-#include "proto/standby/follower.h"
+#include "client/agent/follower.h"
 #include "tests/sim/standby/world.h"
 
 enum {

@@ -3,8 +3,8 @@
  *
  * During storms their commands overlap, pause between any two requests, and are
  * killed, cancelled and repeated. Some name the wrong clusters. */
-#include "proto/standby/promotion.h"
-#include "proto/standby/switchover.h"
+#include "client/agent/promotion.h"
+#include "client/agent/switchover.h"
 #include "tests/sim/standby/world.h"
 
 enum {

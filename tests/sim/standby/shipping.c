@@ -3,10 +3,10 @@
  * It runs the product's shipper.h, base_plan.h and lineage.h. The order of its
  * steps follows client/cli/archive/agent/primary.c. It never forks: a timeline
  * that cannot continue fails the trial for lack of progress. */
-#include "proto/archive/base_plan.h"
-#include "proto/archive/shipper.h"
+#include "client/agent/base_plan.h"
+#include "client/agent/deposed.h"
+#include "client/agent/shipper.h"
 #include "proto/backup/backup.h"
-#include "proto/standby/deposed.h"
 #include "tests/sim/standby/world.h"
 
 enum { BASE_MS = 6000, RETRY_MS = 100, RENEW_MS = 500 };

@@ -113,3 +113,8 @@ target_link_options(unit_client_cli_backup_backup_create PRIVATE
   -Wl,--wrap=backup_request_encode)
 target_link_options(unit_client_cli_backup_restore_run PRIVATE
   -Wl,--wrap=restore_split_log)
+
+coat_unit_tests(
+  agent/follower agent/promotion agent/replay_split agent/retention
+  agent/rivals agent/shipper agent/site agent/switchover
+  LIBS coat_agent)

@@ -1,16 +1,14 @@
 # Tests of proto/.
 coat_unit_tests(
   alarm given_up identity slot slot_set
-  archive/archive_file archive/shipper archive/lineage
-  archive/archive archive/notice archive/site archive/retention
-  archive/rivals
-  standby/follower standby/replay_split
+  archive/archive_file archive/lineage
+  archive/archive archive/notice
   auth/access auth/login auth/rights auth/rights_required
   auth/command_rules auth/denials auth/channel_rules
   backup/backup backup/backup_file backup/copy_item backup/restore
   backup/restore_split
   base/crc base/decimal base/glob
-  standby/diagnosis standby/promotion standby/switchover
+  standby/diagnosis
   text/base64 text/json_scan text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
   call/function

@@ -14,12 +14,12 @@
 
 #include <sys/types.h>
 
+#include "client/agent/site.h"
 #include "client/cli/archive/agent/calls.h"
 #include "client/cli/archive/agent/location.h"
 #include "client/cli/archive/agent/marker_watch.h"
 #include "client/cli/archive/agent/trouble.h"
 #include "proto/archive/notice.h"
-#include "proto/archive/site.h"
 
 struct agent_options {
     const char *location;

@@ -1,5 +1,5 @@
 /* contest.c - finds the timeline that a cluster continues, and decides whether
- * it may start another; see agent.h and proto/archive/rivals.h. */
+ * it may start another; see agent.h and client/agent/rivals.h. */
 #include "client/cli/archive/agent/agent.h"
 
 enum storage_result agent_survey(struct agent *a)

@@ -6,9 +6,9 @@
 #ifndef CLIENT_CLI_ARCHIVE_AGENT_LOCATION_H
 #define CLIENT_CLI_ARCHIVE_AGENT_LOCATION_H
 
+#include "client/agent/rivals.h"
 #include "client/cli/storage/storage.h"
 #include "proto/archive/lineage.h"
-#include "proto/archive/rivals.h"
 
 struct location {
     struct storage *storage;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "client/agent/base_plan.h"
 #include "client/cli/archive/agent/upkeep.h"
 #include "client/cli/backup/backup_dir.h"
 #include "client/cli/backup/backup_proof.h"
@@ -13,7 +14,6 @@
 #include "client/cli/backup/cmd_backup.h"
 #include "client/cli/storage/space.h"
 #include "client/session.h"
-#include "proto/archive/base_plan.h"
 #include "proto/base/log.h"
 
 enum {

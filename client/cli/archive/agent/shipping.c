@@ -6,12 +6,12 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "client/agent/shipper.h"
 #include "client/cli/archive/agent/agent.h"
 #include "client/cli/archive/agent/upload_guard.h"
 #include "client/cli/storage/space.h"
 #include "client/session.h"
 #include "client/stream/flow.h"
-#include "proto/archive/shipper.h"
 #include "proto/base/log.h"
 
 enum {

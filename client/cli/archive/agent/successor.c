@@ -1,11 +1,11 @@
 /* successor.c - see successor.h. */
 #include "client/cli/archive/agent/successor.h"
 
+#include "client/agent/deposed.h"
 #include "client/cli/archive/agent/presence.h"
 #include "client/cli/archive/agent/trouble.h"
 #include "proto/base/log.h"
 #include "proto/levels.h"
-#include "proto/standby/deposed.h"
 
 enum { PROBE_MS = 600000, PROBE_RETRY_MS = 10000 };
 

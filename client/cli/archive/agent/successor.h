@@ -1,7 +1,7 @@
 /* successor.h - the marker watch of a deposed cluster.
  *
  * It reports what the archive shows of the cluster that has taken over, which a
- * forced promotion checks, and carries out proto/standby/deposed.h. */
+ * forced promotion checks, and carries out client/agent/deposed.h. */
 #ifndef CLIENT_CLI_ARCHIVE_AGENT_SUCCESSOR_H
 #define CLIENT_CLI_ARCHIVE_AGENT_SUCCESSOR_H
 

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "client/agent/retention.h"
 #include "client/cli/archive/moment.h"
 #include "client/cli/backup/cmd_backup.h"
 #include "client/cli/report.h"
-#include "proto/archive/retention.h"
 #include "proto/base/log.h"
 
 enum {

@@ -9,11 +9,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/agent/follow/trouble.h"
 #include "client/cli/archive/archive_plan.h"
 #include "client/cli/archive/follow/follow.h"
 #include "client/session.h"
 #include "proto/base/log.h"
-#include "proto/standby/follow/trouble.h"
 
 enum {
     CALL_MS = 30000,

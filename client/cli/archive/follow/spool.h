@@ -8,7 +8,7 @@
 
 #include <limits.h>
 
-#include "proto/standby/follower.h"
+#include "client/agent/follower.h"
 
 struct spool {
     char path[PATH_MAX];

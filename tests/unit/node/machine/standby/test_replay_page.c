@@ -1,6 +1,7 @@
 /* test_replay_page.c - one group follows another through its images. */
 #include "tests/unit/node/machine/history/archiving.h"
 
+#include "client/agent/replay_split.h"
 #include "node/machine/history/image_read.h"
 #include "node/machine/standby/replay_page.h"
 #include "node/machine/state/reclaim.h"
@@ -10,7 +11,6 @@
 #include "proto/base/rng.h"
 #include "proto/op/keyed_session.h"
 #include "proto/op/keyspace.h"
-#include "proto/standby/replay_split.h"
 #include "proto/standby/replay_torn.h"
 
 enum { WHOLE = 1 << 22, PAGES_MAX = 1024 };

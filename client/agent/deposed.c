@@ -1,0 +1,33 @@
+/* deposed.c - see deposed.h. */
+#include "client/agent/deposed.h"
+
+struct deposed_step deposed_next(const struct standby_status *s,
+                                 const struct archive_lineage *l, bool stalled)
+{
+    const struct standby_state *state = &s->state;
+    const struct archive_marker own =
+        lineage_next_marker(&(struct archive_lineage){0}, s->cluster,
+                            state->known_generation, s->level);
+    /* Its next timeline then continues the last one, and needs no base. */
+    const bool archived = state->final_cut.id &&
+                          s->archive.archived >= state->final_cut.sequence;
+    struct deposed_step step = {
+        .request = {.epoch = s->role.epoch, .cancels = state->cancels}};
+
+    if (state->draining && lineage_deposes(l, &own)) {
+        step.request.kind = STANDBY_RESUME;
+    } else if (state->draining && archive_marker_compare(&own, &l->last) > 0) {
+        step.marker = own;
+    } else if (state->draining) {
+        step.request.kind = STANDBY_RETURN;
+        step.request.generation = l->last.generation;
+        if (archived)
+            step.request.position.cut = state->final_cut;
+    } else if (standby_id_is_known(state->successor.cluster) &&
+               archive_marker_compare(&state->successor, &l->last) > 0) {
+        step.marker = state->successor;
+    } else if (standby_is_prepared(s) && (archived || stalled)) {
+        step.request.kind = STANDBY_CONFIRM;
+    }
+    return step;
+}

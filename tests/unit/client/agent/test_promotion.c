@@ -1,0 +1,264 @@
+/* test_promotion.c - when a forced promotion starts, waits or is refused. */
+#include "client/agent/deposed.h"
+#include "client/agent/promotion.h"
+#include "tests/unit/proto/standby/statuses.h"
+
+static struct standby_status west;
+static struct promotion run;
+static struct role_step step;
+static uint64_t silent_ms; /* since the agent reported */
+
+static int setup(void **state UNUSED)
+{
+    west = following_status();
+    run = (struct promotion){.name = "west"};
+    return 0;
+}
+
+static void next(enum role_action action, const char *text)
+{
+    west.archive.reported_ms = west.archive.now_ms - silent_ms;
+    step = promotion_next(&run, &west);
+    must_contain(step.text, text);
+    assert_int_equal(step.action, action);
+}
+
+static void sends(enum standby_kind kind)
+{
+    next(kind == STANDBY_FORCE_TORN ? ROLE_REPAIR : ROLE_SEND_TO, "promot");
+    assert_int_equal(step.request.kind, kind);
+    assert_null(standby_refusal(&west, &step.request));
+}
+
+static void receive(uint64_t sequence)
+{
+    west.archive.now_ms += 1000;
+    west.state.advanced_ms = west.archive.now_ms;
+    west.state.position.cut = cut(sequence);
+}
+
+static void a_backlog_is_not_a_sign_of_life(void **state UNUSED)
+{
+    receive(50);
+    next(ROLE_WAIT, "may still be archiving");
+    receive(100);
+    next(ROLE_WAIT, "may still be archiving");
+    west.archive.now_ms += 4000; /* as between an idle primary's cuts */
+    next(ROLE_WAIT, "may still be archiving");
+    west.archive.now_ms += 4000;
+    sends(STANDBY_FORCE);
+    west.state.draining = true;
+    next(ROLE_WAIT, "rest of the archive");
+    west.state.draining = false;
+    west.role.generation = 1;
+    set_role(&west, CLUSTER_PROMOTING);
+    next(ROLE_WAIT, "preparing");
+    set_role(&west, CLUSTER_PRIMARY);
+    next(ROLE_DONE, "promoted");
+    run = (struct promotion){.name = "west"};
+    next(ROLE_DONE, "already");
+}
+
+static void a_live_primary_needs_an_option(void **state UNUSED)
+{
+    next(ROLE_WAIT, "may still be archiving");
+    receive(101);
+    next(ROLE_REFUSED, "alive");
+    run.without_archive = true;
+    next(ROLE_REFUSED, "alive");
+    run.even_if_alive = true;
+    sends(STANDBY_FORCE_NOW);
+}
+
+static void silence_counts_only_while_the_agent_works(void **state UNUSED)
+{
+    west.archive.now_ms += 60000;
+    silent_ms = 1;
+    next(ROLE_WAIT, "yet to report");
+    silent_ms = 0;
+    west.archive.agent = 0;
+    next(ROLE_WAIT, "no agent");
+    must_contain(step.advice, "--without-archive");
+    west.archive.agent = 2;
+    next(ROLE_WAIT, "may still be archiving");
+}
+
+static void silence_between_rare_cuts_does_not_count(void **state UNUSED)
+{
+    west.state.interval_ms = 60000;
+    west.archive.now_ms += 59000;
+    next(ROLE_WAIT, "60 s apart");
+    west.state.advanced_ms = west.archive.now_ms; /* it was applied late */
+    west.archive.now_ms += 15000;
+    sends(STANDBY_FORCE);
+}
+
+static void a_stuck_standby_cannot_judge_the_primary(void **state UNUSED)
+{
+    west.archive.now_ms += 60000;
+    west.state.file.cut = cut(101);
+    next(ROLE_WAIT, "cannot tell");
+    west.state.file.cut.id = 0;
+    west.state.trouble = STANDBY_TROUBLE_REFUSED;
+    next(ROLE_WAIT, "cannot tell");
+}
+
+static void skipping_the_archive_needs_a_whole_file(void **state UNUSED)
+{
+    west.state.draining = true;
+    west.state.trouble = STANDBY_TROUBLE_DAMAGE;
+    next(ROLE_REFUSED, "damaged");
+    run.without_archive = true;
+    west.state.file.cut = cut(101);
+    next(ROLE_WAIT, "half a transaction");
+    west.state.file.cut.id = 0;
+    sends(STANDBY_FORCE_NOW);
+}
+
+/* Two commands would otherwise depose each other's clusters. */
+static void a_lost_race_is_not_repeated(void **state UNUSED)
+{
+    run.even_if_alive = true;
+    sends(STANDBY_FORCE);
+    west.state.changed_ms = west.archive.now_ms;
+    next(ROLE_REFUSED, "another standby");
+}
+
+static void other_roles_are_refused(void **state UNUSED)
+{
+    assert_int_equal(promotion_next(&run, NULL).action, ROLE_UNREACHABLE);
+    west.loading = true;
+    next(ROLE_REFUSED, "loading");
+    west = primary_status();
+    next(ROLE_REFUSED, "never been a standby");
+    set_role(&west, CLUSTER_DEMOTING);
+    next(ROLE_REFUSED, "switch");
+    set_role(&west, CLUSTER_DEPOSED);
+    next(ROLE_REFUSED, "another cluster");
+}
+
+static void upgrade(void)
+{
+    west.level = 8;
+    west.state.observer = west.archive.agent;
+    west.archive.now_ms += 60000;
+    west.state.observed_ms = west.archive.now_ms;
+}
+
+static void hear(void)
+{
+    west.archive.now_ms += 1000;
+    west.state.alive_ms = west.state.heard_ms = west.archive.now_ms;
+    west.state.observed_ms = west.archive.now_ms;
+}
+
+static void a_heartbeat_is_a_sign_of_life(void **state UNUSED)
+{
+    upgrade();
+    hear();
+    next(ROLE_WAIT, "may still be archiving");
+    hear();
+    next(ROLE_REFUSED, "cannot archive");
+}
+
+static void write_access_is_checked_first(void **state UNUSED)
+{
+    upgrade();
+    west.state.can_write = false;
+    next(ROLE_WAIT, "cannot write");
+    assert_int_equal(step.phase, ROLE_CHECKING);
+    west.state.can_write = true; /* the primary may have been silenced too */
+    next(ROLE_WAIT, "may still be archiving");
+    west.state.can_write = false;
+    run = (struct promotion){.name = "west", .without_archive = true};
+    sends(STANDBY_FORCE_NOW);
+}
+
+static void cancelling_ends_when_a_marker_can_arrive(void **state UNUSED)
+{
+    upgrade();
+    sends(STANDBY_PREPARE);
+    run.cancel = true;
+    sends(STANDBY_CANCEL);
+    west.state.cancels++;
+    next(ROLE_CANCELLED, "is cancelled");
+    west.state.draining = true;
+    next(ROLE_REFUSED, "can still arrive");
+}
+
+static void an_agent_of_the_last_release_still_promotes(void **state UNUSED)
+{
+    upgrade();
+    west.archive.agent++;
+    sends(STANDBY_FORCE);
+}
+
+static void a_file_is_abandoned_only_as_a_last_resort(void **state UNUSED)
+{
+    upgrade();
+    run.without_archive = true;
+    west.state.file.cut = cut(101);
+    next(ROLE_WAIT, "half a transaction");
+    must_contain(step.advice, "--accept-torn");
+    run.accept_torn = true;
+    next(ROLE_WAIT, "may still finish");
+    west.state.trouble = STANDBY_TROUBLE_GAP;
+    sends(STANDBY_ABANDON);
+    west.state.abandoned = true;
+    sends(STANDBY_FORCE_TORN);
+}
+
+static void a_deposed_cluster_checks_for_its_rival(void **state UNUSED)
+{
+    set_role(&west, CLUSTER_DEPOSED);
+    next(ROLE_REFUSED, "level 8");
+    upgrade();
+    sends(STANDBY_PREPARE);
+    hear();
+    next(ROLE_REFUSED, "alive");
+    run = (struct promotion){.name = "west", .without_archive = true};
+    next(ROLE_WAIT, "may still be archiving");
+    west.archive.now_ms += 60000; /* the agent has not looked since */
+    next(ROLE_WAIT, "may still be archiving");
+    run.even_if_alive = true;
+    sends(STANDBY_RETURN);
+}
+
+static void a_returning_cluster_yields_to_a_later_marker(void **state UNUSED)
+{
+    struct archive_lineage l = {.last = {2, {EAST}}};
+
+    upgrade();
+    west.state.known_generation = 2;
+    west.state.draining = true;
+    l.last = deposed_next(&west, &l, false).marker;
+    assert_int_equal(deposed_next(&west, &l, false).request.generation, 4);
+    l.last.cluster[0] = NORTH;
+    assert_int_equal(deposed_next(&west, &l, false).request.kind,
+                     STANDBY_RESUME);
+}
+
+#define TEST(f) cmocka_unit_test_setup(f, setup)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_backlog_is_not_a_sign_of_life),
+        TEST(a_live_primary_needs_an_option),
+        TEST(silence_counts_only_while_the_agent_works),
+        TEST(silence_between_rare_cuts_does_not_count),
+        TEST(a_stuck_standby_cannot_judge_the_primary),
+        TEST(skipping_the_archive_needs_a_whole_file),
+        TEST(a_lost_race_is_not_repeated),
+        TEST(other_roles_are_refused),
+        TEST(a_heartbeat_is_a_sign_of_life),
+        TEST(write_access_is_checked_first),
+        TEST(cancelling_ends_when_a_marker_can_arrive),
+        TEST(an_agent_of_the_last_release_still_promotes),
+        TEST(a_file_is_abandoned_only_as_a_last_resort),
+        TEST(a_deposed_cluster_checks_for_its_rival),
+        TEST(a_returning_cluster_yields_to_a_later_marker),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
