@@ -5,8 +5,6 @@
 #include "proto/base/glob.h"
 #include "proto/slot.h"
 
-enum { TYPES = 6 }; /* that scan_type_name() knows */
-
 const char *listing_configure(struct coat_scan *s,
                               const struct coat_scan_options *o, instant now)
 {
@@ -16,11 +14,14 @@ const char *listing_configure(struct coat_scan *s,
         return "a delimiter can have at most 64 bytes";
     if (o->budget > COAT_TIMEOUT_MAX)
         return "the budget is out of range";
-    for (unsigned type = 0; o->type && type < TYPES; type++)
-        if (scan_type_is((uint8_t)type, slice_str(o->type)))
-            l->types = (uint8_t)(1u << type);
-    if (o->type && !l->types)
-        return "the type must be string, hash, set, zset, list or stream";
+    if (o->type) {
+        enum layout_type type = value_type_named(slice_str(o->type));
+#define X(constant, number, name, ...) " " name
+        if (type == LAYOUT_TYPES)
+            return "the type must be one of:" VALUE_TYPE_TABLE(X);
+#undef X
+        l->types = (uint8_t)(1u << type);
+    }
     if (o->delimiter.size) {
         memcpy(s->delimiter, o->delimiter.data, o->delimiter.size);
         l->delimiter = slice_of(s->delimiter, o->delimiter.size);

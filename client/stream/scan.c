@@ -677,7 +677,7 @@ void coat_scan_cancel(struct coat_scan *scan)
 
 const char *coat_scan_type(const struct coat_scan *s)
 {
-    return s->is_prefix ? "prefix" : scan_type_name(s->type);
+    return s->is_prefix ? "prefix" : value_type_name(s->type);
 }
 
 uint64_t coat_scan_length(const struct coat_scan *s)

@@ -222,10 +222,7 @@ enum status layout_value_check(struct slice record)
 
 struct slice layout_type_byte(enum layout_type type)
 {
-    static const uint8_t types[] = {0, 1, 2, 3, 4, 5};
-
-    static_assert(ARRAY_LEN(types) == LAYOUT_TYPE_LAST + 1, "each has one");
-    return slice_of(&types[layout_public_type(type)], 1);
+    return slice_of(&value_types[layout_public_type(type)].number, 1);
 }
 
 uint64_t layout_weight(struct slice record, size_t size)

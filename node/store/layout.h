@@ -57,6 +57,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/limits.h"
+#include "proto/op/value_type.h"
 
 enum layout_kind {
     LAYOUT_ACCESS = 'a',
@@ -238,15 +239,6 @@ enum {
                                them refuse it */
 };
 
-enum layout_type {
-    LAYOUT_TYPE_BYTES = 0, /* a plain byte string */
-    LAYOUT_TYPE_HASH = 1,
-    LAYOUT_TYPE_SET = 2,
-    LAYOUT_TYPE_ZSET = 3,
-    LAYOUT_TYPE_LIST = 4,
-    LAYOUT_TYPE_STREAM = 5,
-    LAYOUT_TYPE_LAST = LAYOUT_TYPE_STREAM,
-};
 /* Only in records: a string in pages (node/machine/paged_string.h). */
 enum { LAYOUT_TYPE_PAGED = 128 };
 

@@ -104,17 +104,9 @@ struct slice scan_common_prefix(const struct scan_listing *l, struct slice key)
 
 /* ---- pages ---- */
 
-const char *scan_type_name(uint8_t type)
-{
-    static const char *const names[] = {"string", "hash", "set",
-                                        "zset",   "list", "stream"};
-
-    return type < ARRAY_LEN(names) ? names[type] : "unknown";
-}
-
 bool scan_type_is(uint8_t type, struct slice name)
 {
-    return call_word_is(name, scan_type_name(type));
+    return call_word_is(name, value_type_name(type));
 }
 
 enum status scan_page_decode(struct slice bytes, struct scan_page *out)

@@ -53,6 +53,7 @@
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
 #include "proto/limits.h"
+#include "proto/op/value_type.h"
 
 enum scan_flag {
     SCAN_REVERSE = 1u << 0,
@@ -134,8 +135,6 @@ struct scan_record {
     uint32_t length;         /* elements of a collection; 0: unknown */
 };
 
-/* As Redis' TYPE calls it: "string", "hash", ...; "unknown". */
-const char *scan_type_name(uint8_t type);
 /* Is that its name? Case does not count. */
 bool scan_type_is(uint8_t type, struct slice name);
 

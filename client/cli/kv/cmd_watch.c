@@ -8,6 +8,7 @@
 #include "client/cli/kv/key_hint.h"
 #include "client/cli/kv/range_options.h"
 #include "client/cli/parse.h"
+#include "proto/op/value_type.h"
 
 enum { KEY_PREFIX = 300, KEY_FROM, KEY_TO, KEY_TAG, KEY_CURSOR, KEY_AFTER,
        KEY_PREVIOUS, KEY_KEYS, KEY_OLDEST };
@@ -175,8 +176,6 @@ static const char *name_of(const struct coat_event *e)
 static void event_json(struct cli *cli, const struct coat_watch *watch,
                        const struct coat_event *e, bool keys)
 {
-    static const char *const types[] = {"string", "hash", "set",
-                                        "zset",   "list", "stream"};
     char *cursor = coat_watch_cursor(watch);
     json_t *j = json_object();
 
@@ -184,8 +183,8 @@ static void event_json(struct cli *cli, const struct coat_watch *watch,
     json_set_bytes(j, "key", slice_of(e->key.data, e->key.size));
     json_object_set_new(j, "version", json_u64(e->version));
     json_object_set_new(j, "group", json_integer(e->group));
-    if (e->kind == COAT_EVENT_PUT && e->type && e->type < ARRAY_LEN(types))
-        json_object_set_new(j, "type", json_string(types[e->type]));
+    if (e->kind == COAT_EVENT_PUT && e->type && e->type < LAYOUT_TYPES)
+        json_object_set_new(j, "type", json_string(value_type_name(e->type)));
     else if (e->type == COAT_PUT_OMITTED)
         json_object_set_new(j, "value_omitted", json_true());
     else if (e->kind == COAT_EVENT_PUT && !keys)

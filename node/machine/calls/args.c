@@ -300,13 +300,7 @@ bool args_bit_of(struct slice value, int64_t at)
 
 const char *args_type(unsigned type)
 {
-    static const char *const names[] = {
-        [LAYOUT_TYPE_BYTES] = "string", [LAYOUT_TYPE_HASH] = "hash",
-        [LAYOUT_TYPE_SET] = "set",      [LAYOUT_TYPE_ZSET] = "zset",
-        [LAYOUT_TYPE_LIST] = "list",    [LAYOUT_TYPE_STREAM] = "stream"};
-
-    type = layout_public_type((uint8_t)type);
-    return type < ARRAY_LEN(names) ? names[type] : "unknown";
+    return value_type_name(layout_public_type((uint8_t)type));
 }
 
 /* ---- ranges ---- */

@@ -27,7 +27,8 @@ struct collection {
     bool changed;
     bool expiring;  /* fields may have deadlines */
     bool dropped;   /* a change has removed an expired field */
-    struct packed packed; /* its `type` is valid even if paged */
+    uint8_t type;   /* enum layout_type */
+    struct packed packed; /* its `type` is the shape, even if paged */
     struct paged *paged;  /* NULL while the collection is packed */
     uint32_t pages_written;  /* layout_collection.pages as last written */
     size_t wanted;
@@ -71,8 +72,9 @@ static struct collection *make(struct call *c, struct slice key,
 
     if (!k)
         return NULL;
-    *k = (struct collection){.call = c, .key = key, .wanted = PAGED_ANY_SIZE};
-    packed_init(&k->packed, c, type);
+    *k = (struct collection){.call = c, .key = key, .type = (uint8_t)type,
+                             .wanted = PAGED_ANY_SIZE};
+    packed_init(&k->packed, c, value_types[type].shape);
     return k;
 }
 
@@ -121,7 +123,7 @@ static enum status load(struct collection *k, const struct held *h)
     if (note.size)
         k->note = call_keep(k->call, note);
     if (head.tree)
-        k->paged = paged_load(k->call, h->type, &head, rest);
+        k->paged = paged_load(k->call, k->packed.type, &head, rest);
     else if (!packed_load(&k->packed, &head, rest))
         return STATUS_CORRUPT;
     if (k->paged)
@@ -135,7 +137,7 @@ struct collection *collection_open(struct call *c, struct slice key,
     struct collection **slot = slot_of(c, key), *k = *slot;
     struct held h;
 
-    if (k && k->packed.type == type)
+    if (k && k->type == type)
         return k;
     if (call_read(c, key, 0, &h) && h.type != type) {
         call_wrong_type(c);
@@ -197,8 +199,7 @@ static void write_record(struct collection *k, struct field_bounds fields)
 {
     struct layout_collection head =
         k->paged ? paged_head(k->paged) : packed_head(&k->packed);
-    struct held h = {.present = true, .type = k->packed.type,
-                     .deadline = k->deadline};
+    struct held h = {.present = true, .type = k->type, .deadline = k->deadline};
     uint8_t body[FRONT_MAX + PAGED_BYTES_MAX];
     size_t size = 0;
 

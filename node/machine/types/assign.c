@@ -70,7 +70,7 @@ static void assign_elements(struct call *c, const struct assign_head *head)
             memcpy(&e.score, &score, sizeof score);
         if (r.failed || isnan(e.score))
             call_syntax_error(c);
-        else if (head->type == LAYOUT_TYPE_LIST)
+        else if (value_types[head->type].shape == LAYOUT_TYPE_LIST)
             collection_insert(k, collection_count(k), e.value);
         else
             collection_put(k, &e);

@@ -201,26 +201,16 @@ static const char *encoding_of(struct call *c, const struct held *h)
     enum layout_type type = h->type;
     int64_t unused;
 
-    switch (type) {
-    case LAYOUT_TYPE_BYTES:
-        return h->size > EMBEDDED_MAX                ? "raw"
-               : call_word_integer(h->body, &unused) ? "int"
-                                                     : "embstr";
-    case LAYOUT_TYPE_HASH:
-        return !(h->flags & LAYOUT_FIELD_DEADLINES) &&
-                       is_small(c, type, HASH_LISTPACK_ENTRIES)
-                   ? "listpack"
-                   : "hashtable";
-    case LAYOUT_TYPE_SET:
-        return is_small(c, type, INTSET_ENTRIES) ? "intset" : "hashtable";
-    case LAYOUT_TYPE_ZSET:
-        return is_small(c, type, LISTPACK_ENTRIES) ? "listpack" : "skiplist";
-    case LAYOUT_TYPE_LIST:
-        return "quicklist";
-    case LAYOUT_TYPE_STREAM:
-        break;
-    }
-    return "stream";
+    if (type == LAYOUT_TYPE_BYTES && h->size <= EMBEDDED_MAX)
+        return call_word_integer(h->body, &unused) ? "int" : "embstr";
+    if (type == LAYOUT_TYPE_HASH && !(h->flags & LAYOUT_FIELD_DEADLINES) &&
+        is_small(c, type, HASH_LISTPACK_ENTRIES))
+        return "listpack";
+    if (type == LAYOUT_TYPE_SET && is_small(c, type, INTSET_ENTRIES))
+        return "intset";
+    if (type == LAYOUT_TYPE_ZSET && is_small(c, type, LISTPACK_ENTRIES))
+        return "listpack";
+    return value_types[type].encoding;
 }
 
 enum sub { ENCODING, FREQ, IDLETIME, REFCOUNT, HELP, SEED, SUBS };

@@ -111,7 +111,7 @@ static void send_change(struct watch_stream *s, const struct coat_event *e)
     if (e->type == COAT_PUT_OMITTED)
         json_text_raw(&event, ",\"type\":\"string\",\"value_omitted\":true");
     else if (put)
-        kv_format_string(&event, ",\"type\":", scan_type_name(e->type));
+        kv_format_string(&event, ",\"type\":", value_type_name(e->type));
     if (put && !e->type && !s->keys_only) {
         buf_u8(&event, ',');
         kv_format_bytes(&event, "value", e->value);

@@ -319,7 +319,7 @@ static void a_collection_has_a_type_and_no_value(void **state)
         assert_true(scan_page_record(&p, &e));
         assert_true(slice_equal(e.key, slice_str(r->key)));
         assert_int_equal(e.value.size + e.value_size, 0);
-        assert_string_equal(scan_type_name(e.type),
+        assert_string_equal(value_type_name(e.type),
                             typeless ? "string" : "zset");
     }
     layout_value_header(r->store_value.data,
