@@ -42,6 +42,8 @@ add_library(coat_proto STATIC
   codec/codec.c codec/codec_fast.c codec/codec_operate.c
   codec/codec_plan.c codec/codec_stream.c codec/envelope.c codec/join.c
   codec/map_codec.c codec/slot_ranges.c
+  json/doc.c json/doc_edit.c json/doc_parse.c json/jsonpath.c
+  json/jsonpath_select.c
   map/claims.c map/founding.c
   map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c

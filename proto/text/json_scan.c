@@ -72,15 +72,15 @@ static bool code_unit(struct slice text, size_t *at, uint32_t *out)
 }
 
 /* Reads the code point of one escape, or of two that form a surrogate pair. */
-static bool escape(struct slice text, size_t *at, uint32_t *c)
+static bool escape(struct slice text, size_t *at, uint8_t quote, uint32_t *c)
 {
-    static const char letters[] = "\"\\/bfnrt", bytes[] = "\"\\/\b\f\n\r\t";
+    static const char letters[] = "\\/bfnrt", bytes[] = "\\/\b\f\n\r\t";
     const char *letter = strchr(letters, peek(text, *at + 1));
     uint32_t low;
     size_t next;
 
-    if (letter && *letter) {
-        *c = (uint8_t)bytes[letter - letters];
+    if (letter ? *letter : peek(text, *at + 1) == quote) {
+        *c = letter ? (uint8_t)bytes[letter - letters] : quote;
         *at += 2;
         return true;
     }
@@ -96,11 +96,12 @@ static bool escape(struct slice text, size_t *at, uint32_t *c)
 }
 
 /* Returns the bytes up to the next quote, backslash or control character. */
-static struct slice plain_run(struct slice text, size_t start)
+static struct slice plain_run(struct slice text, size_t start, uint8_t quote)
 {
     size_t i = start;
 
-    while (peek(text, i) >= ' ' && text.data[i] != '"' && text.data[i] != '\\')
+    while (peek(text, i) >= ' ' && text.data[i] != quote &&
+           text.data[i] != '\\')
         i++;
     return slice_of(text.data + start, i - start);
 }
@@ -108,20 +109,37 @@ static struct slice plain_run(struct slice text, size_t start)
 enum json_scan_result json_scan_string(struct slice text, size_t *at,
                                        struct buf *out)
 {
+    return json_scan_quoted(text, at, '"', out);
+}
+
+const char *json_scan_error(enum json_scan_result result)
+{
+    static const char *const errors[] = {
+        [JSON_SCAN_REPLACED] = "unpaired surrogate in a string",
+        [JSON_SCAN_NOT_UTF8] = "invalid UTF-8",
+        [JSON_SCAN_BAD_ESCAPE] = "invalid escape",
+        [JSON_SCAN_UNTERMINATED] = "control character or unterminated string"};
+
+    return errors[result];
+}
+
+enum json_scan_result json_scan_quoted(struct slice text, size_t *at,
+                                       uint8_t quote, struct buf *out)
+{
     enum json_scan_result result = JSON_SCAN_OK;
 
     for (;;) {
-        struct slice plain = plain_run(text, *at);
+        struct slice plain = plain_run(text, *at, quote);
         uint32_t c;
         *at += plain.size;
         if (!utf8_is_valid(plain))
             return JSON_SCAN_NOT_UTF8;
         buf_append(out, plain.data, plain.size);
-        if (skip(text, at, '"'))
+        if (skip(text, at, quote))
             return result;
         if (peek(text, *at) != '\\')
             return JSON_SCAN_UNTERMINATED;
-        if (!escape(text, at, &c))
+        if (!escape(text, at, quote, &c))
             return JSON_SCAN_BAD_ESCAPE;
         if (c >= 0xd800 && c <= 0xdfff) {
             c = 0xfffd;
