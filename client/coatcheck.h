@@ -363,7 +363,8 @@ enum coat_status coat_get(struct coat_client *client, struct coat_bytes key,
                           void *user);
 
 /* Read only metadata: version, deadline, and the value's size in `number`. Of a
- * collection `value` is a byte: 1 hash, 2 set, 3 sorted set, 4 list, 5 stream.
+ * collection `value` is a byte: 1 hash, 2 set, 3 sorted set, 4 list, 5 stream,
+ * 6 JSON document, 7 Bloom filter.
  *
  *   COAT_NOT_FOUND  there is no such key */
 enum coat_status coat_look(struct coat_client *client, struct coat_bytes key,

@@ -169,8 +169,9 @@ void coat_scan_cancel(struct coat_scan *scan);
 char *coat_scan_cursor(const struct coat_scan *scan);
 
 /* The type of the last entry delivered, as Redis' TYPE names it: "string",
- * "hash", "set", "zset", "list" or "stream"; or "prefix" with a delimiter. Only
- * strings have a value in their entry. The text is static. */
+ * "hash", "set", "zset", "list", "stream", "ReJSON-RL" or "MBbloom--"; or
+ * "prefix" with a delimiter. Only strings have a value in their entry. The text
+ * is static. */
 const char *coat_scan_type(const struct coat_scan *scan);
 
 /* With COAT_LENGTHS, the number of elements of the last entry delivered, if it

@@ -53,6 +53,7 @@ enum {
     LEVEL_OF_AUTO_GROUPS = 8, /* and `copies` follows the number of nodes */
     LEVEL_OF_CHANNEL_FILTERS = 8, /* nodes announce their subscriptions */
     LEVEL_OF_CHANNEL_RULES = 8,
+    LEVEL_OF_DOCUMENTS = 8, /* and Bloom filters */
     LEVEL_OF_EVICT_UNUSED = 8,
     LEVEL_OF_FEED_FILTERS = 8, /* leaders filter the keys sent for tracking */
     LEVEL_OF_IDLE_CUTS = 8,

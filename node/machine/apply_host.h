@@ -9,6 +9,7 @@
  * LIMITS count what a call touches, whether or not it had to be fetched, so all
  * replicas reject the same calls. One unit of WORK is a page, 4 KiB of a large
  * value, or 256 accesses to any keys or pages. An LCS counts as 1,024 units.
+ * Scanned text counts too, and also has a limit of its own (call_scans()).
  * A COMMIT has no limits here: its coordinator has bounded its work. */
 #ifndef NODE_MACHINE_APPLY_HOST_H
 #define NODE_MACHINE_APPLY_HOST_H
@@ -32,6 +33,7 @@ enum {
 /* Running totals of a command. */
 struct apply_host_sum {
     uint64_t work, bytes, lookups;
+    uint64_t scanned;    /* for call_scans() */
     uint64_t freed;      /* pages freed by large removals; not in `work` */
     uint64_t previous;   /* bytes of old values listed by the entry */
     int64_t keys, weight; /* growth of the keyspace */

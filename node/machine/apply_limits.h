@@ -98,4 +98,15 @@ static inline enum status count_assembled(struct call *c, size_t size)
                                                           : STATUS_OK;
 }
 
+static inline size_t count_scanned(struct call *c, size_t size)
+{
+    struct apply_host *h = c->on;
+    size_t most = h->trial ? TRIAL_BYTES : CALL_SCAN_MAX;
+
+    h->sum.work += size / CALL_SCAN_PAGE;
+    if (h->trial || !h->doing->commit)
+        h->sum.scanned += size;
+    return is_over(h) ? 0 : most - MIN_OF(h->sum.scanned, most);
+}
+
 #endif

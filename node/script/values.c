@@ -109,6 +109,11 @@ void values_push(lua_State *L, struct reader *r)
     luaL_checkstack(L, 4, "an answer is too deep");
     if (answer_read(r, &item) != STATUS_OK)
         luaL_error(L, "an answer cannot be read");
+    if (resp3 && item.resp3.size && !answer_skip_children(r, &item)) {
+        struct reader form = reader_of(item.resp3);
+        values_push(L, &form);
+        return;
+    }
     switch (item.kind) {
     case ANSWER_NULL:
     case ANSWER_NO_ARRAY:

@@ -39,7 +39,9 @@ enum {
     X(DANGEROUS, "dangerous")                                                  \
     X(CONNECTION, "connection")                                                \
     X(TRANSACTION, "transaction")                                              \
-    X(SCRIPTING, "scripting")
+    X(SCRIPTING, "scripting")                                                  \
+    X(JSON, "json")                                                            \
+    X(BLOOM, "bloom")
 
 enum {
 #define X(constant, name) CATEGORY_INDEX_##constant,

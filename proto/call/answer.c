@@ -29,6 +29,18 @@ void answer_double(struct buf *out, double d)
     fixed(out, ANSWER_DOUBLE, bits);
 }
 
+size_t answer_resp3_begin(struct buf *out)
+{
+    buf_u8(out, ANSWER_RESP3);
+    buf_u32(out, 0);
+    return out->size;
+}
+
+void answer_resp3_end(struct buf *out, size_t begun)
+{
+    put_u32(out->data + begun - 4, (uint32_t)(out->size - begun));
+}
+
 size_t answer_begin(struct buf *out, enum answer_kind kind, uint32_t n)
 {
     uint8_t *at = buf_grow(out, 5);
@@ -59,6 +71,10 @@ enum status answer_read_in_piece(struct reader *r, struct answer_item *out)
     uint64_t bits;
 
     *out = (struct answer_item){.kind = reader_u8(r)};
+    if ((unsigned)out->kind == ANSWER_RESP3) {
+        out->resp3 = reader_bytes(r, reader_u32(r));
+        out->kind = reader_u8(r);
+    }
     switch (out->kind) {
     case ANSWER_NULL:
     case ANSWER_NO_ARRAY:
@@ -121,6 +137,16 @@ enum status answer_skip(struct reader *r)
             left[++depth] = item.n;
     }
     return STATUS_OK;
+}
+
+enum status answer_skip_children(struct reader *r,
+                                 const struct answer_item *item)
+{
+    enum status st = STATUS_OK;
+
+    for (uint32_t i = 0; i < item->n && st == STATUS_OK; i++)
+        st = answer_skip(r);
+    return st;
 }
 
 bool answer_is_whole(struct slice bytes)

@@ -12,6 +12,10 @@
  *   ARRAY, SET                          u32 n, then n items
  *   MAP, PAIRS, KEYED                   u32 n, then 2 n items
  *
+ * From feature level 8, an item that has another shape in RESP3 is preceded by
+ *
+ *   u8 ANSWER_RESP3 | u32 size | the answer that replaces it and its children
+ *
  * Pure. The reader checks bounds; any thread. */
 #ifndef PROTO_CALL_ANSWER_H
 #define PROTO_CALL_ANSWER_H
@@ -39,6 +43,7 @@ enum answer_kind {
     ANSWER_LAST = ANSWER_DECIMAL,
 };
 
+enum { ANSWER_RESP3 = 16 }; /* a prefix, not a kind */
 enum { ANSWER_DEPTH_MAX = 128 }; /* maximum nesting depth */
 
 /* ---- writing: each function appends an item or a container's header ---- */
@@ -78,6 +83,10 @@ static inline void answer_count(struct buf *out, size_t place, uint32_t n)
     put_u32(out->data + place + 1, n);
 }
 
+/* The item between these two calls replaces the next one in RESP3. */
+size_t answer_resp3_begin(struct buf *out);
+void answer_resp3_end(struct buf *out, size_t begun);
+
 /* ---- reading ---- */
 
 struct answer_item {
@@ -86,6 +95,7 @@ struct answer_item {
     double number;      /* DOUBLE */
     struct slice bytes; /* string kinds; borrowed */
     uint32_t n;         /* number of child items; a pair counts as 2 */
+    struct slice resp3; /* its replacement in RESP3, or empty */
 };
 
 /* Reads the next item, but not its children. Fails with BAD_MESSAGE. */
@@ -97,6 +107,9 @@ MUST_CHECK enum status answer_read_in_piece(struct reader *r,
 /* Skips the next item and its children. Fails with BAD_MESSAGE if the item is
  * malformed or nested deeper than ANSWER_DEPTH_MAX. */
 MUST_CHECK enum status answer_skip(struct reader *r);
+/* Skips the children of the item that was just read. */
+MUST_CHECK enum status answer_skip_children(struct reader *r,
+                                            const struct answer_item *item);
 /* Returns true if `bytes` is exactly one complete answer. */
 bool answer_is_whole(struct slice bytes);
 

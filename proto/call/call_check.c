@@ -326,8 +326,8 @@ static unsigned level_of_answer(struct slice answer)
     struct answer_item item;
 
     while (answer_read(&r, &item) == STATUS_OK)
-        if (item.kind == ANSWER_DECIMAL)
-            return LEVEL_OF_VALUE_CONDITIONS;
+        if (item.kind == ANSWER_DECIMAL || item.resp3.size)
+            return SINCE_8;
     return LEVEL_OF_CALLS;
 }
 

@@ -127,8 +127,22 @@ static bool has_word(const struct call_words *w, uint32_t from, uint32_t to,
     return false;
 }
 
+/* Returns true if a JSON write's path may have a filter, which can probe the
+ * stored values. */
+static bool has_filter(const struct call_words *w)
+{
+    uint32_t step = w->kind->number == CALL_JSON_MSET ? 3 : w->n;
+
+    for (uint32_t i = 2; i < w->n; i += step)
+        if (w->words[i].size && memchr(w->words[i].data, '?', w->words[i].size))
+            return w->kind->number != CALL_JSON_STRAPPEND || w->n > 3;
+    return false;
+}
+
 static bool reveals_data(const struct call_words *w)
 {
+    if (w->kind->family == FAMILY_JSON && has_filter(w))
+        return true;
     if (w->kind->number == CALL_SET)
         return has_word(w, 3, w->n, "GET") || call_set_condition(w);
     if (w->kind->number == CALL_DELEX)

@@ -53,6 +53,8 @@ enum call_family {
     FAMILY_ZSET,
     FAMILY_LIST,
     FAMILY_STREAM,
+    FAMILY_JSON,
+    FAMILY_BLOOM,
 };
 
 enum call_trait {

@@ -2,7 +2,7 @@
  * name it.
  *
  * Changes carry a key event, and watches report it. Columns: name, number on
- * the wire, name in notifications, family (calls.h). */
+ * the wire, name in notifications, class of notifications. */
 #ifndef PROTO_CALL_KEY_EVENT_H
 #define PROTO_CALL_KEY_EVENT_H
 
@@ -70,7 +70,23 @@
     X(PFADD, 59, "pfadd", STRING)                                              \
     X(GEORADIUSSTORE, 60, "georadiusstore", ZSET)                              \
     X(GEOSEARCHSTORE, 61, "geosearchstore", ZSET)                              \
-    X(EVICTED, 62, "evicted", KEY)
+    X(EVICTED, 62, "evicted", KEY)                                             \
+    X(JSON_SET, 63, "json.set", MODULE)                                        \
+    X(JSON_MSET, 64, "json.mset", MODULE)                                      \
+    X(JSON_MERGE, 65, "json.merge", MODULE)                                    \
+    X(JSON_DEL, 66, "json.del", MODULE)                                        \
+    X(JSON_CLEAR, 67, "json.clear", MODULE)                                    \
+    X(JSON_TOGGLE, 68, "json.toggle", MODULE)                                  \
+    X(JSON_NUMINCRBY, 69, "json.numincrby", MODULE)                            \
+    X(JSON_NUMMULTBY, 70, "json.nummultby", MODULE)                            \
+    X(JSON_STRAPPEND, 71, "json.strappend", MODULE)                            \
+    X(JSON_ARRAPPEND, 72, "json.arrappend", MODULE)                            \
+    X(JSON_ARRINSERT, 73, "json.arrinsert", MODULE)                            \
+    X(JSON_ARRPOP, 74, "json.arrpop", MODULE)                                  \
+    X(JSON_ARRTRIM, 75, "json.arrtrim", MODULE)                                \
+    X(BF_RESERVE, 76, "bf.reserve", MODULE)                                    \
+    X(BF_ADD, 77, "bf.add", MODULE)                                            \
+    X(BF_LOADCHUNK, 78, "bf.loadchunk", MODULE)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* no notification */

@@ -102,8 +102,12 @@ static struct slice parse_word(struct parser *p)
     size_t start = p->at;
     struct slice word;
 
-    while (peek(p) > ' ' && !strchr(".[](),'\"\\*?!=<>&|", peek(p)))
-        p->at++;
+    while (peek(p) > ' ' && !strchr(".[](),'\"\\*?!=<>&|", peek(p))) {
+        if (p->nesting && strchr("+/%", peek(p)))
+            fail(p, "arithmetic is not supported");
+        else
+            p->at++;
+    }
     word = slice_of(p->text.data + start, p->at - start);
     if (word.size && peek(p) == '(')
         fail(p, "functions are not supported");

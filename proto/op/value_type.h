@@ -19,7 +19,9 @@
     X(SET, 2, "set", SET, 5, "hashtable")                                      \
     X(ZSET, 3, "zset", ZSET, 5, "skiplist")                                    \
     X(LIST, 4, "list", LIST, 5, "quicklist")                                   \
-    X(STREAM, 5, "stream", STREAM, 5, "stream")
+    X(STREAM, 5, "stream", STREAM, 5, "stream")                                \
+    X(JSON, 6, "ReJSON-RL", LIST, 8, "raw")                                    \
+    X(BLOOM, 7, "MBbloom--", HASH, 8, "raw")
 
 enum layout_type {
 #define X(constant, number, ...) LAYOUT_TYPE_##constant = (number),

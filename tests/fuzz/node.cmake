@@ -60,3 +60,9 @@ coat_fuzz(fuzz_upstash SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_upstash.c
   ${CMAKE_SOURCE_DIR}/node/front/http/redis/request.c
   LIBS coat_rpc_pure PkgConfig::NODE_JSON coat_proto
   CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/upstash)
+coat_fuzz(fuzz_json SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_json.c
+  ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/caller.c
+  ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/mock_host.c
+  ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/mock_check.c
+  LIBS coat_machine
+  CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/json)

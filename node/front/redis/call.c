@@ -213,7 +213,8 @@ enum status redis_call_on_empty(const struct operation *o, struct buf *answer)
     struct scratch_host *nothing = scratch_host_new(
         &(struct scratch_host_setup){.read = read_nothing,
                                      .seed = node_now_us().us,
-                                     .bytes_max = NOTHING_BYTES});
+                                     .bytes_max = NOTHING_BYTES,
+                                     .pages_max = CALL_PAGES_MAX});
     enum status st = o->op == OP_EXEC ? run_all_on(nothing, o->value, answer)
                                       : run_on(nothing, o, answer);
 
@@ -234,6 +235,10 @@ bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
     if (r->status == STATUS_TOO_LARGE &&
         cmd->what->call == call_kind(CALL_DUMP))
         cmd->complaint = "not executed: " CALL_DUMP_LIMIT;
+    if (r->status == STATUS_TOO_LARGE && cmd->what->call &&
+        cmd->what->call->family == FAMILY_JSON)
+        cmd->complaint = "not executed: it would scan more than 128 MiB of "
+                         "JSON or return more than 16 MiB; use a narrower path";
     if (r->status != STATUS_OK)
         return false;
     redis_write_answer(out, cmd->protocol, r->value);

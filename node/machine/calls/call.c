@@ -36,6 +36,15 @@ bool call_aborted(struct call *c)
                             reply_is_too_large(c));
 }
 
+size_t call_scans(struct call *c, size_t size)
+{
+    size_t left = c->host->scans ? c->host->scans(c, size) : CALL_SCAN_MAX;
+
+    if (!left)
+        call_stop(c, STATUS_TOO_LARGE);
+    return left;
+}
+
 /* ---- errors ---- */
 
 void call_error(struct call *c, const char *format, ...)

@@ -35,6 +35,8 @@ enum {
     HELD_WHOLE = INT32_MAX,        /* as `want`: read the whole string */
     CALL_MEMORY_MAX = 256 << 20,   /* total for call_alloc() */
     CALL_PAGES_MAX = 65536,        /* pages that a writing call may touch */
+    CALL_SCAN_MAX = 128 << 20,     /* see call_scans() */
+    CALL_SCAN_PAGE = CALL_SCAN_MAX / CALL_PAGES_MAX, /* counts as one page */
     CALL_ANSWER_MAX = VALUE_BYTES_MAX + 1024, /* the largest string fits */
 };
 
@@ -111,6 +113,9 @@ struct call_host {
      * pages. They count toward the limits like an ordinary string's, holes
      * included. May be NULL. */
     enum status (*assembles)(struct call *c, size_t size);
+    /* Counts `size` bytes for call_scans(), and returns how many are left. NULL
+     * means CALL_SCAN_MAX. */
+    size_t (*scans)(struct call *c, size_t size);
 
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* If nonzero, replicas do not run the command but receive the values that
@@ -225,6 +230,11 @@ struct multi_pop {
 };
 bool call_parse_multi_pop(struct call *c, const char *first, const char *last,
                           struct multi_pop *out);
+
+/* Counts computation that pages do not bound, in bytes of text scanned. A
+ * command, script or transaction may do up to CALL_SCAN_MAX. Returns how much
+ * is left; at 0, the call stops with TOO_LARGE. */
+size_t call_scans(struct call *c, size_t size);
 
 /* Allocates memory that is freed when the call ends. At the limit, stops the
  * call with TOO_LARGE and returns NULL. */

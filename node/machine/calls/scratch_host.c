@@ -362,6 +362,19 @@ static enum status assembles(struct call *c, size_t size)
     return c->memory.bytes > d->setup.bytes_max ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
+/* A host that may touch few pages runs on an event loop, and may scan
+ * correspondingly little. */
+static size_t scans(struct call *c, size_t size)
+{
+    struct scratch_host *d = c->on;
+    size_t most = MIN_OF(d->setup.pages_max, (size_t)CALL_PAGES_MAX) *
+                  CALL_SCAN_PAGE;
+
+    d->scanned += size;
+    d->script_scanned += size;
+    return most - MIN_OF(d->script_scanned, most);
+}
+
 enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                              uint32_t chance, uint64_t clock_ms,
                              struct buf *out)
@@ -380,7 +393,8 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                                           .allows = allows,
                                           .may_page = may_page,
                                           .read_range = read_range,
-                                          .assembles = assembles};
+                                          .assembles = assembles,
+                                          .scans = scans};
     enum status st;
 
     scratch_rows_begin(d);
@@ -394,6 +408,8 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                         clock_ms, d->setup.piece, out);
     if (st != STATUS_OK)
         scratch_host_rollback(d);
+    if (st == STATUS_INCOMPLETE) /* it will run again */
+        d->script_scanned -= d->scanned;
     return st;
 }
 

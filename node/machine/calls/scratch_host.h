@@ -75,7 +75,7 @@ MUST_CHECK enum status scratch_host_run(struct scratch_host *d,
 /* Returns true if the last successful call wrote anything. */
 bool scratch_host_wrote(const struct scratch_host *d);
 /* Returns the cost of the last command: the pages that it touched, plus one for
- * each 4 KiB that it wrote. */
+ * each 4 KiB that it wrote and each CALL_SCAN_PAGE that it scanned. */
 uint64_t scratch_host_work(const struct scratch_host *d);
 
 /* scratch_host_changes() appends one of these for each user key that the last

@@ -59,7 +59,7 @@ void scratch_host_reset(struct scratch_host *d,
     }
     d->slots = SLOTS_LEAST;
     d->n = 0;
-    d->trees = 0;
+    d->trees = d->script_scanned = 0;
     d->relied = d->fields_due = UINT64_MAX;
     d->undo.size = d->undo_call = d->outgrown.size = 0;
     if (setup->recycles)
@@ -240,7 +240,7 @@ void scratch_rows_begin(struct scratch_host *d)
 {
     keep_last_call(d);
     d->call++;
-    d->pages = d->written = 0;
+    d->pages = d->written = d->scanned = 0;
 }
 
 /* Saves a row for undo. Returns true on its first change in this call. */
@@ -308,7 +308,7 @@ bool scratch_host_wrote(const struct scratch_host *d)
 
 uint64_t scratch_host_work(const struct scratch_host *d)
 {
-    return d->pages + d->written / WORK_BYTES;
+    return d->pages + d->written / WORK_BYTES + d->scanned / CALL_SCAN_PAGE;
 }
 
 void scratch_host_changes(const struct scratch_host *d, struct buf *out)
@@ -343,6 +343,7 @@ void scratch_host_begin_script(struct scratch_host *d)
         recycle(d, &undo_at(d, at)->was, &undo_at(d, at)->row->now);
     d->undo.size = d->undo_call = 0;
     d->turn++;
+    d->script_scanned = 0;
     d->relied = d->fields_due = UINT64_MAX;
 }
 

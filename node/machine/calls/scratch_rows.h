@@ -40,6 +40,7 @@ struct scratch_host {
     struct buf shared;  /* referenced pages, as struct blob pointers */
     uint64_t call, pages, written, trees;
     uint64_t turn, relied;
+    uint64_t scanned, script_scanned; /* by the call, and by the script */
     /* The earliest hash field deadline seen, ignoring those that the current
      * script has set. */
     uint64_t fields_due;

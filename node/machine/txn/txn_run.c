@@ -150,7 +150,8 @@ size_t txn_piece_end(struct slice answer, size_t offset)
     struct answer_item item;
     size_t size = 0;
 
-    while (size < PIECE_BYTES && answer_read_in_piece(&r, &item) == STATUS_OK)
+    while (size < PIECE_BYTES && answer_read_in_piece(&r, &item) == STATUS_OK &&
+           (!item.resp3.size || answer_skip_children(&r, &item) == STATUS_OK))
         size = most - reader_left(&r);
     return offset + size;
 }

@@ -184,6 +184,8 @@ def every_call_is_answered_as_a_real_redis_does():
     for name in os.listdir(TABLE):
         with open(os.path.join(TABLE, name)) as f:
             rows.update(re.findall(r"^CALL\((\w+),", f.read(), re.M))
+    # The real servers lack these types, which have tests of their own.
+    rows = {row for row in rows if not row.startswith(("JSON_", "BF_"))}
     expect(rows == NAMES, f"in the table or the grammar alone: {rows ^ NAMES}")
     compare(SPREAD, [1, 2], 300)
     compare(ONE_GROUP, [3], 200)

@@ -155,11 +155,14 @@ def rules_and_categories_are_those_of_valkey():
               "eval return 1 k; object encoding no; unwatch; acl deluser x")
     with guarded(nodes=1) as c, RealRedis(VALKEY_9) as real:
         ours, theirs = redis_as(c.nodes[1], "root"), Resp(real.port)
-        same(ours.ask("ACL", "CAT"), theirs.ask("ACL", "CAT"))
+        same(ours.ask("ACL", "CAT"),
+             [*theirs.ask("ACL", "CAT"), b"json", b"bloom"])
         known = {*ours.ask("COMMAND", "LIST"), b"move", b"swapdb"}
         of_redis = set(b"xdelex xackdel delex digest increx".split())
+        for name in "json", "bloom":
+            of_redis.update(ours.ask("ACL", "CAT", name), [b"json.debug"])
         our_own = {b"object|seed", b"xgroup|import", b"xinfo|export"}
-        for name in ours.ask("ACL", "CAT"):
+        for name in theirs.ask("ACL", "CAT"):
             same(set(ours.ask("ACL", "CAT", name)) - of_redis - our_own,
                  {command for command in theirs.ask("ACL", "CAT", name)
                   if command.split(b"|")[0] in known})

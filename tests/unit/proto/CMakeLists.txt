@@ -17,6 +17,7 @@ coat_unit_tests(
   codec/codec codec/codec_fast codec/envelope codec/codec_operate
   codec/codec_plan codec/codec_stream codec/join codec/map_codec
   codec/slot_ranges
+  json/doc json/jsonpath
   map/claims map/founding
   map/map map/map_change map/map_group map/map_initial map/map_move
   map/map_recover map/map_zones map/recover map/slot_balance standby/standby

@@ -18,7 +18,7 @@ enum notify_flag {
     NOTIFY_EXPIRED = 1 << 6,  /* x */
     NOTIFY_EVICTED = 1 << 7,  /* e */
     NOTIFY_STREAM = 1 << 8,   /* t */
-    NOTIFY_MODULE = 1 << 9,   /* d: accepted, but has no events */
+    NOTIFY_MODULE = 1 << 9,   /* d: JSON and Bloom filters */
     NOTIFY_ALL = (1 << 10) - 1, /* A */
     NOTIFY_KEYSPACE = 1 << 10, /* K */
     NOTIFY_KEYEVENT = 1 << 11, /* E */

@@ -110,6 +110,23 @@ static void write_item(struct buf *out, unsigned protocol,
     }
 }
 
+/* Writes the RESP3 form of an item instead of it and its children. */
+static bool write_resp3_form(struct buf *out, const struct answer_item *item,
+                             struct reader *r)
+{
+    struct reader form = reader_of(item->resp3);
+    struct answer_item part;
+
+    if (!answer_is_whole(item->resp3))
+        return false;
+    while (answer_read(&form, &part) == STATUS_OK) {
+        if (part.kind == ANSWER_PAIRS) /* no command needs this nesting */
+            return false;
+        write_item(out, 3, &part);
+    }
+    return answer_skip_children(r, item) == STATUS_OK;
+}
+
 /* Writes at least one item, and continues until the reply or the input ends. */
 static bool write_items(struct buf *out, unsigned protocol,
                         struct redis_writing *w, struct reader *r)
@@ -123,7 +140,12 @@ static bool write_items(struct buf *out, unsigned protocol,
             return false;
         if (depth && w->open[depth].left-- % 2 == 0 && w->open[depth].pairs)
             resp_array(out, 2);
-        write_item(out, protocol, &item);
+        if (protocol < 3 || !item.resp3.size)
+            write_item(out, protocol, &item);
+        else if (write_resp3_form(out, &item, r))
+            item.n = 0;
+        else
+            return false;
         if (item.n) {
             w->open[++depth].left = item.n;
             w->open[depth].pairs =

@@ -73,7 +73,7 @@ static void count_call(struct redis *d, const struct operation *o,
     } else if (k->number == CALL_EXISTS || k->number == CALL_TOUCH) {
         keys = count_words(o->value);
         count(d, keys, MIN_OF((uint64_t)x.integer, keys));
-    } else if (k->number == CALL_MGET) {
+    } else if (k->number == CALL_MGET || k->number == CALL_JSON_MGET) {
         for (keys = 0; answer_read(&r, &x) == STATUS_OK; keys++)
             found += x.kind != ANSWER_NULL;
         count(d, keys, found);

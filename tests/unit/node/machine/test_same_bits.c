@@ -104,6 +104,14 @@ static void positions_and_distances_have_fixed_bits(void **state)
     assert_int_equal(checksum(*state, commands), 0xa4d0ad50);
 }
 
+static void documents_have_fixed_bits(void **state)
+{
+    const char *commands = "json.set j . [#,?,7];json.numincrby j * ?;"
+                           "json.nummultby j * ?;json.get j;";
+
+    assert_int_equal(checksum(*state, commands), 0xa779eafc);
+}
+
 static void hyperloglogs_have_fixed_bits(void **state)
 {
     const char *commands = "pfadd p $ $ $ $ $ $ $ $;pfcount p;get p;";
@@ -117,6 +125,7 @@ int main(void)
         CALLER_TEST(increments_have_fixed_bits),
         CALLER_TEST(scores_have_fixed_bits),
         CALLER_TEST(positions_and_distances_have_fixed_bits),
+        CALLER_TEST(documents_have_fixed_bits),
         CALLER_TEST(hyperloglogs_have_fixed_bits),
     };
 

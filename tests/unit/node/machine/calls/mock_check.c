@@ -265,7 +265,8 @@ static void check_paged(struct check *k, struct slice rest)
 static struct mock_shape check_record(struct mock_host *s,
                                       const struct mock_value *v)
 {
-    struct check k = {.s = s, .type = v->type, .long_members = v->flags & 4,
+    struct check k = {.s = s, .type = value_types[v->type].shape,
+                      .long_members = v->flags & 4,
                       .scored = v->type == LAYOUT_TYPE_ZSET};
     struct reader r = reader_of(slice_of(v->data, v->size));
     struct layout_collection *head = &k.shape.head;

@@ -1,0 +1,204 @@
+/* json_call.c - see json_call.h. */
+#include "node/machine/types/json/json_call.h"
+
+#include "proto/json/doc_parse.h"
+
+/* Costs, in bytes of the budget. */
+enum { PATH_BYTE_COST = 16, SPLICE_COST = 128, DOCUMENT_COST = 128 };
+enum { QUOTED_PATH_MAX = 200 };
+
+static const char *const type_names[] = {
+    [DOC_NULL] = "null",     [DOC_BOOLEAN] = "boolean", [DOC_NUMBER] = "number",
+    [DOC_STRING] = "string", [DOC_ARRAY] = "array", [DOC_OBJECT] = "object"};
+
+void json_call_run(struct call *c, void (*run)(struct json_call *j))
+{
+    const size_t granted = call_scans(c, 0);
+    struct json_call j = {.c = c, .budget = {granted}};
+
+    if (granted)
+        run(&j);
+    call_scans(c, granted - j.budget.left);
+    if (!j.budget.left)
+        call_stop(c, STATUS_TOO_LARGE);
+    jsonpath_release(&j.path);
+    buf_release(&j.found);
+    buf_release(&j.splices);
+    buf_release(&j.scratch);
+}
+
+static bool spend(struct json_call *j, size_t bytes)
+{
+    if (!doc_spend(&j->budget, bytes))
+        call_stop(j->c, STATUS_TOO_LARGE);
+    return !call_over(j->c);
+}
+
+/* ---- arguments ---- */
+
+bool json_call_ends_at(struct json_call *j, uint32_t n)
+{
+    if (call_is(j->c, n, "FORMAT"))
+        call_error(j->c, "ERR the FORMAT option is not supported");
+    else if (call_is(j->c, n, "FPHA"))
+        call_error(j->c, "ERR the FPHA option is not supported");
+    else if (j->c->n > n)
+        call_syntax_error(j->c);
+    return j->c->n <= n;
+}
+
+bool json_call_path(struct json_call *j, uint32_t i)
+{
+    const char *error;
+    size_t at;
+
+    j->path_text = i < j->c->n ? j->c->words[i] : slice_str(".");
+    error = jsonpath_parse(j->path_text, &j->path, &at);
+    if (error)
+        call_error(j->c, "ERR invalid path at offset %zu: %s", at, error);
+    return !error && spend(j, PATH_BYTE_COST * at);
+}
+
+bool json_call_value(struct json_call *j, uint32_t i)
+{
+    struct slice text = j->c->words[i];
+    uint8_t *room = call_alloc(j->c, text.size);
+    struct doc_parsed parsed;
+
+    if (!room)
+        return false;
+    parsed = doc_parse(&j->budget, text, room);
+    if (parsed.error)
+        call_error(j->c, "ERR invalid JSON at offset %zu: %s", parsed.at,
+                   parsed.error);
+    j->value = parsed.value;
+    j->value_depth = parsed.depth;
+    return !parsed.error;
+}
+
+bool json_call_integers(struct json_call *j, uint32_t i, uint32_t n)
+{
+    for (uint32_t k = 0; k < n && i + k < j->c->n; k++)
+        if (!call_integer(j->c, i + k, NULL, &j->integers[k]))
+            return false;
+    return true;
+}
+
+/* ---- reading ---- */
+
+bool json_call_read(struct json_call *j, uint32_t i)
+{
+    struct json_value *v = &j->document;
+
+    /* Read even if another key is missing, so that one fetch gets all. */
+    json_value_open(j->c, j->c->words[i], v);
+    if (v->exists && !call_aborted(j->c) && j->budget.left)
+        json_value_read(j->c, v);
+    return spend(j, DOCUMENT_COST + v->text.size / 2);
+}
+
+bool json_call_select(struct json_call *j)
+{
+    buf_clear(&j->found);
+    if (j->document.exists)
+        jsonpath_select(&j->budget, &j->path, j->document.text, &j->found);
+    else
+        call_error(j->c, "ERR could not perform this operation on a key that "
+                         "doesn't exist");
+    j->matches = (const void *)j->found.data;
+    j->n = j->found.size / sizeof *j->matches;
+    return spend(j, 0);
+}
+
+bool json_call_open(struct json_call *j)
+{
+    return json_call_path(j, 2) && json_call_read(j, 1);
+}
+
+const char *json_call_type_name(struct slice value)
+{
+    return doc_is_integer(value) ? "integer" : type_names[doc_type_of(value)];
+}
+
+void json_call_no_match(struct json_call *j, int type)
+{
+    struct slice path = j->path_text;
+    size_t size = MIN_OF(path.size, (size_t)QUOTED_PATH_MAX);
+
+    while ((doc_byte(path, size) & 0xc0) == 0x80) /* keep characters whole */
+        size--;
+    if (j->n && type != JSON_ANY_TYPE)
+        call_error(j->c, "WRONGTYPE expected %s but found %s at path '%.*s'",
+                   type_names[type], json_call_type_name(j->matches->value),
+                   (int)size, path.data);
+    else
+        call_error(j->c, "ERR Path '%.*s' does not exist", (int)size,
+                   path.data);
+}
+
+void json_call_each(struct json_call *j, int type, json_call_step *step)
+{
+    const bool legacy = j->path.legacy;
+    struct buf *out = j->c->out;
+    size_t start = out->size, n = j->n;
+
+    if (!legacy)
+        answer_begin(out, ANSWER_ARRAY, (uint32_t)n);
+    else if (n && !(j->c->kind->traits & CALL_WRITES))
+        n = 1;
+    for (size_t i = 0; i < n && spend(j, 0); i++) {
+        const struct jsonpath_match *m = &j->matches[i];
+
+        if (type == JSON_ANY_TYPE || (int)doc_type_of(m->value) == type) {
+            out->size = legacy ? start : out->size;
+            step(j, m);
+        } else if (!legacy) {
+            answer_null(out);
+        }
+    }
+    if (out->size == start)
+        json_call_no_match(j, type);
+}
+
+/* ---- writing ---- */
+
+bool json_call_fits_at(struct json_call *j, unsigned depth)
+{
+    if (depth + j->value_depth > DOC_DEPTH_MAX)
+        call_error(j->c, "ERR a JSON document has at most 128 levels");
+    return spend(j, 0);
+}
+
+void json_call_splice(struct json_call *j, struct slice range,
+                      struct slice with)
+{
+    const struct doc_splice s = {range, with};
+
+    if (spend(j, SPLICE_COST))
+        buf_append(&j->splices, &s, sizeof s);
+}
+
+struct slice json_call_apply(struct json_call *j, struct slice text,
+                             struct doc_splice *splices, size_t *n)
+{
+    size_t size = text.size;
+    uint8_t *room = NULL;
+
+    *n = doc_splices_sort(splices, *n, &size);
+    if (json_value_fits(j->c, size) && spend(j, size / 2))
+        room = call_alloc(j->c, size);
+    return room ? doc_splices_apply(splices, *n, text, room) : slice_str("");
+}
+
+size_t json_call_save(struct json_call *j, enum key_event event)
+{
+    struct doc_splice *splices = (void *)j->splices.data;
+    size_t n = j->splices.size / sizeof *splices;
+
+    if (n && spend(j, 0))
+        json_value_write(j->c, &j->document,
+                         json_call_apply(j, j->document.text, splices, &n),
+                         event);
+    buf_clear(&j->splices);
+    return n;
+}

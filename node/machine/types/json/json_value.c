@@ -1,0 +1,154 @@
+/* json_value.c - see json_value.h. */
+#include "node/machine/types/json/json_value.h"
+
+#include <xxhash.h>
+
+#include "node/machine/collection/collection.h"
+#include "proto/json/doc.h"
+
+enum { CHUNK_MIN = 2048, CHUNK_MAX = 4096, NOTE_BYTES = 12 };
+
+bool json_value_open(struct call *c, struct slice key, struct json_value *out)
+{
+    struct held h;
+
+    if (call_read_record(c, key, 0, &h) && h.type != LAYOUT_TYPE_JSON)
+        call_wrong_type(c);
+    *out = (struct json_value){key, h.present, h.deadline};
+    return !call_over(c);
+}
+
+struct joining {
+    struct json_value *v;
+    uint8_t *room; /* NULL if there is only one chunk, which is borrowed */
+    size_t size;
+};
+
+static bool join(void *arg, const struct element *e)
+{
+    struct joining *j = arg;
+    struct json_value *v = j->v;
+
+    if (e->value.size > j->size - v->text.size)
+        return false;
+    if (j->room && e->value.size)
+        memcpy(j->room + v->text.size, e->value.data, e->value.size);
+    v->text = slice_of(j->room ? j->room : e->value.data,
+                       v->text.size + e->value.size);
+    v->starts[++v->chunks] = (uint32_t)v->text.size;
+    return true;
+}
+
+bool json_value_read(struct call *c, struct json_value *v)
+{
+    struct collection *k = collection_open(c, v->key, LAYOUT_TYPE_JSON);
+    struct joining j = {.v = v};
+    struct reader note;
+    uint64_t n;
+
+    if (!k)
+        return false;
+    note = reader_of(collection_note(k));
+    j.size = reader_u32(&note);
+    n = collection_count(k);
+    if (!j.size || j.size > DOC_BYTES_MAX || n > j.size / CHUNK_MIN + 1) {
+        call_stop(c, STATUS_CORRUPT);
+        return false;
+    }
+    v->starts = call_alloc(c, (n + 1) * sizeof *v->starts);
+    j.room = n > 1 ? call_alloc(c, j.size) : NULL;
+    if (!v->starts || (n > 1 && !j.room))
+        return false;
+    v->starts[0] = 0;
+    collection_walk(k, 0, n, false, join, &j);
+    if (!call_over(c) &&
+        (v->chunks != n || v->text.size != j.size ||
+         XXH3_64bits(v->text.data, j.size) != reader_u64(&note)))
+        call_stop(c, STATUS_CORRUPT);
+    return !call_over(c);
+}
+
+/* Replaces `old` chunks from position `first` with equal parts of `text`. */
+static void put_chunks(struct collection *k, uint32_t first, uint32_t old,
+                       struct slice text)
+{
+    size_t n = (text.size + CHUNK_MAX - 1) / CHUNK_MAX;
+
+    if (old > n)
+        collection_cut(k, first + n, old - n);
+    for (size_t i = 0; i < n; i++) {
+        size_t start = text.size * i / n, end = text.size * (i + 1) / n;
+        struct slice chunk = slice_of(text.data + start, end - start);
+
+        if (i < old)
+            collection_replace(k, first + i, chunk);
+        else
+            collection_insert(k, first + i, chunk);
+    }
+}
+
+static struct slice chunk_at(const struct json_value *v, uint32_t i)
+{
+    return slice_of(v->text.data + v->starts[i],
+                    v->starts[i + 1] - v->starts[i]);
+}
+
+static void put_changes(struct collection *k, const struct json_value *v,
+                        struct slice text)
+{
+    uint32_t first = 0, end = v->chunks;
+    size_t size = text.size; /* of what replaces the chunks [first, end) */
+
+    for (; first < end; first++) {
+        struct slice old = chunk_at(v, first);
+
+        if (old.size > size ||
+            !slice_equal(old, slice_of(text.data + v->starts[first], old.size)))
+            break;
+        size -= old.size;
+    }
+    for (; first < end; end--) {
+        const uint8_t *rest = text.data + v->starts[first] + size;
+        struct slice old = chunk_at(v, end - 1);
+
+        if (old.size > size ||
+            !slice_equal(old, slice_of(rest - old.size, old.size)))
+            break;
+        size -= old.size;
+    }
+    if (size && size < CHUNK_MIN)
+        size += chunk_at(v, first ? --first : end++).size;
+    put_chunks(k, first, end - first,
+               slice_of(text.data + v->starts[first], size));
+}
+
+bool json_value_fits(struct call *c, size_t size)
+{
+    if (size > DOC_BYTES_MAX)
+        call_error(c, "ERR a JSON document has at most 16 MiB");
+    return size <= DOC_BYTES_MAX;
+}
+
+void json_value_write(struct call *c, const struct json_value *v,
+                      struct slice text, enum key_event event)
+{
+    bool in_place = v->text.size >= CHUNK_MIN && text.size >= CHUNK_MIN;
+    uint8_t note[NOTE_BYTES];
+    struct collection *k;
+
+    if (!json_value_fits(c, text.size) || call_over(c))
+        return;
+    k = in_place ? collection_open(c, v->key, LAYOUT_TYPE_JSON)
+                 : collection_create(c, v->key, LAYOUT_TYPE_JSON);
+    if (!k)
+        return;
+    if (in_place)
+        put_changes(k, v, text);
+    else
+        put_chunks(k, 0, 0, text);
+    put_u32(note, (uint32_t)text.size);
+    put_u64(note + 4, XXH3_64bits(text.data, text.size));
+    collection_set_note(k, slice_of(note, sizeof note));
+    collection_set_deadline(k, v->deadline);
+    collection_end(k, event);
+}

@@ -1,0 +1,39 @@
+/* json_value.h - how a JSON document is stored.
+ *
+ * Its compact text (proto/json/doc.h) is split into chunks of 2 to 4 KiB, which
+ * are the elements of a list. A document below 2 KiB is one chunk, and stays in
+ * its key's record. The collection's note is
+ *
+ *   u32 size | u64 XXH3 of the text
+ *
+ * so that damage is detected without parsing. */
+#ifndef NODE_MACHINE_TYPES_JSON_JSON_VALUE_H
+#define NODE_MACHINE_TYPES_JSON_JSON_VALUE_H
+
+#include "node/machine/calls/call.h"
+
+struct json_value {
+    struct slice key;
+    bool exists;
+    uint64_t deadline;
+    /* Set by json_value_read(): */
+    struct slice text;
+    uint32_t chunks;
+    uint32_t *starts; /* the offset of each chunk, and then the size */
+};
+
+/* Reads only the key's record. Returns false if the call has stopped, or has
+ * failed because the key has another type. */
+bool json_value_open(struct call *c, struct slice key, struct json_value *out);
+/* Reads the text of a document that exists. It is valid until the key is
+ * written. Returns false if the call has stopped. */
+bool json_value_read(struct call *c, struct json_value *v);
+/* Stores compact text, which must not point into `v->text`. If that has been
+ * read, unchanged chunks at both ends are kept. Otherwise, `v` needs only a key
+ * and a deadline, and the key's value is replaced, whatever its type. */
+void json_value_write(struct call *c, const struct json_value *v,
+                      struct slice text, enum key_event event);
+/* Fails the call, and returns false, if no document may have this size. */
+bool json_value_fits(struct call *c, size_t size);
+
+#endif
