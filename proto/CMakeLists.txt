@@ -53,6 +53,7 @@ add_library(coat_proto STATIC
   op/key_filter.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/value_type.c op/watch.c
+  rdb/bloom.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c
   rdb/rdb_template.c rdb/rdb_writer.c
   text/base64.c text/json_scan.c text/utf8.c
