@@ -45,6 +45,7 @@ add_library(coat_machine STATIC
   types/bitmap.c types/geo/geo.c types/geo/geo_search.c types/geo/geohash.c
   types/hyperloglog.c types/geo/trig.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
+  types/bloom/bloom_commands.c types/bloom/bloom_value.c
   types/hash_fields.c types/type_hash_expiry.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
   types/zset_combine.c types/zset_range.c)

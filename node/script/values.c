@@ -123,8 +123,11 @@ void values_push(lua_State *L, struct reader *r)
             lua_pushboolean(L, 0);
         break;
     case ANSWER_INTEGER:
-    case ANSWER_BOOLEAN: /* no command returns BOOLEAN or BIG */
-        lua_pushnumber(L, (double)item.integer);
+    case ANSWER_BOOLEAN:
+        if (resp3 && item.kind == ANSWER_BOOLEAN)
+            lua_pushboolean(L, item.integer != 0);
+        else
+            lua_pushnumber(L, (double)item.integer);
         break;
     case ANSWER_DOUBLE:
         if (resp3) {

@@ -21,7 +21,7 @@
     X(LIST, 4, "list", LIST, 5, "quicklist")                                   \
     X(STREAM, 5, "stream", STREAM, 5, "stream")                                \
     X(JSON, 6, "ReJSON-RL", LIST, 8, "raw")                                    \
-    X(BLOOM, 7, "MBbloom--", HASH, 8, "raw")
+    X(BLOOM, 7, "MBbloom--", STREAM, 8, "raw")
 
 enum layout_type {
 #define X(constant, number, ...) LAYOUT_TYPE_##constant = (number),

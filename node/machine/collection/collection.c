@@ -485,6 +485,14 @@ bool collection_put(struct collection *k, const struct element *given)
     return put == PAGED_ADDED || expired;
 }
 
+bool collection_patch(struct collection *k, size_t offset, uint8_t byte)
+{
+    bool done = k->paged && paged_patch(k->paged, offset, byte);
+
+    k->changed |= done;
+    return done;
+}
+
 bool collection_remove(struct collection *k, struct slice name)
 {
     uint32_t place;

@@ -71,6 +71,9 @@ bool collection_find(struct collection *k, struct slice name,
 /* Adds or updates an element, and returns true if it is new. Below feature
  * level 7, a member longer than COLLECTION_MEMBER_MAX fails the call. */
 bool collection_put(struct collection *k, const struct element *e);
+/* Changes one byte of the value that collection_find() has just returned, if
+ * the value has its own page. Otherwise, returns false. */
+bool collection_patch(struct collection *k, size_t offset, uint8_t byte);
 /* Returns true if the element existed. */
 bool collection_remove(struct collection *k, struct slice name);
 
@@ -141,7 +144,7 @@ uint64_t collection_scan(struct collection *k, uint64_t cursor, uint64_t count,
                          collection_visit *visit, void *arg);
 
 /* Makes later reads load an out-of-line value only if it has `size` bytes. For
- * other such values, only the size is set. */
+ * other such values, only the size is set. SIZE_MAX loads all again. */
 void collection_want_only(struct collection *k, size_t size);
 
 /* The note is a stream's metadata: up to COLLECTION_NOTE_MAX bytes, initially

@@ -81,6 +81,7 @@ uint64_t paged_hash(uint64_t seed, struct slice name);
 bool paged_find(struct paged *p, struct slice name, struct element *out);
 enum paged_put { PAGED_SAME, PAGED_CHANGED, PAGED_ADDED };
 enum paged_put paged_put(struct paged *p, const struct element *e);
+bool paged_patch(struct paged *p, size_t offset, uint8_t byte);
 bool paged_remove(struct paged *p, struct slice name);
 
 /* Gets a hash field's deadline, even if it has passed. Returns false if the

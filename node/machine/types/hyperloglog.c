@@ -16,6 +16,7 @@
 #include <math.h>
 
 #include "node/machine/types/type_string.h"
+#include "proto/base/murmur.h"
 
 enum {
     INDEX_BITS = 14,
@@ -41,30 +42,11 @@ struct sketch {
 
 /* ---- elements ---- */
 
-static uint64_t murmur64a(struct slice bytes)
-{
-    const uint64_t seed = 0xadc83b19, factor = 0xc6a4a7935bd1e995;
-    uint64_t h = seed ^ bytes.size * factor;
-    size_t i = 0;
-
-    for (; i + 8 <= bytes.size; i += 8) {
-        uint64_t k = get_u64(bytes.data + i) * factor;
-        h = (h ^ (k ^ k >> 47) * factor) * factor;
-    }
-    if (i < bytes.size) {
-        for (; i < bytes.size; i++)
-            h ^= (uint64_t)bytes.data[i] << i % 8 * 8;
-        h *= factor;
-    }
-    h = (h ^ h >> 47) * factor;
-    return h ^ h >> 47;
-}
-
 /* Returns the register value for an element (its hash's trailing zeroes plus
  * one), and sets `*index` to its register. */
 static uint8_t rank_of(struct slice element, size_t *index)
 {
-    uint64_t hash = murmur64a(element);
+    uint64_t hash = murmur64a(element, 0xadc83b19);
 
     *index = hash % REGISTERS;
     return (uint8_t)(1 + __builtin_ctzll(hash >> INDEX_BITS |

@@ -2,8 +2,8 @@
  *
  * It is a collection ordered by name, like a stream. A name is a big-endian
  * u32. Element 0 is the header, and element n + 1 is block n of the filter's
- * bytes. Only the block at the filter's end is short. An absent block is all
- * zeroes, so reserving is cheap, and the order lets a dump skip such blocks.
+ * bytes. An absent block and the rest of a short one are zeroes, so reserving
+ * is cheap, and the order lets a dump skip absent blocks.
  *
  * The collection's note is a u64: the items of the last layer. It overrides the
  * header, so that adding an item writes only the key's record and blocks. */
