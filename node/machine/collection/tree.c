@@ -44,8 +44,51 @@ search(struct page p, bool inner, unsigned has, comparison *compare,
     return true;
 }
 
+/* Returns the name of a cell or key as a big-endian u32, or -1 if it has
+ * another size. */
+static inline int64_t number_at(const struct page *p, bool inner, uint32_t i)
+{
+    size_t form = inner ? TREE_CHILD_BYTES : 0;
+    struct slice s = page_string(p, i);
+
+    if (s.size < form + 6 || (get_u16(s.data + form) & ~CELL_VALUE_APART) != 4)
+        return -1;
+    return get_be32(s.data + form + 2);
+}
+
+/* Like search(), for evenly spread numbers such as a Bloom filter's blocks. It
+ * touches far fewer cache lines. Returns false if search() must decide. */
+static inline bool interpolate(const struct page *p, bool inner,
+                               const struct element *key, uint32_t *at)
+{
+    enum { STEPS_MAX = 16 };
+    int64_t wanted = get_be32(key->name.data), bound = wanted + inner;
+    int64_t first = p->n > 2 ? number_at(p, inner, inner) : -1;
+    int64_t last = number_at(p, inner, p->n - 1);
+    uint32_t i;
+
+    if (first < 0 || last < 0)
+        return false;
+    if (bound <= first || bound > last) {
+        *at = bound <= first ? 0 : p->n - inner;
+        return true;
+    }
+    i = inner + 1 +
+        (uint32_t)((bound - first - 1) * (p->n - 1 - inner) / (last - first));
+    for (unsigned step = 0; step < STEPS_MAX; step++) {
+        int64_t a = number_at(p, inner, i - 1), b = number_at(p, inner, i);
+
+        *at = i - inner;
+        if (a < 0 || b < 0 || (a < bound && bound <= b))
+            return a >= 0 && b >= 0;
+        i = b < bound ? i + 1 : i - 1;
+    }
+    return false;
+}
+
+/* `numbered` says that `wanted` is an element with a name of four bytes. */
 static inline __attribute__((always_inline)) bool
-descend(struct tree *t, comparison *compare, const void *wanted,
+descend(struct tree *t, comparison *compare, const void *wanted, bool numbered,
         struct tree_path *out)
 {
     struct tree_child child = {.number = t->root, .count = t->count};
@@ -57,7 +100,8 @@ descend(struct tree *t, comparison *compare, const void *wanted,
         s->number = child.number;
         if (!tree_page(t, child.number, level, child.count, &s->page))
             return false;
-        if (!search(s->page, level, t->has, compare, wanted, &s->at))
+        if (!(numbered && interpolate(&s->page, level, wanted, &s->at)) &&
+            !search(s->page, level, t->has, compare, wanted, &s->at))
             return pager_damaged(t->pager);
         if (level && !tree_child(t, &s->page, s->at, &child))
             return false;
@@ -80,7 +124,7 @@ static inline bool by_hash(unsigned has, struct slice bytes, bool inner,
 
 bool tree_seek_hash(struct tree *t, uint64_t hash, struct tree_path *out)
 {
-    return descend(t, by_hash, &hash, out);
+    return descend(t, by_hash, &hash, false, out);
 }
 
 static inline __attribute__((always_inline)) bool
@@ -105,7 +149,7 @@ by_key(unsigned has, struct slice bytes, bool inner, const void *wanted,
 bool tree_seek_key(struct tree *t, const struct element *key,
                    struct tree_path *out)
 {
-    return descend(t, by_key, key, out);
+    return descend(t, by_key, key, !t->has && key->name.size == 4, out);
 }
 
 bool tree_search(const struct page *p, unsigned level, bool by_score,
@@ -137,7 +181,8 @@ static bool by_predicate(unsigned has, struct slice bytes, bool inner,
 bool tree_seek_before(struct tree *t, collection_before *before,
                       const void *arg, struct tree_path *out)
 {
-    return descend(t, by_predicate, &(struct predicate){before, arg}, out);
+    return descend(t, by_predicate, &(struct predicate){before, arg}, false,
+                   out);
 }
 
 /* Finds the child that contains or ends at `*place`. `*child` and `*place`
