@@ -98,6 +98,10 @@ bool redis_crosses(const struct redis_client *c,
     bool script = what->flags & REDIS_SCRIPT;
     struct redis_spread s = {0};
 
+    /* Redis dumps a large filter in chunks of exactly 16 MiB. */
+    if (c->ends - c->taken > VALUE_BYTES_MAX &&
+        what->call == call_kind(CALL_BF_LOADCHUNK))
+        return redis_has_rounds(c->door->l);
     if (call_is_restore(what->call))
         return is_large_restore(c, a);
     if (!(script || what->call) || (what->last == 1 && !redis_keys_move(what)))

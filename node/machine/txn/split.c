@@ -7,6 +7,7 @@
  *   a pop from one of n keys    by the pop from that key
  *   an XREADGROUP of n streams  by one for each stream
  *   a push that is too large    by several pushes
+ *   a large BF.LOADCHUNK        by several smaller chunks
  *   all else                    by an ASSIGN of each key that it wrote
  *
  * The replacements run on the scratch host too. The order of a set depends on
@@ -309,6 +310,28 @@ static enum status read_each(struct pass *x, const struct call_words *w,
     return st;
 }
 
+/* Replays a valid BF.LOADCHUNK in parts. An iterator is where a chunk ends. */
+static enum status load_in_parts(struct pass *x, const struct call_words *w)
+{
+    struct slice words[4] = {w->words[0], w->words[1]};
+    struct reader r = reader_of(w->words[3]);
+    enum status st = STATUS_OK;
+    char iterator[24];
+    int64_t end;
+
+    if (!call_word_integer(w->words[2], &end))
+        return STATUS_INTERNAL;
+    while (reader_left(&r) && !st && !x->context.stop) {
+        words[3] =
+            reader_bytes(&r, MIN_OF(reader_left(&r), (size_t)SEGMENT_BYTES));
+        snprintf(iterator, sizeof iterator, "%" PRId64,
+                 end - (int64_t)reader_left(&r));
+        words[2] = slice_str(iterator);
+        st = replay(x, CALL_BF_LOADCHUNK, words, 4);
+    }
+    return st;
+}
+
 /* Returns true if a replica would fail the call for its reply's size, and so
  * lose the write. XREADGROUP is exempt, because it is replayed stream by
  * stream. */
@@ -352,6 +375,10 @@ static enum status replace(struct pass *x, const struct call_words *w,
     case CALL_XREADGROUP:
         scratch_host_rollback(scratch);
         st = read_each(x, w, answer);
+        break;
+    case CALL_BF_LOADCHUNK:
+        scratch_host_rollback(scratch);
+        st = load_in_parts(x, w);
         break;
     default:
         st = assign_all(x, &changes);
