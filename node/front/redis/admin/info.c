@@ -14,6 +14,7 @@
 #include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/role.h"
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/totals.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/script/sources.h"
@@ -220,6 +221,42 @@ static void total_latencies(const struct redis_totals *t, struct buf *b)
     }
 }
 
+/* Libraries look for these modules before they use JSON or Bloom filters. */
+static const char *const modules[] = {"ReJSON", "bf"};
+enum { MODULE_VERSION = 80000 };
+
+static unsigned module_count(const struct redis_client *c)
+{
+    const struct loop *l = c->door->l;
+
+    if (!l->shard || shard_map(l->shard)->level < LEVEL_OF_DOCUMENTS)
+        return 0;
+    return redis_is_sentinel(c) ? 0 : ARRAY_LEN(modules);
+}
+
+static void info_modules(struct redis_client *c, struct buf *b)
+{
+    for (unsigned i = 0; i < module_count(c); i++)
+        line(b, "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],"
+                "options=[]", modules[i], MODULE_VERSION);
+}
+
+void redis_info_modules(const struct redis_client *c, struct buf *out)
+{
+    resp_array(out, module_count(c));
+    for (unsigned i = 0; i < module_count(c); i++) {
+        resp_map(out, c->protocol, 4);
+        resp_bulk_text(out, "name");
+        resp_bulk_text(out, modules[i]);
+        resp_bulk_text(out, "ver");
+        resp_integer(out, MODULE_VERSION);
+        resp_bulk_text(out, "path");
+        resp_bulk_text(out, "");
+        resp_bulk_text(out, "args");
+        resp_array(out, 0);
+    }
+}
+
 static void info_cluster(struct redis_client *c, struct buf *b)
 {
     line(b, "cluster_enabled:%d", redis_claims_cluster(c));
@@ -382,6 +419,7 @@ static const struct section {
     {"STATS", "Stats", info_stats, total_stats},
     {"REPLICATION", "Replication", info_replication},
     {"CPU", "CPU", info_cpu},
+    {"MODULES", "Modules", info_modules},
     {"COMMANDSTATS", "Commandstats", NULL, total_commands, true},
     {"ERRORSTATS", "Errorstats", NULL, total_errors},
     {"LATENCYSTATS", "Latencystats", NULL, total_latencies, true},

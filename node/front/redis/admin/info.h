@@ -12,4 +12,7 @@ void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally);
 /* Append the lines of the section "Server". */
 void redis_info_server(struct redis_client *c, struct buf *b);
 
+/* Appends the list of modules for HELLO and MODULE LIST. */
+void redis_info_modules(const struct redis_client *c, struct buf *out);
+
 #endif

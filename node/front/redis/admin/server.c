@@ -9,6 +9,7 @@
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/ignored_config.h"
+#include "node/front/redis/admin/info.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/listen.h"
@@ -222,7 +223,7 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
                                 ? "master" : "replica");
     }
     resp_bulk_text(out, "modules");
-    resp_array(out, 0);
+    redis_info_modules(c, out);
 }
 
 void redis_hello(struct redis_client *c, const struct redis_args *a,
@@ -280,8 +281,8 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
 static void module_list(struct redis_client *c, const struct redis_args *a,
                         struct buf *out)
 {
-    (void)c, (void)a;
-    resp_array(out, 0);
+    (void)a;
+    redis_info_modules(c, out);
 }
 
 void redis_module(struct redis_client *c, const struct redis_args *a,

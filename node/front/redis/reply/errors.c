@@ -139,10 +139,30 @@ static void show(struct buf *text, struct slice s, size_t max)
                                      MIN_OF(s.size, max)));
 }
 
+/* Names the feature that an unknown command belongs to, or returns "". */
+static const char *unsupported_note(struct slice name)
+{
+    static const char *const notes[][2] = {
+        {"FT.", "(search and secondary indexes are not supported)"},
+        {"CF.", "(cuckoo filters are not supported)"},
+        {"CMS.", "(count-min sketches are not supported)"},
+        {"TOPK.", "(top-k sketches are not supported)"},
+        {"TDIGEST.", "(t-digest sketches are not supported)"},
+        {"TS.", "(time series are not supported)"}};
+
+    for (size_t i = 0; i < ARRAY_LEN(notes); i++) {
+        size_t size = MIN_OF(name.size, strlen(notes[i][0]));
+        if (redis_is(slice_of(name.data, size), notes[i][0]))
+            return notes[i][1];
+    }
+    return "";
+}
+
 void redis_unknown_command(struct buf *out, const struct redis_args *a)
 {
     struct buf text = {0};
     struct slice name = redis_arg(a, 0);
+    const char *note = unsupported_note(name);
     size_t shown = 0;
 
     buf_append(&text, "ERR unknown command '", 21);
@@ -155,6 +175,7 @@ void redis_unknown_command(struct buf *out, const struct redis_args *a)
         buf_append(&text, "' ", 2);
         shown += text.size - before;
     }
+    buf_append(&text, note, strlen(note));
     resp_error(out, buf_slice(&text));
     buf_release(&text);
 }

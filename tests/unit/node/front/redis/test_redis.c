@@ -192,6 +192,9 @@ static void a_wrong_command_is_an_error_and_nothing_else(void **state)
 
     talk(fd, "foo\r\n",
          "-ERR unknown command 'foo', with args beginning with: \r\n");
+    talk(fd, "ft.info a\r\n",
+         "-ERR unknown command 'ft.info', with args beginning with: 'a' "
+         "(search and secondary indexes are not supported)\r\n");
     talk(fd, "FOO a 'b c'\r\n",
          "-ERR unknown command 'FOO', with args beginning with: 'a' 'b c' "
          "\r\n");

@@ -44,10 +44,11 @@ static void nulls_are_those_of_the_version(void **state)
     char reply[500];
 
     (void)state;
-    talk_send(fd, "get nothing\r\nhello 3\r\n");
+    talk_send(fd, "get nothing\r\nhello 3\r\nping\r\n");
     talk_expect(fd, "$-1\r\n%7\r\n");
-    for (unsigned i = 0; i < 14; i++)
+    do
         talk_read_reply(fd, reply, sizeof reply);
+    while (strcmp(reply, "+PONG\r\n") != 0);
     talk(fd, "get nothing\r\n", "_\r\n");
     talk(fd, "mget a b\r\n", "*2\r\n_\r\n_\r\n");
     talk(fd, "config get save\r\n", "%1\r\n$4\r\nsave\r\n$0\r\n\r\n");
@@ -107,7 +108,11 @@ static void the_questions_of_tools_are_answered(void **state)
     talk(fd, "config get appendonly\r\n",
          "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
     talk(fd, "config get nothing\r\n", "*0\r\n");
-    talk(fd, "module list\r\n", "*0\r\n");
+    talk(fd, "module list\r\n",
+         "*2\r\n*8\r\n$4\r\nname\r\n$6\r\nReJSON\r\n$3\r\nver\r\n:80000\r\n"
+         "$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n"
+         "*8\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:80000\r\n"
+         "$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n");
     talk(fd, "config get APPENDO*\r\n",
          "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
     talk_send(fd, "config set save 1\r\n");
