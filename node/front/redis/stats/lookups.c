@@ -37,7 +37,7 @@ static bool is_found(const struct call_kind *k, const struct answer_item *x)
     default:
         break;
     }
-    if (x->kind == ANSWER_INTEGER)
+    if (x->kind == ANSWER_INTEGER || x->kind == ANSWER_BOOLEAN)
         return x->integer && x->integer != -2; /* TTL's -2 means no key */
     return x->kind == ANSWER_BYTES || x->kind == ANSWER_STATUS ||
            x->kind == ANSWER_DOUBLE;
