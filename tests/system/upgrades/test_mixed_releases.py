@@ -383,6 +383,7 @@ def level_8_changes_nothing(c):
                 expect(node.daemon == FOURTH or "coatcheck upgrade" in got,
                        f"{other}, {words}: {got}")
         expect(r.ask("EXISTS", key) == 0, f"{key} was written")
+        expect(r.ask("MODULE", "LIST") == [], "modules are listed too early")
         r.close()
 
 

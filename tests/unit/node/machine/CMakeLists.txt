@@ -27,6 +27,7 @@ coat_unit_tests(
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
   types/bitmap types/geo/geo types/geo/geo_search types/geo/geohash types/hyperloglog
   types/geo/trig same_bits
+  types/bloom/bloom_commands types/bloom/bloom_value
   types/stream/stream types/stream/stream_consume
   types/stream/stream_export types/stream/stream_group
   types/stream/stream_info

@@ -289,7 +289,7 @@ static struct mock_shape check_record(struct mock_host *s,
     if (tree) {
         check_paged(&k, rest);
     } else {
-        k.keyed = k.scored || v->type == LAYOUT_TYPE_STREAM;
+        k.keyed = k.scored || k.type == LAYOUT_TYPE_STREAM;
         count = check_page(&k, rest, 0);
         assert(count == head->count && count <= 128);
         assert(k.bytes == head->bytes && k.bytes <= 2048);
