@@ -187,7 +187,7 @@ PURE_SYMBOLS = (
     r"sqrt|"  # IEEE 754 fixes its result, unlike that of sin or pow
     r"__errno_location|"  # for the range of what strtod has read
     r"XXH.*|crc32_iscsi|crc64_jones_refl|crc16_t10dif.*|protobuf_c_.*|raft_.*|"
-    r"__udivti3|__umodti3|__popcountdi2|__tls_get_addr")
+    r"__u?divti3|__umodti3|__popcountdi2|__tls_get_addr")
 
 # ---- words ----
 

@@ -25,8 +25,9 @@ static double minus_ln(double x)
     __uint128_t sum = (__uint128_t)(1023 - bits / one) * ln2;
 
     for (unsigned n = 1; power; n += 2, power = power * square >> 64)
-        sum -= 2 * power / n;
-    return (double)sum * 0x1p-64;
+        sum -= 2 * (uint64_t)power / n;
+    /* Both parts are exact, so the result is rounded once. */
+    return (double)(uint64_t)(sum >> 32) * 0x1p-32 + (uint32_t)sum * 0x1p-64;
 }
 
 static const char *add_layer(struct bloom *b, double error, double capacity)

@@ -146,4 +146,11 @@ static inline int member_compare(const struct element *e,
     return slice_compare(e->name, b->name);
 }
 
+static inline bool member_is_before(const void *arg, const struct element *e)
+{
+    const struct member_bound *b = arg;
+
+    return member_compare(e, b) < b->after;
+}
+
 #endif

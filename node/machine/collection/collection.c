@@ -487,10 +487,8 @@ bool collection_put(struct collection *k, const struct element *given)
 
 bool collection_patch(struct collection *k, size_t offset, uint8_t byte)
 {
-    bool done = k->paged && paged_patch(k->paged, offset, byte);
-
-    k->changed |= done;
-    return done;
+    k->changed = true;
+    return k->paged && paged_patch(k->paged, offset, byte);
 }
 
 bool collection_remove(struct collection *k, struct slice name)
@@ -656,19 +654,12 @@ uint64_t collection_search(struct collection *k, collection_before *before,
                     : packed_search(&k->packed, before, arg);
 }
 
-static bool is_before_bound(const void *arg, const struct element *e)
-{
-    const struct member_bound *b = arg;
-
-    return member_compare(e, b) < b->after;
-}
-
 uint64_t collection_search_member(struct collection *k,
                                   const struct member_bound *b)
 {
     return k->paged && k->paged->long_members
                ? paged_search_member(k->paged, b)
-               : collection_search(k, is_before_bound, b);
+               : collection_search(k, member_is_before, b);
 }
 
 static void put_at(struct collection *k, uint64_t place, bool replace,

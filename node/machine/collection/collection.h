@@ -72,7 +72,7 @@ bool collection_find(struct collection *k, struct slice name,
  * level 7, a member longer than COLLECTION_MEMBER_MAX fails the call. */
 bool collection_put(struct collection *k, const struct element *e);
 /* Changes one byte of the value that collection_find() has just returned, if
- * the value has its own page. Otherwise, returns false. */
+ * the value has its own page. Otherwise, returns false: put the value. */
 bool collection_patch(struct collection *k, size_t offset, uint8_t byte);
 /* Returns true if the element existed. */
 bool collection_remove(struct collection *k, struct slice name);

@@ -358,18 +358,10 @@ enum paged_put paged_put(struct paged *p, const struct element *e)
 bool paged_patch(struct paged *p, size_t offset, uint8_t byte)
 {
     struct cell c;
-    uint8_t *page;
-    size_t size;
 
     if (!tree_cell(&p->trees[0], &p->path, &c) || !(c.apart & CELL_VALUE_APART))
         return false;
-    size = cell_size_of(&c, CELL_VALUE_APART);
-    if (size <= CELL_INLINE_MAX || offset >= size)
-        return pager_damaged(&p->pager);
-    page = pager_patch(&p->pager, get_u32(c.e.value.data), size,
-                       MIN_OF(offset, size - sizeof(uint32_t)));
-    if (page)
-        page[offset] = byte;
+    pager_patch_apart(&p->pager, c.e.value, offset, byte);
     return true;
 }
 

@@ -95,6 +95,21 @@ uint8_t *pager_patch(struct pager *p, uint32_t number, size_t size,
     return c->stop == STATUS_OK ? at : NULL;
 }
 
+void pager_patch_apart(struct pager *p, struct slice where, size_t offset,
+                       uint8_t byte)
+{
+    size_t size = get_u32(where.data + 4);
+    uint8_t *page;
+
+    if (size < 4 || offset >= size) {
+        pager_damaged(p);
+        return;
+    }
+    page = pager_patch(p, get_u32(where.data), size, MIN_OF(offset, size - 4));
+    if (page)
+        page[offset] = byte;
+}
+
 /* ---- the free list ---- */
 
 static size_t chain_used(uint32_t n)

@@ -65,6 +65,9 @@ uint8_t *pager_write(struct pager *p, uint32_t number, size_t size,
  * or NULL if the command is aborted. */
 uint8_t *pager_patch(struct pager *p, uint32_t number, size_t size,
                      size_t offset);
+/* Changes one byte behind an out-of-line reference that has been read. */
+void pager_patch_apart(struct pager *p, struct slice where, size_t offset,
+                       uint8_t byte);
 /* Allocates a page, which the caller must write. Returns PAGE_NONE if the call
  * has stopped. */
 uint32_t pager_take(struct pager *p);

@@ -137,7 +137,8 @@ void bloom_value_read(struct bloom_value *v, uint64_t offset, size_t size,
 
     for (size_t n; (n = first_part(v, offset, size)); offset += n, size -= n) {
         pad_block(find_block(v, offset), block);
-        out = mempcpy(out, block + offset % BLOCK, n);
+        memcpy(out, block + offset % BLOCK, n);
+        out += n;
     }
     memset(out, 0, size);
 }
