@@ -1,7 +1,9 @@
 /* copy_item.c - see copy_item.h. */
 #include "proto/backup/copy_item.h"
 
+#include "proto/levels.h"
 #include "proto/limits.h"
+#include "proto/op/value_type.h"
 #include "proto/slot.h"
 
 enum { DATA = 'd', FENCE = 'f', TREE = 't', USER_KEY_AT = 5 };
@@ -99,4 +101,18 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
     *slot = slot_in(*keyspace, slice_of(i->key.data + USER_KEY_AT,
                                         i->key.size - USER_KEY_AT));
     return STATUS_OK;
+}
+
+unsigned copy_items_level(struct slice items)
+{
+    enum { TYPE_AT = 1 };
+    struct reader r = reader_of(items);
+    struct copy_item i;
+    uint8_t level = 0;
+
+    while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK)
+        if (copy_item_is_data(&i) && i.value.size > TYPE_AT &&
+            i.value.data[TYPE_AT] < LAYOUT_TYPES)
+            level = MAX_OF(level, value_types[i.value.data[TYPE_AT]].level);
+    return level < LEVEL_OF_DOCUMENTS ? 0 : level;
 }

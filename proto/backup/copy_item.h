@@ -84,4 +84,11 @@ bool copy_item_is_data(const struct copy_item *i);
 /* Returns true for the record of a tree or of a tree page. */
 bool copy_item_is_tree(const struct copy_item *i);
 
+/* Returns the feature level that the types of these items' keys need, or 0 if
+ * level 7 has them all. */
+unsigned copy_items_level(struct slice items);
+#define COPY_NEEDS_UPGRADE                                                     \
+    "JSON documents and Bloom filters need feature level 8: upgrade all "      \
+    "nodes, then run `coatcheck upgrade`"
+
 #endif

@@ -364,6 +364,7 @@ void fetcher_advance(struct fetcher *f, instant now)
         [FETCHER_CONFIRM] = confirm};
     bool more = instant_reached(now, f->wake_at);
 
+    f->run.level = f->status->level;
     while (more && f->state < FETCHER_READY)
         more = steps[f->state](f, now);
 }

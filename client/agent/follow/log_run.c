@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "proto/backup/copy_item.h"
 #include "proto/base/planted.h"
 
 enum { AHEAD_BYTES = 16 << 20 };
@@ -116,6 +117,11 @@ static enum log_run_result save(struct log_run *r, const struct transfer *t,
     rv = check(r, buf_slice(&t->bytes), log);
     if (rv != STATUS_OK) {
         follow_bad_file(trouble, name, rv);
+        return LOG_RUN_FAILED;
+    }
+    /* Stop before any group applies a part of this cut. */
+    if (copy_items_level(buf_slice(&r->items)) > r->level) {
+        follow_fail(trouble, STANDBY_TROUBLE_LEVEL, COPY_NEEDS_UPGRADE);
         return LOG_RUN_FAILED;
     }
     if (log->parts && log_run_files(r) && !r->resuming)

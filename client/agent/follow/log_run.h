@@ -15,6 +15,7 @@ struct log_run {
     struct transfers *transfers;
     const struct follower_spool *spool;
     bool resuming; /* prefer the spool's copies */
+    unsigned level; /* the standby's feature level */
 
     /* The spool has the files after `from`, up to `to`. */
     struct standby_position from, to;

@@ -355,11 +355,12 @@ static int verify_log(struct archive_plan *p, const struct archive_base *b,
     enum archive_read result;
     uint64_t files = 0;
 
-    p->changes = 0;
+    p->changes = p->level = 0;
     progress_begin(&progress, p->cli->err, p->cli->err_is_terminal,
                    "log files verified");
     progress_log_as(&progress, "restore");
     while (archive_reader_next(r)) {
+        p->level = MAX_OF(p->level, copy_items_level(r->items));
         if (r->part < r->log.parts)
             continue;
         p->cut = r->log;
@@ -412,6 +413,7 @@ static int try_base(struct archive_plan *p, const struct indexed_base *b,
 
     if (!code && record.exact <= *reach && verify_base(p, b)) {
         p->base = b;
+        p->level = MAX_OF(p->level, p->chain.level);
         if (archive_catalog_decode(buf_slice(catalog), &p->catalog) !=
             STATUS_OK)
             code = cli_error(p->cli, EXIT_REFUSED, "restore: the archive's "

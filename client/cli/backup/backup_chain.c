@@ -146,11 +146,12 @@ uint64_t backup_chain_chunks(const struct backup_chain *c)
     return chunks;
 }
 
-static void count_unlisted(struct backup_chain *c, struct slice items)
+static void survey_items(struct backup_chain *c, struct slice items)
 {
     struct reader r = reader_of(items);
     struct copy_item i;
 
+    c->level = MAX_OF(c->level, copy_items_level(items));
     while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK) {
         if (!backup_is_unlisted(&c->dirs[0].m, backup_keyspace_of(&i)))
             continue;
@@ -186,7 +187,7 @@ unsigned backup_chain_check(struct backup_chain *c,
                 bad = got == BACKUP_READ_DAMAGED || got == BACKUP_READ_LOST;
                 damaged += bad;
                 if (!i && got == BACKUP_READ_CHUNK)
-                    count_unlisted(c, backup_reader_items(&r));
+                    survey_items(c, backup_reader_items(&r));
                 on_progress(chunks + r.next, bad ? d->why : NULL, user);
             }
             chunks += r.group->chunks;

@@ -74,6 +74,15 @@ static int check_conflicts(struct cli *cli, const struct cluster_map *map,
     return 0;
 }
 
+static int check_level(struct cli *cli, const struct cluster_map *map,
+                       unsigned needed)
+{
+    return map->level >= needed
+               ? 0
+               : cli_error(cli, EXIT_REFUSED, "restore: nothing was restored: "
+                           COPY_NEEDS_UPGRADE);
+}
+
 static void warn_of_level(struct cli *cli, const struct cluster_map *map,
                           const struct backup_manifest *m)
 {
@@ -305,6 +314,8 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
         warn_of_clocks(cli, m, g.clock_ms);
         code = check(cli, chain);
     }
+    if (!code)
+        code = check_level(cli, s.map, chain->level);
     survey_release(&s);
     if (!code && !o->only)
         code = backup_restore_unlisted(cli, "restore", chain, o->skip_unlisted);
@@ -393,6 +404,8 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
         print_choice(p, g.clock_ms);
         code = archive_plan_verify(p);
     }
+    if (!code)
+        code = check_level(p->cli, s.map, p->level);
     if (!code)
         code = prepare_catalog(
             p->cli, s.map, &p->catalog, p->options,

@@ -31,6 +31,7 @@
 #include "client/cli/report.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
+#include "proto/op/value_type.h"
 
 enum { KEY_RESUME = 300, KEY_ALL, SAVE_EVERY = 50000 };
 
@@ -119,6 +120,7 @@ struct dump {
     long long size;       /* of what was written before, */
     bool in_place;        /* ... by an earlier release, which knew no part */
     uint64_t count, began_at;
+    uint8_t level;        /* the highest of the types written */
     struct progress progress;
 };
 
@@ -320,8 +322,11 @@ static int collection_write(struct dump *d, const char *keyspace,
     const struct collection_dump c = {
         keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
         run, version_of, &d->runs, look, persist};
+    const enum layout_type known = value_type_named(slice_str(type));
     enum coat_status rv;
 
+    if (known < LAYOUT_TYPES)
+        d->level = MAX_OF(d->level, value_types[known].level);
     if (!d->runs.session) {
         d->its = *d->cli;
         if (d->keyspace)
@@ -546,7 +551,7 @@ static int file_end(struct dump *d, int code)
     return code;
 }
 
-int dump_keyspace(struct cli *cli, uint64_t *keys)
+int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level)
 {
     const struct dump_args a = {.path = "-"};
     struct dump d = {.cli = cli, .args = &a};
@@ -557,6 +562,7 @@ int dump_keyspace(struct cli *cli, uint64_t *keys)
     code = file_end(&d, one_dump(&d));
     keys_close(&d.keys);
     *keys = d.count;
+    *level = d.level;
     return code;
 }
 

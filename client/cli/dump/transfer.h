@@ -6,8 +6,9 @@
 
 #include "client/cli/cli.h"
 
-/* Writes all keys to cli->out, which the caller must check for errors. */
-MUST_CHECK int dump_keyspace(struct cli *cli, uint64_t *keys);
+/* Writes all keys to cli->out, which the caller must check for errors. Gets
+ * their number, and the feature level that their types need. */
+MUST_CHECK int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level);
 
 /* The outcome for one key. All of it is borrowed. */
 struct loaded_key {

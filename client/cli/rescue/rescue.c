@@ -24,6 +24,7 @@ struct state {
     bool same_cluster;
     /* From STEP_PREPARE on. */
     uint64_t dumped;
+    unsigned level; /* that the dumped keys need */
     struct rescue_result result;
     struct map_keyspace source;
     /* In STEP_LOAD. */
@@ -121,7 +122,7 @@ static int write_dump(struct rescue *r, struct cli node)
     node.out = fopen(workspace_path(&r->workspace, WRITE_BACK_DUMP).text, "we");
     if (!node.out)
         return workspace_report_unwritten(r->cli);
-    code = dump_keyspace(&node, &r->state.dumped);
+    code = dump_keyspace(&node, &r->state.dumped, &r->state.level);
     errno = ENOSPC; /* ferror() does not keep the cause */
     if (fflush(node.out) || ferror(node.out) || fsync(fileno(node.out)))
         code = workspace_report_unwritten(r->cli);
@@ -186,6 +187,11 @@ static int prepare(struct rescue *r)
 {
     int code = target_inspect(r->cli, &r->target);
 
+    if (!code && r->target.level < r->state.level)
+        return cli_error(r->cli, EXIT_REFUSED, "restore: nothing was restored: "
+                         "the types of some keys need feature level %u: "
+                         "upgrade all nodes, then run `coatcheck upgrade`",
+                         r->state.level);
     if (!code && !r->target.exists) {
         r->state.result.created = true;
         code = save(r);

@@ -193,6 +193,23 @@ static void announce(const struct loading *l)
     storage_wait(&put);
 }
 
+/* Waits for an upgrade here, because another attempt reads the base again. */
+static bool await_level(struct loading *l)
+{
+    struct standby_status now = *l->status;
+
+    while (now.level < l->plan.level) {
+        follow_fail(&l->trouble, STANDBY_TROUBLE_LEVEL, COPY_NEEDS_UPGRADE);
+        send_trouble(l);
+        agent_sleep(l->agent, MS(REPORT_MS));
+        if (agent_call_role(&l->agent->calls, &now) != STATUS_OK)
+            return false;
+    }
+    l->trouble = (struct follow_trouble){0};
+    send_trouble(l);
+    return true;
+}
+
 static bool load(struct loading *l)
 {
     struct archive_plan *p = &l->plan;
@@ -220,6 +237,8 @@ static bool load(struct loading *l)
     if (l->error[0])
         log_warn("older_base_used", "why=\"%s\"", l->error);
     l->error[0] = 0;
+    if (!await_level(l))
+        return false;
     if (restore_load_standby(p))
         return restore_failed(l, STANDBY_TROUBLE_REFUSED);
     return open_standby(l);
