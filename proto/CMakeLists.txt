@@ -55,7 +55,7 @@ add_library(coat_proto STATIC
   op/scan_cover.c op/value_type.c op/watch.c
   rdb/bloom.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c
-  rdb/rdb_template.c rdb/rdb_writer.c
+  rdb/rdb_cbor.c rdb/rdb_module.c rdb/rdb_template.c rdb/rdb_writer.c
   text/base64.c text/json_scan.c text/utf8.c
   $<TARGET_OBJECTS:coat_pb>)
 add_dependencies(coat_proto coat_pb)

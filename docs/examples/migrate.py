@@ -8,8 +8,10 @@ copy     writes each key with DUMP and RESTORE, and names those that fail.
 For a Redis Cluster, give the URL of any node. Stop all writers first.
 Exits with 1 if it names a key, and with 2 if it could not finish."""
 import collections
+import hashlib
 import heapq
 import itertools
+import json
 import re
 import sys
 import urllib.parse
@@ -31,6 +33,7 @@ READ = {
     b"zset": lambda r, key: r.zrange(key, 0, -1, withscores=True),
     # Read raw lists, not dictionaries: an entry can have a field twice.
     b"stream": lambda r, key: r.execute_command("xrange", key, "-", "+"),
+    b"ReJSON-RL": lambda r, key: r.execute_command("JSON.GET", key),
 }
 
 
@@ -123,6 +126,29 @@ def first_error(*replies: Any) -> Exception | None:
     return next((x for x in replies if isinstance(x, Exception)), None)
 
 
+def filter_chunks(r: redis.Redis, key: bytes) -> Iterator[list]:
+    reply = [0]
+    while (reply := r.execute_command("BF.SCANDUMP", key, reply[0]))[0]:
+        yield reply
+
+
+def filter_digest(r: redis.Redis, key: bytes) -> str | Exception:
+    """Hashes a Bloom filter. Servers split it differently, and may leave out
+    zeros. A chunk's iterator says where it ends."""
+    digest, end = hashlib.sha256(), 1
+    try:
+        for iterator, chunk in filter_chunks(r, key):
+            start = iterator - len(chunk)
+            if data := chunk.rstrip(b"\0"):
+                for at in range(end, start, 1 << 20):
+                    digest.update(bytes(min(start - at, 1 << 20)))
+                digest.update(data)
+                end = start + len(data)
+    except redis.ResponseError as error:
+        return error
+    return digest.hexdigest()
+
+
 def contents(db: Database, keys: list[bytes]) -> Iterator[tuple | Exception]:
     types = db.each(redis.Redis.type, keys)
     values = db.each(lambda r, key: READ[types[key]](r, key),
@@ -134,6 +160,10 @@ def contents(db: Database, keys: list[bytes]) -> Iterator[tuple | Exception]:
         value = values.get(key)
         if isinstance(value, bytes) and value.startswith(b"HYLL"):
             value = value[:8] + value[16:]  # without the cached count
+        elif isinstance(value, bytes) and types[key] == b"ReJSON-RL":
+            value = json.dumps(json.loads(value))  # 1.50 is the same as 1.5
+        elif types[key] == b"MBbloom--":
+            value = filter_digest(db.owner(key), key)
         yield first_error(types[key], value, groups.get(key), ttls[key]) or (
             types[key], value, ttls[key] >= 0,
             [(g["name"], g["last-delivered-id"], g["pending"])
@@ -174,7 +204,8 @@ class Rebuild:
         try:
             kind = self.source.type(self.key).decode()
             self.target.delete(self.key)
-            for commands in pages(self.commands(kind)):
+            size = 1 if kind == "MBbloom--" else PAGE  # chunks are large
+            for commands in pages(self.commands(kind), size):
                 pipeline = self.target.pipeline(transaction=False)
                 for command in commands:
                     pipeline.execute_command(*command)
@@ -226,6 +257,12 @@ class Rebuild:
             yield from self.hash()
         elif kind == "stream":
             yield from self.stream()
+        elif kind == "ReJSON-RL":
+            if (text := r.execute_command("JSON.GET", key)) is not None:
+                yield "JSON.SET", key, "$", text
+        elif kind == "MBbloom--":
+            for iterator, chunk in filter_chunks(r, key):
+                yield "BF.LOADCHUNK", key, iterator, chunk
         elif kind != "none":
             raise redis.ResponseError(f"no commands for the type {kind}")
 

@@ -1,7 +1,7 @@
 /* call_level.c - see call_level.h. */
 #include "proto/call/call_level.h"
 
-#include "proto/rdb/rdb_io.h"
+#include "proto/rdb/rdb_value.h"
 
 static uint32_t find(const struct call_words *w, uint32_t from, uint32_t step,
                      const char *word)
@@ -113,6 +113,14 @@ static bool has_new_payload(const struct call_words *w)
     return rdb_payload_needs_level_7(w->words[3]);
 }
 
+const char *call_restores_module(const struct call_words *w)
+{
+    enum rdb_type type =
+        call_is_restore(w->kind) ? rdb_payload_type(w->words[3]) : RDB_OTHER;
+
+    return type == RDB_JSON || type == RDB_BLOOM ? rdb_type_name(type) : NULL;
+}
+
 static bool asks_for_seed(const struct call_words *w)
 {
     return call_word_is(w->words[1], "SEED");
@@ -141,6 +149,8 @@ static unsigned level_of_addition(const struct call_words *w)
 {
     unsigned i = w->kind->number;
 
+    if (call_restores_module(w))
+        return LEVEL_OF_DOCUMENTS;
     return additions[i].used && additions[i].used(w) ? additions[i].level : 0;
 }
 

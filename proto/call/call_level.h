@@ -47,4 +47,8 @@ bool call_adds_long_member(const struct operation *o);
  * remedy. */
 struct slice call_error_explained(struct slice error);
 
+/* Returns the name of the type if the call is a RESTORE of a document or a
+ * filter, and otherwise NULL. */
+const char *call_restores_module(const struct call_words *w);
+
 #endif

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "proto/limits.h"
+#include "proto/rdb/rdb_module.h"
 #include "proto/rdb/rdb_template.h"
 
 enum {
@@ -226,15 +227,18 @@ static bool read_record(struct rdb_file *f)
         f->kind = RDB_RECORD_LIBRARY;
         read_text(f, VALUE_BYTES_MAX, "it is larger than 16 MiB");
         return true;
-    case OPCODE_MODULE_AUX: /* encoded like a module's value */
+    case OPCODE_MODULE_AUX:
+        rdb_module_read_aux(p);
+        if (!p->unsupported)
+            return false;
         f->kind = RDB_RECORD_MODULE;
-        if (rdb_value_read(p, RDB_CODE_MODULE, NULL, NULL))
-            f->unsupported = p->unsupported;
+        f->unsupported = p->unsupported;
         return true;
     default:
         if (f->code >= OPCODE_LEAST)
             return fail_unknown(f, "opcode");
         read_text(f, KEY_BYTES_MAX, "the key is longer than 65,535 bytes");
+        f->type = rdb_value_type(p, f->code);
         return true;
     }
 }

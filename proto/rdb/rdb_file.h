@@ -28,6 +28,7 @@ struct rdb_file {
     uint64_t database;
     uint64_t deadline; /* 0: none */
     uint8_t code;      /* enum rdb_code */
+    enum rdb_type type;
     struct buf text;   /* the key, or the library's source */
     const char *unsupported; /* why the record cannot be loaded, or NULL */
 };

@@ -18,7 +18,7 @@ enum {
 };
 
 /* Three bytes of LZF expand to at most 264 bytes. */
-enum { LZF_RATIO_MAX = 88 };
+enum { LZF_RATIO_MAX = 88, LZF_DISTANCE_MAX = 8192 };
 
 const char rdb_truncated[] = "the data ends too early";
 const char rdb_too_large[] = "a string is too large";
@@ -147,10 +147,27 @@ static void read_bytes(struct rdb_in *in, uint64_t size, struct buf *to)
     }
 }
 
+struct pieces {
+    rdb_on_piece *visit;
+    void *arg;
+};
+
+/* Removes the first piece from `from`, and returns its size. */
+static size_t pass_piece(const struct pieces *to, struct buf *from)
+{
+    size_t size = MIN_OF(from->size, (size_t)RDB_PIECE_BYTES);
+
+    to->visit(to->arg, slice_of(from->data, size));
+    from->size -= size;
+    memmove(from->data, from->data + size, from->size);
+    return size;
+}
+
 /* Decompresses `packed` bytes of LZF into `size` bytes. LZF is a sequence of
- * literal runs and of copies of earlier output. */
+ * literal runs and of copies of earlier output. With `pieces`, only the end of
+ * the output stays in `out`. */
 static void expand(struct rdb_in *in, uint64_t packed, size_t size,
-                   struct buf *out)
+                   struct buf *out, const struct pieces *pieces)
 {
     uint64_t start = rdb_offset(in);
 
@@ -159,6 +176,8 @@ static void expand(struct rdb_in *in, uint64_t packed, size_t size,
         size_t count = control >> 5, distance;
         uint8_t *to;
 
+        if (pieces && out->size >= RDB_PIECE_BYTES + LZF_DISTANCE_MAX)
+            size -= pass_piece(pieces, out);
         if (!count) {
             read_bytes(in, control + 1, out);
             continue;
@@ -178,7 +197,7 @@ static void expand(struct rdb_in *in, uint64_t packed, size_t size,
 }
 
 static struct slice read_compressed(struct rdb_in *in, struct buf *scratch,
-                                    size_t max)
+                                    size_t max, const struct pieces *pieces)
 {
     uint64_t packed = rdb_read_length(in), size = rdb_read_length(in);
 
@@ -192,7 +211,7 @@ static struct slice read_compressed(struct rdb_in *in, struct buf *scratch,
         rdb_fail(in, rdb_too_large);
     else
         in->expand_budget -= size;
-    expand(in, packed, size, scratch);
+    expand(in, packed, size, scratch, pieces);
     return buf_slice(scratch);
 }
 
@@ -231,7 +250,7 @@ struct slice rdb_read_string_or_skip(struct rdb_in *in, struct buf *scratch,
 
     buf_clear(scratch);
     if (first == STRING_LZF)
-        text = read_compressed(in, scratch, max);
+        text = read_compressed(in, scratch, max, NULL);
     else if (first >= STRING_INT8 && first <= STRING_INT32)
         text = read_integer(in, first, scratch);
     else
@@ -249,6 +268,31 @@ struct slice rdb_read_string(struct rdb_in *in, struct buf *scratch, size_t max)
         return text;
     rdb_fail(in, rdb_too_large);
     return slice_str("");
+}
+
+void rdb_read_pieces(struct rdb_in *in, struct buf *scratch,
+                     rdb_on_piece *visit, void *arg)
+{
+    const struct pieces pieces = {visit, arg};
+    uint8_t first = rdb_read_u8(in);
+    uint64_t unread = 0;
+
+    buf_clear(scratch);
+    if (first == STRING_LZF)
+        read_compressed(in, scratch, SIZE_MAX, &pieces);
+    else if (first >= STRING_INT8 && first <= STRING_INT32)
+        read_integer(in, first, scratch);
+    else
+        unread = length_after(in, first);
+    while (unread || scratch->size) {
+        uint64_t size = MIN_OF(unread, (uint64_t)RDB_PIECE_BYTES);
+
+        read_bytes(in, size, scratch);
+        if (in->error)
+            return;
+        unread -= size;
+        pass_piece(&pieces, scratch);
+    }
 }
 
 void rdb_write_length(struct buf *out, uint64_t length)

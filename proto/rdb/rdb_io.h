@@ -74,6 +74,12 @@ struct slice rdb_read_string_or_skip(struct rdb_in *in, struct buf *scratch,
 struct slice rdb_read_string(struct rdb_in *in, struct buf *scratch,
                              size_t max);
 
+enum { RDB_PIECE_BYTES = 128 << 10 };
+typedef void rdb_on_piece(void *arg, struct slice piece);
+/* Reads a string of any size, in pieces of RDB_PIECE_BYTES and a last one. */
+void rdb_read_pieces(struct rdb_in *in, struct buf *scratch,
+                     rdb_on_piece *visit, void *arg);
+
 /* ---- writing ---- */
 
 void rdb_write_length(struct buf *out, uint64_t length);

@@ -1,11 +1,13 @@
-/* rdb_value.c - see rdb_value.h. Streams are in rdb_stream.c. */
+/* rdb_value.c - see rdb_value.h. Streams are in rdb_stream.c, and the values of
+ * modules in rdb_module.c. */
 #include "proto/rdb/rdb_value.h"
 
+#include <assert.h>
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/limits.h"
+#include "proto/rdb/rdb_module.h"
 #include "proto/rdb/rdb_pack.h"
 #include "proto/rdb/rdb_stream.h"
 #include "proto/rdb/rdb_template.h"
@@ -72,12 +74,33 @@ enum rdb_type rdb_type_of(uint8_t code)
     return encodings[code].known ? encodings[code].type : RDB_OTHER;
 }
 
+enum rdb_type rdb_value_type(struct rdb_parser *p, uint8_t code)
+{
+    if (code != RDB_CODE_MODULE)
+        return rdb_type_of(code);
+    if (!p->has_module)
+        p->module = rdb_read_length(&p->in);
+    p->has_module = true;
+    return p->no_modules ? RDB_OTHER : rdb_module_type(p->module);
+}
+
+enum rdb_type rdb_payload_type(struct slice payload)
+{
+    struct rdb_parser p = {.in = rdb_in_of(payload)};
+
+    return rdb_value_type(&p, rdb_read_u8(&p.in));
+}
+
+const enum layout_type rdb_layout_types[RDB_OTHER] = {
+    [RDB_STRING] = LAYOUT_TYPE_BYTES, [RDB_LIST] = LAYOUT_TYPE_LIST,
+    [RDB_SET] = LAYOUT_TYPE_SET,      [RDB_ZSET] = LAYOUT_TYPE_ZSET,
+    [RDB_HASH] = LAYOUT_TYPE_HASH,    [RDB_STREAM] = LAYOUT_TYPE_STREAM,
+    [RDB_JSON] = LAYOUT_TYPE_JSON,    [RDB_BLOOM] = LAYOUT_TYPE_BLOOM};
+static_assert((int)RDB_OTHER == LAYOUT_TYPES, "each type needs an RDB form");
+
 const char *rdb_type_name(enum rdb_type type)
 {
-    static const char *const names[RDB_TYPES] = {
-        "string", "list", "set", "zset", "hash", "stream", "other"};
-
-    return names[type];
+    return type < RDB_OTHER ? value_type_name(rdb_layout_types[type]) : "other";
 }
 
 void rdb_parser_release(struct rdb_parser *p)
@@ -227,40 +250,6 @@ static void read_collection(struct rdb_parser *p, const struct encoding *e)
 
 /* ---- types that are only skipped ---- */
 
-void rdb_module_skip(struct rdb_parser *p)
-{
-    enum { END, SIGNED, UNSIGNED, FLOAT, DOUBLE, STRING };
-    uint8_t number[8];
-    uint64_t kind;
-
-    while ((kind = rdb_read_length(&p->in)) != END && !p->in.error) {
-        if (kind == SIGNED || kind == UNSIGNED)
-            rdb_read_length(&p->in);
-        else if (kind == FLOAT || kind == DOUBLE)
-            rdb_read(&p->in, number, kind == FLOAT ? 4 : 8);
-        else if (kind == STRING)
-            rdb_read_string_or_skip(&p->in, &p->value, 0);
-        else
-            rdb_fail(&p->in, "a module's data is damaged");
-    }
-}
-
-/* Skips a module's value, and reports it as unsupported with its type's name.
- * The type's ID holds that name, 6 bits per letter, and a version. */
-static void skip_module_value(struct rdb_parser *p)
-{
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                  "abcdefghijklmnopqrstuvwxyz0123456789-_";
-    uint64_t id = rdb_read_length(&p->in);
-    char name[10] = "";
-
-    for (unsigned i = 0; i < 9; i++)
-        name[i] = letters[id >> (58 - 6 * i) & 63];
-    snprintf(p->text, sizeof p->text, "it is module data (%s)", name);
-    p->unsupported = p->text;
-    rdb_module_skip(p);
-}
-
 static void skip_array(struct rdb_parser *p)
 {
     enum { INTEGER = 1, DOUBLE = 2 };
@@ -292,7 +281,7 @@ bool rdb_value_read(struct rdb_parser *p, uint8_t code, rdb_visit *visit,
     if (!rdb_code_is_known(code, p->version))
         rdb_fail(&p->in, "the type of the value is unknown");
     else if (code == RDB_CODE_MODULE)
-        skip_module_value(p);
+        rdb_module_read(p, rdb_value_type(p, code));
     else if (code == RDB_CODE_ARRAY)
         skip_array(p);
     else if (code >= RDB_CODE_TEMPLATE_PACK)
@@ -303,5 +292,6 @@ bool rdb_value_read(struct rdb_parser *p, uint8_t code, rdb_visit *visit,
         read_element(p, e, 0);
     else
         read_collection(p, e);
+    p->has_module = false;
     return !p->in.error;
 }

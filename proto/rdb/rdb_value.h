@@ -6,13 +6,17 @@
  *               an ELEMENT for each; there may be none
  *   stream      an ELEMENT for each entry, by ID; then STREAM; then each GROUP,
  *               followed by each of its CONSUMERs, followed by its PENDINGs
+ *   document    one ELEMENT, with JSON text
+ *   filter      an ELEMENT for each piece of each layer's bytes; then FILTER
  *
- * The parser does not detect duplicate members, fields or names.
+ * The parser does not detect duplicate members, fields or names, or invalid
+ * JSON.
  *
  * Pure; any thread. */
 #ifndef PROTO_RDB_RDB_VALUE_H
 #define PROTO_RDB_RDB_VALUE_H
 
+#include "proto/op/value_type.h"
 #include "proto/rdb/rdb_io.h"
 
 enum rdb_type {
@@ -22,6 +26,8 @@ enum rdb_type {
     RDB_ZSET,
     RDB_HASH,
     RDB_STREAM,
+    RDB_JSON,
+    RDB_BLOOM,
     RDB_OTHER, /* not supported */
     RDB_TYPES,
 };
@@ -62,6 +68,7 @@ enum rdb_item_kind {
     RDB_ITEM_GROUP,
     RDB_ITEM_CONSUMER,
     RDB_ITEM_PENDING,
+    RDB_ITEM_FILTER, /* its value is a valid header (bloom.h) */
 };
 
 /* Unused fields are zero. Times are in milliseconds since 1970. */
@@ -80,7 +87,7 @@ struct rdb_item {
     uint64_t time;
     uint64_t active_time; /* CONSUMER; UINT64_MAX: never */
     /* STREAM: entries ever added. GROUP: entries read; UINT64_MAX: unknown.
-     * PENDING: deliveries. */
+     * PENDING: deliveries. A piece of a filter: its offset. */
     uint64_t count;
 };
 
@@ -93,6 +100,9 @@ extern const char rdb_cancelled[];
 struct rdb_parser {
     struct rdb_in in;
     unsigned version;
+    bool no_modules; /* treat documents and filters as RDB_OTHER */
+    /* The cost of converting CBOR, as in a doc_budget. A limit of 0 is none. */
+    size_t work, work_max;
     /* Why the last value cannot be used although it is intact; else NULL. It
      * was read to its end, but not all of its items were visited. */
     const char *unsupported;
@@ -102,13 +112,23 @@ struct rdb_parser {
     struct buf name, value, pack, pending;
     struct buf templates, fields; /* used by rdb_template.c */
     bool templates_sorted;
+    bool has_module; /* `module` is the ID of the next value */
+    uint64_t module;
     char text[128]; /* `unsupported` or `in.error` may point here */
 };
 
 void rdb_parser_release(struct rdb_parser *p);
 
 bool rdb_code_is_known(uint8_t code, unsigned version);
+/* Returns RDB_OTHER for all values of modules. */
 enum rdb_type rdb_type_of(uint8_t code);
+/* Returns the type of the value that follows `code`. This may read the value's
+ * first bytes, so rdb_value_read() must follow. */
+enum rdb_type rdb_value_type(struct rdb_parser *p, uint8_t code);
+enum rdb_type rdb_payload_type(struct slice payload);
+
+/* The cluster's type for each one but RDB_OTHER. */
+extern const enum layout_type rdb_layout_types[RDB_OTHER];
 /* Returns the name that TYPE reports, or "other". */
 const char *rdb_type_name(enum rdb_type type);
 
@@ -124,7 +144,5 @@ extern const char rdb_damaged_pack[];
 void rdb_emit(struct rdb_parser *p, const struct rdb_item *item);
 /* A string of more than `max` bytes is unsupported, and reads as empty. */
 struct slice rdb_text(struct rdb_parser *p, struct buf *scratch, size_t max);
-/* Skips what a module has written, up to its end mark. */
-void rdb_module_skip(struct rdb_parser *p);
 
 #endif

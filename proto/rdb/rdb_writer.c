@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/rdb/rdb_module.h"
 #include "proto/rdb/rdb_pack.h"
 
 enum { NODE_ENTRIES = 100, NODE_BYTES = 4096 }; /* Redis' defaults */
@@ -207,6 +208,9 @@ void rdb_writer_add(struct rdb_writer *w, const struct rdb_item *item)
 
     if (item->kind == RDB_ITEM_STREAM)
         w->stream = *item;
+    else if (w->type == RDB_JSON || w->type == RDB_BLOOM)
+        buf_append(item->kind == RDB_ITEM_FILTER ? &w->names : &w->body,
+                   item->value.data, item->value.size);
     else if (item->kind != RDB_ITEM_ELEMENT)
         keep(w, item);
     else if (w->type == RDB_STREAM)
@@ -401,11 +405,22 @@ static unsigned write_plain(const struct rdb_writer *w, struct buf *out)
     return RDB_VERSION_REDIS_2;
 }
 
+static unsigned write_module(const struct rdb_writer *w, struct buf *out)
+{
+    if (w->type == RDB_JSON)
+        rdb_module_write_document(buf_slice(&w->body), out);
+    else
+        rdb_module_write_filter(buf_slice(&w->names), buf_slice(&w->body), out);
+    return RDB_VERSION_REDIS_5;
+}
+
 void rdb_writer_finish(struct rdb_writer *w, struct buf *out)
 {
     size_t start = out->size;
+    bool of_module = w->type == RDB_JSON || w->type == RDB_BLOOM;
     unsigned version = w->type == RDB_STREAM ? write_stream(w, out)
                        : w->type == RDB_HASH ? write_hash(w, out)
+                       : of_module           ? write_module(w, out)
                                              : write_plain(w, out);
 
     rdb_payload_finish(out, start, version);

@@ -8,6 +8,7 @@
  *   ... whose counters cannot be derived          Redis 7.0
  *   ... with a consumer's own active time         Redis 7.2, Valkey
  *   hash with deadlines                           Redis 7.4; not Valkey
+ *   document, filter                              Redis 5 with the module
  *
  * Pure; any thread. */
 #ifndef PROTO_RDB_RDB_WRITER_H
@@ -33,14 +34,14 @@ struct rdb_writer {
     } node;
     struct rdb_item stream;
     struct buf groups; /* GROUP, CONSUMER and PENDING items */
-    struct buf names;
+    struct buf names;  /* their names, or a filter's header */
 };
 
 void rdb_writer_start(struct rdb_writer *w, enum rdb_type type);
 /* Copies an item into the writer. Items must be in the order of rdb_value.h. */
 void rdb_writer_add(struct rdb_writer *w, const struct rdb_item *item);
 /* Appends the payload to `out`. More items of the same value may follow; they
- * form a further payload for RESTORE APPEND. */
+ * form a further payload for RESTORE APPEND. A filter must be complete. */
 void rdb_writer_finish(struct rdb_writer *w, struct buf *out);
 void rdb_writer_release(struct rdb_writer *w);
 

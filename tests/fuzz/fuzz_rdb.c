@@ -71,7 +71,7 @@ static uint64_t read_file(struct rdb_in in)
         if (f.kind != RDB_RECORD_KEY)
             continue;
         x.sum = 0;
-        rdb_writer_start(&x.writer, rdb_type_of(f.code));
+        rdb_writer_start(&x.writer, f.type);
         if (rdb_file_value(&f, take, &x) && !f.unsupported && !in.next_chunk)
             read_back(&x);
         sum ^= x.sum;

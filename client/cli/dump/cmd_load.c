@@ -230,7 +230,7 @@ static int row_error(struct load *l, const char *why)
 
 static void on_run(const struct coat_reply *r, void *user)
 {
-    load_write_reply(user, r, NULL);
+    load_write_reply(user, r, LOAD_FILTER_IS_GONE);
 }
 
 /* The library keeps the order of one key's commands. */
@@ -489,6 +489,9 @@ static int row_take(struct load *l)
         loader_drain(l->out);
         keyspace_enter(l, l->record.keyspace);
     }
+    if (collection &&
+        (code = loader_check_type(l->out, l->collection.type, l->rows.line)))
+        return code;
     code = l->out->failed ? EXIT_DONE : row_write(l, collection);
     if (!code && !collection)
         name_unused(l);

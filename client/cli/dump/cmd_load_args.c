@@ -45,7 +45,7 @@ static const struct argp_option options[] = {
     {"database", KEY_DATABASE, "N", 0,
      "RDB: load only this database; with -k, into that keyspace", 3},
     {"skip-unsupported", KEY_SKIP_UNSUPPORTED, NULL, 0,
-     "RDB: leave out module data and keys that exceed a limit, and list them",
+     "RDB: leave out unknown types and keys that exceed a limit, and list them",
      3},
     {0},
 };

@@ -1,4 +1,4 @@
-/* collection_rows.h - hashes, sets, sorted sets, lists and streams in a dump.
+/* collection_rows.h - all types but strings in a dump.
  *
  *   {"key":"k","type":"hash","elements":[["field","value"]]}
  *
@@ -9,6 +9,9 @@
  * rows. All but the last have "more":true, and all but the first have "from",
  * the number of earlier elements. Every row has keyspace and deadline_ms, like
  * a string's row (jsonl.h).
+ *
+ * A document has one element: its text, as a string, so that no JSON library
+ * alters its numbers. A filter's elements are BF.SCANDUMP's [iterator, chunk].
  *
  * For the deadlines of hash fields, see hash_rows.h.
  *
@@ -22,6 +25,7 @@
 
 #include <stdio.h>
 
+#include "client/cli/dump/document.h"
 #include "client/cli/dump/hash_order.h"
 #include "client/cli/file/columns.h"
 #include "client/coatcheck.h"
@@ -106,13 +110,14 @@ struct collection_load {
     uv_loop_t *loop;
     const enum coat_status *failed; /* nonzero once a command has failed */
     struct hash_order order;
+    char error[DOCUMENT_ERROR_SIZE];
 };
 void collection_load_release(struct collection_load *l);
 
 /* Returns true if the row belongs to a collection. */
 bool collection_row_is(const struct fields *f);
-/* Parses a row of the collection `key`. Returns NULL, or a static error
- * message. */
+/* Parses a row of the collection `key`. Returns NULL, or an error message that
+ * is valid until the next call. */
 const char *collection_row_read(struct collection_load *l,
                                 const struct fields *f, struct slice key);
 /* Runs the commands that write the parsed row, and stops at the first error.

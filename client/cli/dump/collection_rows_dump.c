@@ -11,6 +11,7 @@
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/file/temp_file.h"
 #include "client/cli/report.h"
+#include "proto/rdb/bloom.h"
 
 enum { LIST_TRIES = 5, TYPE_TRIES = 20 };
 
@@ -70,26 +71,17 @@ static json_t *elements_of(unsigned type, const struct coat_answer *items,
     return fits ? all : NULL;
 }
 
-/* Writes one row. `more` means that further rows of the key follow. */
-static void row_write(struct reading *r, const struct coat_answer *items,
+/* Writes one row, and takes `elements`. `more` means that further rows of the
+ * key follow. */
+static void row_print(struct reading *r, const char *name, json_t *elements,
                       bool more, FILE *out)
 {
-    json_t *elements = elements_of(r->type, items, false);
-    const char *name = elements ? "elements" : "elements_base64";
-    json_t *j;
+    json_t *j = json_object();
 
-    if (!elements)
-        elements = elements_of(r->type, items, true);
-    if (!json_array_size(elements) &&
-        (more || (!r->from && r->type != STREAM))) {
-        json_decref(elements);
-        return;
-    }
-    j = json_object();
     if (r->d->keyspace)
         json_object_set_new(j, "keyspace", json_string(r->d->keyspace));
     json_set_bytes(j, "key", r->d->key);
-    json_object_set_new(j, "type", json_string(types[r->type].name));
+    json_object_set_new(j, "type", json_string(value_type_name(r->type)));
     if (r->from)
         json_object_set_new(j, "from", json_integer((json_int_t)r->from));
     if (more)
@@ -104,6 +96,22 @@ static void row_write(struct reading *r, const struct coat_answer *items,
     }
     json_object_set_new(j, name, elements);
     json_print_line(j, out);
+}
+
+static void row_write(struct reading *r, const struct coat_answer *items,
+                      bool more, FILE *out)
+{
+    json_t *elements = elements_of(r->type, items, false);
+    const char *name = elements ? "elements" : "elements_base64";
+
+    if (!elements)
+        elements = elements_of(r->type, items, true);
+    if (!json_array_size(elements) &&
+        (more || (!r->from && r->type != STREAM))) {
+        json_decref(elements);
+        return;
+    }
+    row_print(r, name, elements, more, out);
 }
 
 /* Sums the sizes of all strings in `a`, plus one per item so that empty strings
@@ -326,6 +334,99 @@ static enum coat_status read_unchanged(struct reading r, FILE *out)
     return rv;
 }
 
+/* Reads a document, or the chunk of a filter after `iterator`. Frees and
+ * replaces `*out`. Returns COAT_WRONG_TYPE if the key is gone or replaced. */
+static enum coat_status ask_part(const struct reading *r, int64_t iterator,
+                                 struct coat_answer **out)
+{
+    char text[PLACE_BYTES];
+    const int size = snprintf(text, sizeof text, "%" PRId64, iterator);
+    const struct coat_bytes w[] = {word(types[r->type].reads),
+                                   {r->d->key.data, r->d->key.size},
+                                   {text, (size_t)size}};
+    enum coat_status rv;
+
+    coat_answer_free(*out);
+    *out = NULL;
+    rv = r->d->run(r->d->arg, w, r->type == JSON ? 2 : 3, out);
+    if (!rv &&
+        (r->type == JSON ? (*out)->kind != COAT_ANSWER_BYTES : (*out)->n != 2))
+        return COAT_WRONG_TYPE;
+    return rv;
+}
+
+static enum coat_status read_document(struct reading *r, FILE *out)
+{
+    struct coat_answer *text = NULL;
+    enum coat_status rv = ask_part(r, 0, &text);
+
+    if (!rv)
+        row_write(r, &(struct coat_answer){.n = 1, .items = text}, false, out);
+    coat_answer_free(text);
+    return rv;
+}
+
+static struct slice chunk_of(const struct coat_answer *a)
+{
+    return slice_of(a->items[1].bytes.data, a->items[1].bytes.size);
+}
+
+static enum coat_status ask_header(const struct reading *r,
+                                   struct coat_answer **a, struct bloom *out)
+{
+    enum coat_status rv = ask_part(r, 0, a);
+
+    return !rv && bloom_decode(chunk_of(*a), out) ? COAT_BAD_MESSAGE : rv;
+}
+
+/* Returns true if adding items can have turned the filter `was` into `now`. */
+static bool has_only_grown(const struct bloom *was, const struct bloom *now)
+{
+    bool same = was->n_layers <= now->n_layers && was->items <= now->items;
+
+    for (uint64_t i = 0; same && i < was->n_layers; i++)
+        same = was->layers[i].bits == now->layers[i].bits &&
+               was->layers[i].hashes == now->layers[i].hashes;
+    return same;
+}
+
+/* Bits are never cleared, so the layers in the header hold all items that were
+ * added before it was read. Later layers are left out. */
+static enum coat_status read_filter(struct reading *r, FILE *out)
+{
+    struct coat_answer *a = NULL;
+    struct bloom first, last;
+    enum coat_status rv = ask_header(r, &a, &first);
+    json_t *elements = json_array();
+    uint64_t bytes = 0, offset;
+
+    for (bool more = !rv; more;) {
+        if (bytes >= COLLECTION_ROW_BYTES) {
+            row_print(r, "elements_base64", elements, true, out);
+            elements = json_array();
+            bytes = 0;
+        }
+        snprintf(r->place, sizeof r->place, "%" PRId64, a->items[0].integer);
+        json_array_append_new(
+            elements, json_pack("[oo]", json_base64(slice_str(r->place)),
+                                json_base64(chunk_of(a))));
+        bytes += chunk_of(a).size;
+        rv = ask_part(r, a->items[0].integer, &a);
+        more = !rv && a->items[0].integer && !ferror(out) &&
+               bloom_chunk_offset(&first, a->items[0].integer,
+                                  chunk_of(a).size, &offset);
+    }
+    if (!rv && !(rv = ask_header(r, &a, &last)) &&
+        !has_only_grown(&first, &last))
+        rv = COAT_WRONG_TYPE;
+    if (!rv || (rv == COAT_WRONG_TYPE && r->from))
+        row_print(r, "elements_base64", elements, false, out);
+    else
+        json_decref(elements);
+    coat_answer_free(a);
+    return rv;
+}
+
 /* Writes the key's rows, provided that it still has the type r->type. */
 static enum coat_status read_as(struct reading *r, FILE *out)
 {
@@ -333,6 +434,8 @@ static enum coat_status read_as(struct reading *r, FILE *out)
 
     if (r->type >= TYPES)
         return COAT_WRONG_VERSION;
+    if (r->type == JSON || r->type == BLOOM)
+        return (r->type == JSON ? read_document : read_filter)(r, out);
     r->count = COLLECTION_ROW_ELEMENTS;
     r->place[0] = r->type == STREAM ? '-' : '0';
     if (r->type != LIST)
@@ -383,7 +486,7 @@ enum coat_status collection_rows_write(const struct collection_dump *d,
             rv = read_string(d, out);
             continue;
         }
-        r.type = *(const uint8_t *)seen->value.data - 1u;
+        r.type = *(const uint8_t *)seen->value.data;
         now.deadline = seen->deadline;
         if (was_empty && r.type == STREAM &&
             (seen->version == version || i == TYPE_TRIES))

@@ -11,6 +11,8 @@
 #include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/loader/load_partial.h"
 #include "proto/op/operation.h"
+#include "proto/rdb/bloom.h"
+#include "proto/rdb/rdb_module.h"
 
 enum {
     COMMAND_BYTES = 200 << 10, /* limit for a command with several elements */
@@ -180,6 +182,26 @@ static const char *state_read(struct collection_load *l, const struct fields *f)
                   "stream's row that has no elements";
 }
 
+/* Validates a document, or a filter's header, before the old key is deleted.
+ * `fits` says whether the elements could be read. */
+static const char *module_check(struct collection_load *l, bool fits)
+{
+    struct reader in = reader_of(buf_slice(&l->texts));
+    struct slice first = reader_bytes(&in, reader_u32(&in));
+    struct bloom b;
+
+    if (l->type == JSON)
+        return fits && l->elements == 1 && !l->more
+                   ? document_error(first, l->error)
+                   : "a document must be one row, whose only element is a "
+                     "string of JSON text";
+    if (!fits || (l->first && !slice_equal(first, slice_str("1"))))
+        return "the elements of a filter must be BF.SCANDUMP's [iterator, "
+               "chunk] as strings, beginning with the iterator 1";
+    return l->first ? bloom_decode(reader_bytes(&in, reader_u32(&in)), &b)
+                    : NULL;
+}
+
 const char *collection_row_read(struct collection_load *l,
                                 const struct fields *f, struct slice key)
 {
@@ -189,7 +211,8 @@ const char *collection_row_read(struct collection_load *l,
     const char *why;
 
     if (type == TYPES)
-        return "\"type\" must be hash, set, zset, list or stream";
+        return "\"type\" must be hash, set, zset, list, stream, ReJSON-RL or "
+               "MBbloom--";
     if (more.size && !slice_equal(more, slice_str("true")) &&
         !slice_equal(more, slice_str("false")))
         return "\"more\" must be true or false";
@@ -209,6 +232,8 @@ const char *collection_row_read(struct collection_load *l,
     l->state =
         fields_find(f, "state") >= 0 || fields_find(f, "state_base64") >= 0;
     why = elements_read(l, f);
+    if (type == JSON || type == BLOOM)
+        why = module_check(l, !why);
     return why || !l->state ? why : state_read(l, f);
 }
 
@@ -296,7 +321,7 @@ static enum coat_status add_elements(const struct writing *w,
             const struct coat_bytes one = {reader_bytes(&in, size).data, size};
             buf_append(&words, &one, sizeof one);
             bytes += size;
-        } else if (l->type == STREAM || !reader_left(&in) ||
+        } else if (l->type == STREAM || l->type == BLOOM || !reader_left(&in) ||
                    get_u32(in.at) == FIELD_EXPIRES ||
                    bytes + element_bytes(in) > COMMAND_BYTES ||
                    n >= COMMAND_WORDS) {
@@ -306,6 +331,34 @@ static enum coat_status add_elements(const struct writing *w,
         }
     }
     buf_release(&words);
+    return rv;
+}
+
+static enum coat_status add_document(const struct writing *w)
+{
+    const struct coat_bytes key = {w->l->key.data, w->l->key.size};
+    const uint8_t *text = w->l->texts.data + 4;
+    const size_t size = get_u32(w->l->texts.data), head = DOCUMENT_HEAD_BYTES;
+    const struct coat_bytes whole[] = {word(types[JSON].adds), key, word("$"),
+                                       {text, size}};
+    char deadline[PLACE_BYTES];
+    struct buf rest = {0};
+    enum coat_status rv;
+
+    if (size <= head)
+        return add(w, whole, ARRAY_LEN(whole));
+    rv = add(w, (struct coat_bytes[]){word("SET"), key, {text, head}}, 3);
+    if (rv)
+        return rv;
+    rdb_module_write_document(slice_of(text + head, size - head), &rest);
+    rdb_payload_finish(&rest, 0, RDB_VERSION_REDIS_5);
+    snprintf(deadline, sizeof deadline, "%" PRIu64, w->r->deadline);
+    rv = w->run(w->arg,
+                (struct coat_bytes[]){word("RESTORE"), key, word(deadline),
+                                      {rest.data, rest.size}, word("ABSTTL"),
+                                      word("APPEND")},
+                6, NULL);
+    buf_release(&rest);
     return rv;
 }
 
@@ -384,6 +437,8 @@ enum coat_status collection_row_run(struct collection_load *l,
         rv = add(&to, w, 7);
     if (!rv && hash_order_started(&l->order))
         rv = add_in_order(&to);
+    else if (!rv && l->type == JSON)
+        rv = add_document(&to);
     else if (!rv && l->texts.size)
         rv = l->state ? import_state(&to)
                       : add_elements(&to, buf_slice(&l->texts));

@@ -3,32 +3,40 @@
 #ifndef CLIENT_CLI_DUMP_COLLECTION_TYPES_H
 #define CLIENT_CLI_DUMP_COLLECTION_TYPES_H
 
+#include <assert.h>
+
 #include "client/coatcheck.h"
-#include "proto/base/bytes.h"
+#include "proto/op/value_type.h"
 
 enum { PLACE_BYTES = 48 }; /* buffer size for a cursor, stream ID or number */
 
-/* coat_look() reports these values plus one. */
-enum { HASH, SET, ZSET, LIST, STREAM, TYPES };
-static const struct {
-    const char *name, *reads, *adds;
-    unsigned texts; /* reply items per element; 0: one nested array */
-} types[TYPES] = {
-    [HASH] = {"hash", "HSCAN", "HSET", 0},
-    [SET] = {"set", "SSCAN", "SADD", 1},
-    [ZSET] = {"zset", "ZSCAN", "ZADD", 2},
-    [LIST] = {"list", "LRANGE", "RPUSH", 1},
-    [STREAM] = {"stream", "XRANGE", "XADD", 0},
+/* Short names for enum layout_type. */
+enum {
+#define X(constant, number, ...) constant = (number),
+    VALUE_TYPE_TABLE(X)
+#undef X
+    TYPES,
 };
+static const struct {
+    const char *reads, *adds;
+    unsigned texts; /* reply items per element; 0: one nested array */
+} types[] = {
+    [HASH] = {"HSCAN", "HSET", 0},
+    [SET] = {"SSCAN", "SADD", 1},
+    [ZSET] = {"ZSCAN", "ZADD", 2},
+    [LIST] = {"LRANGE", "RPUSH", 1},
+    [STREAM] = {"XRANGE", "XADD", 0},
+    [JSON] = {"JSON.GET", "JSON.SET", 1},
+    [BLOOM] = {"BF.SCANDUMP", "BF.LOADCHUNK", 2},
+};
+static_assert(ARRAY_LEN(types) == TYPES, "each type needs a form in dumps");
 
-/* Returns the type with this name, or TYPES if there is none. */
+/* Returns the type of collection with this name, or TYPES if there is none. */
 static inline unsigned type_of(struct slice name)
 {
-    unsigned t = 0;
+    unsigned t = value_type_named(name);
 
-    while (t < TYPES && !slice_equal(name, slice_str(types[t].name)))
-        t++;
-    return t;
+    return t == BYTES ? TYPES : t;
 }
 
 static inline struct coat_bytes word(const char *text)

@@ -87,6 +87,7 @@ static bool is_large_restore(const struct redis_client *c,
 
     return payload.size > 2 * (size_t)CALL_RESTORE_STEP_ITEMS &&
            rdb_type_of(payload.data[0]) != RDB_STRING &&
+           rdb_payload_type(payload) != RDB_JSON &&
            c->ends - c->taken <= VALUE_BYTES_MAX &&
            redis_has_rounds(c->door->l);
 }

@@ -448,6 +448,17 @@ static const struct call_kind *kind_named(const struct script_context *c,
     return k && is_below_level_8(c) && call_kind_level(k) >= SINCE_8 ? NULL : k;
 }
 
+static bool fail_as_level_7(const struct call_words *w, struct buf *answer)
+{
+    const char *type = call_restores_module(w);
+    char error[80] = "ERR syntax error";
+
+    if (type)
+        snprintf(error, sizeof error, "ERR the value cannot be restored: it is "
+                 "module data (%s)", type);
+    return fail(answer, error);
+}
+
 bool script_context_command(struct script_context *c, const struct slice *words,
                             uint32_t n, bool read_only, struct buf *answer)
 {
@@ -471,7 +482,7 @@ bool script_context_command(struct script_context *c, const struct slice *words,
         return fail(answer, "ERR Write commands are not allowed from read-only "
                             "scripts.");
     if (!other && is_below_level_8(c) && call_words_level(&w) >= SINCE_8)
-        return fail(answer, "ERR syntax error");
+        return fail_as_level_7(&w, answer);
     if (!other)
         return script_context_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
     other->run(c, words, n, answer);

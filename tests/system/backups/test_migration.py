@@ -231,3 +231,20 @@ def no_error_counts_as_an_absent_key():
         refuses("scan", a, b)
         a.ask("REPLICAOF", "127.0.0.1", b.port)
         refuses("is a replica", a, b)
+
+
+@test(plain=PLAIN, full=True)
+def documents_and_filters_are_copied_and_compared():
+    """Breaks if `compare` ignores their contents, or if `copy` gives up on a
+    filter that is too large for DUMP."""
+    with Cluster(1, 1) as a, Cluster(1, 1) as b:
+        source, target = (Resp(c.nodes[1].redis_port) for c in (a, b))
+        run(source, [("JSON.SET", "json", "$", "[1.50,1]"),
+                     ("BF.INSERT", "big", "CAPACITY", 20_000_000, "ITEMS", 1)])
+        expect(not migrate("copy", source, target), "copy")
+        run(target, [("JSON.SET", "json", "$[0]", "1.5")])
+        expect(not migrate("compare", source, target), "they are equal")
+        run(source, [("BF.ADD", "big", 2)])
+        run(target, [("BF.ADD", "big", 3), ("JSON.SET", "json", "[1]", "true")])
+        got = migrate("compare", source, target)
+        expect(got == ["'big' differs", "'json' differs"], got)

@@ -3,6 +3,7 @@ that are built from this repository's history."""
 import itertools
 import json
 import os
+import struct
 import subprocess
 import time
 
@@ -37,6 +38,10 @@ CALLS = [
 OTHERS = [(("FUNCTION", "LOAD", LIBRARY), b"a"), (("FCALL", "f", 0), 7),
           (("CLIENT", "TRACKING", "ON"), "OK")]
 LEVEL_8_KEYS = "8:{a}", "8:{b}", "8:{c}"  # one in each third of the slots
+DOCUMENT = dump_payload(bytes.fromhex("078145e25238df912c03") + b"\5\2[]\0")
+FILTER = dump_payload(
+    bytes.fromhex("07813016e5a289bef804") + b"\2\0\2\1\2\5\2\2\2\1" +
+    struct.pack("<BdBBBd", 4, 0.1, 2, 4, 4, 4.8) + b"\2\10\2\0\5\1\0\2\0\0")
 # An RDB file with one string and no checksum.
 RDB = b"REDIS0009\xfe\0\0\x08s:loaded\1v\xff" + bytes(8)
 EVICTING = [
@@ -369,10 +374,17 @@ def level_8_changes_nothing(c):
     neighbors in a pipeline. An old node logs SET IFNE inside MULTI."""
     source = "return {redis.pcall(unpack(ARGV))}"
     unknown = "ERR Unknown Redis command called from script"
+    module = "ERR the value cannot be restored: it is module data (%s)"
     for node, key in itertools.product(c.nodes.values(), LEVEL_8_KEYS):
         r = Resp(node.redis_port)
         for words, error in ((("SET", key, 1, "IFNE", 2), "ERR syntax error"),
                              (("INCREX", key), unknown),
+                             (("JSON.SET", key, "$", 1), unknown),
+                             (("BF.ADD", key, 1), unknown),
+                             (("RESTORE", key, 0, DOCUMENT),
+                              module % "ReJSON-RL"),
+                             (("RESTORE", key, 0, FILTER),
+                              module % "MBbloom--"),
                              (("DIGEST", key), unknown)):
             script = "EVAL", source, 1, key, *words
             got = r.pipeline([script, words, ("DEL", "absent")] * 3)
@@ -393,6 +405,11 @@ def level_8_works(c):
         got = r.pipeline([("SET", key, 1, "IFNE", 1), ("INCREX", key),
                           ("DELEX", key, "IFEQ", 2)])
         expect(got == ["OK", [2, 1], 1], f"{key}: {got}")
+        got = r.pipeline([
+            ("RESTORE", key, 0, DOCUMENT), ("JSON.ARRAPPEND", key, "$", 7),
+            ("EVAL", "return redis.call(unpack(ARGV))", 1, key,
+             "RESTORE", key, 0, FILTER, "REPLACE"), ("BF.ADD", key, 1)])
+        expect(got == ["OK", [1], "OK", 1], f"{key}: {got}")
     r.close()
 
 

@@ -9,6 +9,9 @@
 #include "client/cli/dump/loader/load_partial.h"
 #include "client/engine/engine.h"
 #include "client/operate.h"
+#include "proto/backup/copy_item.h"
+#include "proto/levels.h"
+#include "proto/op/value_type.h"
 
 enum {
     SAVE_EVERY = 20000,
@@ -55,6 +58,19 @@ int loader_await_map(struct loader *l)
         uv_run(&l->loop, UV_RUN_ONCE);
     }
     return EXIT_DONE;
+}
+
+int loader_check_type(struct loader *l, unsigned type, uint64_t line)
+{
+    int code;
+
+    if (value_types[type].level < LEVEL_OF_DOCUMENTS)
+        return EXIT_DONE;
+    code = loader_await_map(l);
+    if (code || l->client->routes.map->level >= value_types[type].level)
+        return code;
+    return cli_error(l->cli, EXIT_REFUSED,
+                     "load: line %" PRIu64 ": " COPY_NEEDS_UPGRADE, line);
 }
 
 void loader_start(struct loader *l)

@@ -46,6 +46,7 @@ struct load_write {
             uint64_t database;
             unsigned parts; /* RESTORE commands sent */
             unsigned items; /* elements in the outstanding command */
+            bool in_chunks; /* a filter that is sent with BF.LOADCHUNK */
         } rdb;
     };
 };
@@ -88,6 +89,9 @@ int loader_connect(struct loader *l, uint64_t window);
 /* Runs the event loop until the client has the cluster map. Returns an exit
  * code. */
 int loader_await_map(struct loader *l);
+/* Refuses a row whose type the cluster lacks, before that row deletes the old
+ * key. Returns an exit code. */
+int loader_check_type(struct loader *l, unsigned type, uint64_t line);
 /* Starts the progress line, and defers SIGINT and SIGTERM (load_partial.h). */
 void loader_start(struct loader *l);
 /* Returns false once a request has failed or a signal has arrived. */
@@ -121,6 +125,9 @@ enum coat_status load_write_submit(struct load_write *w,
                                    coat_on_reply *on_reply);
 /* Must be called for every reply, unless load_write_reply() is. */
 void loader_on_reply(struct loader *l, enum coat_status status);
+/* BF.LOADCHUNK's error if the key has expired or was deleted since its header.
+ * The key then stays absent, as if that had happened after the load. */
+#define LOAD_FILTER_IS_GONE "ERR not found"
 /* Handles the reply to a Redis command of `w`: drops its reference or fails the
  * write. The error text `harmless` (may be NULL) counts as success. */
 void load_write_reply(struct load_write *w, const struct coat_reply *r,

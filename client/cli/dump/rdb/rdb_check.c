@@ -20,17 +20,25 @@ struct check {
     struct progress progress;
     uint64_t keys, libraries, problems;
     uint64_t elements, bytes; /* totals for the current key */
-    bool long_members;
+    struct rdb_summary *summary;
     uint64_t counts[DATABASES_LISTED + 1][RDB_TYPES][COUNTS];
 };
 
 static bool count_item(void *arg, const struct rdb_item *item)
 {
     struct check *c = arg;
+    const struct rdb_file *f = &c->in->file;
+    struct rdb_summary *s = c->summary;
 
-    c->elements += item->kind == RDB_ITEM_ELEMENT;
+    if (item->kind == RDB_ITEM_FILTER && c->bytes > RDB_SMALL_FILTER_BYTES) {
+        buf_u64(&s->filters, f->offset);
+        buf_u32(&s->filters, (uint32_t)item->value.size);
+        buf_append(&s->filters, item->value.data, item->value.size);
+    }
+    c->elements += item->kind == (f->type == RDB_BLOOM ? RDB_ITEM_FILTER
+                                                       : RDB_ITEM_ELEMENT);
     c->bytes += item->name.size + item->value.size;
-    c->long_members |= rdb_is_long_member(&c->in->file, item);
+    s->level = MAX_OF(s->level, rdb_item_level(f, item));
     return true;
 }
 
@@ -38,7 +46,7 @@ static bool count_key(struct check *c)
 {
     const struct rdb_file *f = &c->in->file;
     uint64_t row = MIN_OF(f->database, (uint64_t)DATABASES_LISTED);
-    uint64_t *counts = c->counts[row][rdb_type_of(f->code)];
+    uint64_t *counts = c->counts[row][f->type];
 
     c->elements = c->bytes = 0;
     if (!rdb_input_value(c->in, count_item, c))
@@ -143,8 +151,7 @@ static int judge(const struct check *c, struct rdb_summary *out)
     const struct rdb_input *in = c->in;
     unsigned databases = 0;
 
-    *out = (struct rdb_summary){.checksum = in->file.checksum,
-                                .long_members = c->long_members};
+    out->checksum = in->file.checksum;
     for (unsigned database = 0; database <= DATABASES_LISTED; database++) {
         uint64_t keys = 0;
 
@@ -188,6 +195,9 @@ int rdb_check(struct rdb_input *in, struct rdb_summary *out)
     int code;
 
     c->in = in;
+    c->summary = out;
+    buf_release(&out->filters);
+    *out = (struct rdb_summary){0};
     progress_begin(&c->progress, in->cli->err, in->cli->err_is_terminal,
                    "keys verified");
     read_all(c);

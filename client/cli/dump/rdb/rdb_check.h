@@ -5,10 +5,16 @@
 
 #include "client/cli/dump/rdb/rdb_input.h"
 
+enum { RDB_SMALL_FILTER_BYTES = 1 << 20 };
+
+/* Zero-initialize it, and release `filters`. */
 struct rdb_summary {
     uint64_t checksum;
     uint32_t databases; /* bit n: database n (0 to 15) has keys to write */
-    bool long_members;  /* a sorted set needs feature level 7 */
+    unsigned level;     /* the feature level that the keys need */
+    /* The headers of larger Bloom filters, which must be written before their
+     * bytes: u64 offset in the file | u32 size | header. */
+    struct buf filters;
 };
 
 /* Reports everything that cannot be loaded, and with --dry-run the contents.

@@ -9,8 +9,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cli/dump/document.h"
 #include "client/cli/file/temp_file.h"
 #include "client/cli/words.h"
+#include "proto/backup/copy_item.h"
 #include "proto/call/call_level.h"
 #include "proto/op/operation.h"
 #include "proto/rdb/rdb_writer.h"
@@ -176,21 +178,25 @@ bool rdb_input_next(struct rdb_input *in)
     return true;
 }
 
-bool rdb_is_long_member(const struct rdb_file *f, const struct rdb_item *item)
+unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item)
 {
-    return rdb_type_of(f->code) == RDB_ZSET &&
-           item->name.size > CALL_SHORT_MEMBER_MAX;
+    return f->type == RDB_ZSET && item->name.size > CALL_SHORT_MEMBER_MAX
+               ? LEVEL_OF_LONG_MEMBERS
+               : value_types[rdb_layout_types[f->type]].level;
 }
 
-static const char *item_misfit(const struct rdb_input *in,
+static const char *item_misfit(struct rdb_input *in,
                                const struct rdb_item *item)
 {
-    const struct rdb_file *f = &in->file;
-    enum rdb_type type = rdb_type_of(f->code);
+    struct rdb_file *f = &in->file;
+    enum rdb_type type = f->type;
 
-    if (in->short_members && rdb_is_long_member(f, item))
-        return "it is a sorted set with a member of more than 4 KiB, which "
-               "needs `coatcheck upgrade`";
+    if (in->level && rdb_item_level(f, item) > in->level)
+        return type == RDB_ZSET ? "it is a sorted set with a member of more "
+                                  "than 4 KiB, which needs `coatcheck upgrade`"
+                                : COPY_NEEDS_UPGRADE;
+    if (type == RDB_JSON)
+        return document_error(item->value, f->parser.text);
     if (type == RDB_STREAM && item->name.size > GROUP_OR_CONSUMER_MAX)
         return "a group or consumer has a name of more than 2,000 bytes";
     if (type != RDB_STRING &&

@@ -23,9 +23,7 @@ struct rdb_input {
     struct rdb_file file;
     bool in_key;  /* a value is being read */
     bool expired; /* the current key has expired; never set with --past */
-    /* Reject sorted-set members over 4 KiB: the cluster is below feature level
-     * 7. */
-    bool short_members;
+    unsigned level; /* reject items above this feature level, unless it is 0 */
 
     rdb_visit *visit;
     void *arg;
@@ -45,8 +43,8 @@ MUST_CHECK bool rdb_input_next(struct rdb_input *in);
 MUST_CHECK bool rdb_input_value(struct rdb_input *in, rdb_visit *visit,
                                 void *arg);
 
-/* Returns true if the item is a sorted-set member of more than 4 KiB. */
-bool rdb_is_long_member(const struct rdb_file *f, const struct rdb_item *item);
+/* Returns the feature level that the item needs. */
+unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item);
 
 /* Returns the database's keyspace name, possibly stored in `room`, or NULL. */
 const char *rdb_input_keyspace(const struct rdb_input *in, uint64_t database,

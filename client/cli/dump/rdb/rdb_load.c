@@ -7,12 +7,14 @@
 #include <uv.h>
 
 #include "client/cli/dump/beside.h"
+#include "client/cli/dump/document.h"
 #include "client/cli/dump/hash_order.h"
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/loader/load_partial.h"
 #include "client/cli/dump/rdb/rdb_check.h"
 #include "client/engine/engine.h"
 #include "proto/call/call_level.h"
+#include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_writer.h"
 
 enum {
@@ -40,6 +42,7 @@ struct load {
     /* The latest deadline among the current key's elements read so far, and
      * among those sent. UINT64_MAX: an element never expires. */
     uint64_t read_until, sent_until;
+    struct reader filters; /* the rest of summary.filters */
 
     uint64_t expired, skipped, libraries;
     int library_code; /* exit code of a failed library installation */
@@ -122,7 +125,10 @@ static void on_run(const struct coat_reply *r, void *user)
     s->rdb.items = 0;
     /* Ignore "no such key" if the keyspace evicts: a large key takes several
      * commands, and may be evicted between them. */
-    load_write_reply(s, r, l->evicts ? "ERR no such key" : NULL);
+    load_write_reply(s, r,
+                     s->rdb.in_chunks ? LOAD_FILTER_IS_GONE
+                     : l->evicts      ? "ERR no such key"
+                                      : NULL);
 }
 
 /* Handles the result of a submission. Returns true if it must be repeated. */
@@ -283,6 +289,78 @@ static bool take_item(void *arg, const struct rdb_item *item)
     return hash_order_add(&l->order, item->name, buf_slice(b)) || send_held(l);
 }
 
+static bool take_document(void *arg, const struct rdb_item *item)
+{
+    struct load *l = arg;
+    struct rdb_item part = *item;
+
+    if (item->value.size > DOCUMENT_HEAD_BYTES) {
+        part.value.size = DOCUMENT_HEAD_BYTES;
+        rdb_writer_start(&l->writer, RDB_STRING);
+        rdb_writer_add(&l->writer, &part);
+        l->read_until = UINT64_MAX;
+        send_part(l);
+        rdb_writer_start(&l->writer, RDB_JSON);
+        part.value = slice_of(item->value.data + DOCUMENT_HEAD_BYTES,
+                              item->value.size - DOCUMENT_HEAD_BYTES);
+    }
+    rdb_writer_add(&l->writer, &part);
+    return true;
+}
+
+/* Runs "command key number", followed by `bytes` unless that is empty. */
+static void run_numbered(struct load *l, const char *command, int64_t number,
+                         struct slice bytes)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRId64, number);
+    run(l,
+        (struct coat_bytes[]){COAT_STR(command), current_key(l), COAT_STR(text),
+                              COAT_BYTES(bytes.data, bytes.size)},
+        bytes.size ? 4 : 3, 0);
+    l->current->rdb.parts++;
+}
+
+/* Creates the current filter if the first pass has kept its header. */
+static void begin_filter(struct load *l)
+{
+    const struct rdb_file *f = &l->in.file;
+    struct reader *r = &l->filters;
+    struct slice header = {0};
+
+    while (reader_left(r) && get_u64(r->at) <= f->offset) {
+        l->current->rdb.in_chunks = reader_u64(r) == f->offset;
+        header = reader_bytes(r, reader_u32(r));
+    }
+    if (!l->current->rdb.in_chunks)
+        return;
+    run_on_key(l, "DEL");
+    run_numbered(l, "BF.LOADCHUNK", BLOOM_HEADER_ITERATOR, header);
+    if (f->deadline)
+        run_numbered(l, "PEXPIREAT", (int64_t)f->deadline, slice_str(""));
+    else
+        run_on_key(l, "PERSIST");
+}
+
+static bool take_filter_item(void *arg, const struct rdb_item *item)
+{
+    struct load *l = arg;
+    struct slice v = item->value;
+
+    if (item->kind == RDB_ITEM_ELEMENT && !item->count)
+        begin_filter(l);
+    if (!l->current->rdb.in_chunks && l->writer.bytes > RDB_SMALL_FILTER_BYTES)
+        l->in.file.parser.unsupported = "the first pass has refused it";
+    else if (!l->current->rdb.in_chunks)
+        rdb_writer_add(&l->writer, item);
+    else if (item->kind == RDB_ITEM_FILTER)
+        l->current->is_key = true;
+    else if (v.data[0] || memcmp(v.data, v.data + 1, v.size - 1) != 0)
+        run_numbered(l, "BF.LOADCHUNK", bloom_iterator(item->count, v.size), v);
+    return loader_running(l->out);
+}
+
 /* ---- keyspaces ---- */
 
 static void on_created(const struct coat_reply *r, void *user)
@@ -345,6 +423,9 @@ static bool write_key(struct load *l)
 {
     const struct rdb_file *f = &l->in.file;
     struct load_write *s = l->current;
+    rdb_visit *take = f->type == RDB_JSON    ? take_document
+                      : f->type == RDB_BLOOM ? take_filter_item
+                                             : take_item;
 
     if (l->in.expired || f->unsupported) {
         ++*(l->in.expired ? &l->expired : &l->skipped);
@@ -352,10 +433,9 @@ static bool write_key(struct load *l)
     }
     enter_database(l, f->database);
     buf_append(&s->key, f->text.data, f->text.size);
-    rdb_writer_start(&l->writer, rdb_type_of(f->code));
+    rdb_writer_start(&l->writer, f->type);
     l->read_until = 0;
-    if (!rdb_input_value(&l->in, take_item, l) ||
-        (!f->unsupported && !send_held(l)))
+    if (!rdb_input_value(&l->in, take, l) || (!f->unsupported && !send_held(l)))
         return false;
     hash_order_release(&l->order);
     if (f->unsupported) {
@@ -410,6 +490,7 @@ static bool before_read(void *arg, int fd UNUSED)
 
 static void write_records(struct load *l)
 {
+    l->filters = reader_of(buf_slice(&l->summary.filters));
     l->in.text->await = before_read;
     l->in.text->arg = l;
     while (loader_running(l->out) && rdb_input_next(&l->in)) {
@@ -532,16 +613,15 @@ static int connect_client(struct load *l)
     return code;
 }
 
-/* Verifies the file again if the cluster is too old for its long sorted-set
- * members. The first check ran before connecting, and allowed them. */
+/* Verifies the file again if the cluster is too old for some of its keys. The
+ * first check ran before connecting, and allowed them. */
 static int check_for_level(struct load *l)
 {
     int code;
 
-    if (!l->summary.long_members ||
-        l->out->client->routes.map->level >= LEVEL_OF_LONG_MEMBERS)
+    if (l->out->client->routes.map->level >= l->summary.level)
         return EXIT_DONE;
-    l->in.short_members = true;
+    l->in.level = l->out->client->routes.map->level;
     code = rdb_check(&l->in, &l->summary);
     return code ? code : rdb_input_rewind(&l->in);
 }
@@ -589,5 +669,6 @@ int rdb_load(struct loader *out)
     if (!code && !args->dry_run)
         code = second_pass(&l);
     rdb_input_close(&l.in);
+    buf_release(&l.summary.filters);
     return code;
 }

@@ -1,6 +1,8 @@
 /* dump.c - DUMP: a key's value in the format of Redis (proto/rdb/). */
 #include "node/machine/calls/functions.h"
+#include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/hash_fields.h"
+#include "node/machine/types/json/json_value.h"
 #include "node/machine/types/stream/stream.h"
 #include "proto/rdb/rdb_writer.h"
 
@@ -74,23 +76,56 @@ static void add_stream(struct dumping *d)
     }
 }
 
+static void add_document(struct dumping *d)
+{
+    struct json_value v;
+
+    if (json_value_open(d->c, d->c->words[1], &v) && json_value_read(d->c, &v))
+        add(d, &(struct rdb_item){.value = v.text});
+}
+
+static void add_filter(struct dumping *d)
+{
+    struct buf bytes = {0};
+    struct bloom_value v;
+
+    if (!bloom_value_open(d->c, d->c->words[1], &v))
+        return;
+    if (v.size > CALL_ANSWER_MAX) {
+        too_large(d->c);
+        return;
+    }
+    /* Absent blocks cost no pages, so count them as work. */
+    if (call_scans(d->c, v.size))
+        bloom_value_read(&v, 0, v.size, buf_grow(&bytes, v.size));
+    add(d, &(struct rdb_item){.value = buf_slice(&bytes)});
+    buf_clear(&bytes);
+    bloom_encode(&v.b, &bytes);
+    add(d, &(struct rdb_item){.kind = RDB_ITEM_FILTER,
+                              .value = buf_slice(&bytes)});
+    buf_release(&bytes);
+}
+
 static void add_value(struct dumping *d, const struct held *h)
 {
-    static const enum rdb_type types[LAYOUT_TYPE_LAST + 1] = {
-        [LAYOUT_TYPE_BYTES] = RDB_STRING, [LAYOUT_TYPE_HASH] = RDB_HASH,
-        [LAYOUT_TYPE_SET] = RDB_SET,      [LAYOUT_TYPE_ZSET] = RDB_ZSET,
-        [LAYOUT_TYPE_LIST] = RDB_LIST,    [LAYOUT_TYPE_STREAM] = RDB_STREAM};
+    enum rdb_type type = 0;
     struct collection *k;
 
-    if (h->type > LAYOUT_TYPE_LAST) {
+    while (type < RDB_OTHER && rdb_layout_types[type] != h->type)
+        type++;
+    if (type == RDB_OTHER) {
         call_stop(d->c, STATUS_CORRUPT);
         return;
     }
-    rdb_writer_start(&d->writer, types[h->type]);
+    rdb_writer_start(&d->writer, type);
     if (h->type == LAYOUT_TYPE_BYTES)
         add(d, &(struct rdb_item){.value = h->body});
     else if (h->type == LAYOUT_TYPE_STREAM)
         add_stream(d);
+    else if (h->type == LAYOUT_TYPE_JSON)
+        add_document(d);
+    else if (h->type == LAYOUT_TYPE_BLOOM)
+        add_filter(d);
     else if ((k = collection_open(d->c, d->c->words[1], h->type)))
         hash_fields_walk(d->c, k, add_element, d); /* works for any type */
 }

@@ -2,7 +2,9 @@
  *
  * The option APPEND is our own. It adds the payload's elements to the key, so
  * that a value of any size can arrive in several commands. The key must exist,
- * except from the time EMPTYAT on, when all of its fields have expired.
+ * except from the time EMPTYAT on, when all of its fields have expired. For a
+ * document, the key is a string with the start of its text, so that no client
+ * sees a part of a document. Large filters use BF.LOADCHUNK instead.
  *
  * Replicas run a call on their event loops, which send no heartbeats meanwhile,
  * and a small payload can stand for a large value. A RESTORE therefore stops
@@ -11,8 +13,11 @@
  * the value in chunks (txn/split.c). */
 #include "node/machine/calls/assign.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/hash_fields.h"
+#include "node/machine/types/json/json_value.h"
 #include "node/machine/types/stream/stream.h"
+#include "proto/json/doc_parse.h"
 #include "proto/rdb/rdb_value.h"
 
 struct restoring {
@@ -26,6 +31,7 @@ struct restoring {
     struct collection *k; /* NULL: the payload is only verified */
     struct stream_state stream;
     struct slice group, consumer;
+    struct buf gathered; /* a document's text, or a filter's bytes */
 };
 
 static void too_large(struct call *c)
@@ -161,6 +167,8 @@ static void put_stream_item(struct restoring *r, const struct rdb_item *item)
                 MIN_OF(item->count, (uint64_t)INT64_MAX)});
         require(r, added && item->id, "a pending ID is 0-0 or occurs twice");
         break;
+    case RDB_ITEM_FILTER:
+        break;
     }
 }
 
@@ -170,6 +178,52 @@ static void put_string(struct restoring *r, struct slice value)
                &(struct held){.present = true, .deadline = r->deadline,
                               .size = (uint32_t)value.size, .body = value});
     call_key_event(r->c, r->c->words[1], KEY_EVENT_RESTORE);
+}
+
+static void put_document(struct restoring *r, struct slice text)
+{
+    struct call *c = r->c;
+    const struct json_value v = {.key = c->words[1], .deadline = r->deadline};
+    const size_t granted = call_scans(c, 0);
+    struct doc_budget budget = {granted};
+    struct doc_parsed parsed;
+    uint8_t *room;
+    struct held h;
+
+    if (r->append && call_read(c, v.key, HELD_WHOLE, &h)) {
+        if (h.type != LAYOUT_TYPE_BYTES)
+            call_wrong_type(c);
+        buf_append(&r->gathered, h.body.data, h.body.size);
+        buf_append(&r->gathered, text.data, text.size);
+        text = buf_slice(&r->gathered);
+    }
+    if (call_over(c) || !json_value_fits(c, text.size) ||
+        !(room = call_alloc(c, text.size)))
+        return;
+    parsed = doc_parse(&budget, text, room);
+    call_scans(c, granted - budget.left);
+    if (!parsed.error)
+        json_value_write(c, &v, parsed.value, KEY_EVENT_RESTORE);
+    else if (r->append) /* the caller may lack the right to read the string */
+        bad_data(c, "invalid JSON");
+    else
+        call_error(c, "ERR Bad data format: invalid JSON at offset %zu: %s",
+                   parsed.at, parsed.error);
+}
+
+static void put_filter_item(struct restoring *r, const struct rdb_item *item)
+{
+    struct bloom_value v;
+    struct bloom b;
+
+    call_scans(r->c, item->value.size); /* zeros cost no pages */
+    if (item->kind == RDB_ITEM_ELEMENT) {
+        buf_append(&r->gathered, item->value.data, item->value.size);
+    } else if (!bloom_decode(item->value, &b) &&
+               bloom_value_create(r->c, r->c->words[1], &b, &v)) {
+        bloom_value_write(&v, 0, buf_slice(&r->gathered));
+        r->k = v.k;
+    }
 }
 
 static bool has_expired(const struct restoring *r)
@@ -207,6 +261,10 @@ static bool put_item(void *arg, const struct rdb_item *item)
         put_string(r, item->value);
     else if (r->type == RDB_STREAM)
         put_stream_item(r, item);
+    else if (r->type == RDB_JSON)
+        put_document(r, item->value);
+    else if (r->type == RDB_BLOOM)
+        put_filter_item(r, item);
     else if (r->type == RDB_LIST)
         collection_insert(r->k, collection_count(r->k), item->value);
     else
@@ -219,14 +277,11 @@ static bool put_item(void *arg, const struct rdb_item *item)
 
 static bool open_collection(struct restoring *r)
 {
-    static const enum layout_type types[RDB_TYPES] = {
-        [RDB_LIST] = LAYOUT_TYPE_LIST, [RDB_SET] = LAYOUT_TYPE_SET,
-        [RDB_ZSET] = LAYOUT_TYPE_ZSET, [RDB_HASH] = LAYOUT_TYPE_HASH};
     struct call *c = r->c;
 
     if (r->type != RDB_STREAM)
-        r->k = (r->append ? collection_open
-                          : collection_create)(c, c->words[1], types[r->type]);
+        r->k = (r->append ? collection_open : collection_create)(
+            c, c->words[1], rdb_layout_types[r->type]);
     else if ((r->append ? stream_open : stream_create)(c, c->words[1],
                                                        &r->stream))
         r->k = r->stream.k;
@@ -237,6 +292,8 @@ static void read_value(struct restoring *r, struct rdb_parser *p, uint8_t code)
 {
     bool ok = rdb_value_read(p, code, put_item, r);
 
+    if (p->work)
+        call_scans(r->c, p->work);
     if (p->in.error == rdb_too_large)
         too_large(r->c);
     else if (!ok && p->in.error != rdb_cancelled)
@@ -262,9 +319,20 @@ static void restore(struct restoring *r, struct rdb_parser *p, bool exists)
      * the payload's RDB version defines such a code, treat it as unknown, so
      * that it fails here as it does there. */
     r->type = code <= RDB_CODE_ARRAY || rdb_code_is_known(code, p->version)
-                  ? rdb_type_of(code)
+                  ? rdb_value_type(p, code)
                   : RDB_OTHER;
-    is_collection = r->type != RDB_STRING && r->type != RDB_OTHER;
+    if (code == RDB_CODE_MODULE && r->type != RDB_OTHER &&
+        !call_allows(c, LEVEL_OF_DOCUMENTS)) {
+        p->no_modules = true;
+        r->type = RDB_OTHER;
+    }
+    if (r->type == RDB_JSON && !(p->work_max = call_scans(c, 0)))
+        return;
+    is_collection = r->type != RDB_STRING && r->type != RDB_OTHER &&
+                    code != RDB_CODE_MODULE;
+    if (r->append && r->type == RDB_BLOOM)
+        call_error(c, "ERR RESTORE APPEND cannot extend a Bloom filter: use "
+                      "BF.LOADCHUNK");
     if (r->append && r->type == RDB_STRING)
         call_error(c, "ERR RESTORE APPEND needs the payload of a collection");
     if (r->append && !exists && !has_expired(r) &&
@@ -323,4 +391,5 @@ void call_key_restore(struct call *c)
         VALUE_BYTES_MAX + MAX_OF(c->host->assign_max, (size_t)VALUE_BYTES_MAX);
     restore(&r, &p, h.present);
     rdb_parser_release(&p);
+    buf_release(&r.gathered);
 }

@@ -15,7 +15,8 @@
 static uint64_t version, changes;
 
 /* A NULL-terminated list of commands from a concurrent client. One runs before
- * each request of a dump; "" skips a request. */
+ * each request of a dump; "" skips a request. It replaces the key, unless it
+ * begins with "+". */
 static const char *const *meanwhile;
 
 static void others_write(struct caller *c)
@@ -23,8 +24,9 @@ static void others_write(struct caller *c)
     if (!meanwhile || !*meanwhile)
         return;
     if (**meanwhile) {
-        caller_says(c, "del k");
-        caller_says(c, "%s", *meanwhile);
+        if (**meanwhile != '+')
+            caller_says(c, "del k");
+        caller_says(c, "%s", *meanwhile + (**meanwhile == '+'));
         version++;
     }
     meanwhile++;
@@ -66,8 +68,9 @@ static enum coat_status version_of(void *arg UNUSED, struct slice key UNUSED,
 static enum coat_status look(void *arg, struct slice key UNUSED, bool value,
                              const struct coat_reply **out)
 {
-    static const char *const names[] = {"+string", "+hash", "+set",
-                                        "+zset",   "+list", "+stream"};
+    static const char *const names[] = {"+string",    "+hash",     "+set",
+                                        "+zset",      "+list",     "+stream",
+                                        "+ReJSON-RL", "+MBbloom--"};
     static struct coat_reply reply;
     static uint8_t type;
     const char *name;
@@ -104,11 +107,12 @@ static char *dump(struct caller *c, const char *type, enum coat_status status)
 /* Loads `lines`. Returns an error message, or NULL on success. */
 static const char *load(struct caller *c, const char *lines)
 {
-    struct collection_load l = {0};
+    static struct collection_load l; /* it may hold the message */
     const struct record r = {0};
     struct fields f = {0};
     const char *why = NULL;
 
+    l = (struct collection_load){0};
     for (const char *end; !why && (end = strchr(lines, '\n'));
          lines = end + 1) {
         assert_null(fields_of_object(&f, slice_of(lines,
@@ -437,10 +441,54 @@ static void a_deadline_that_has_no_room_follows(void **state)
     fields_release(&f);
 }
 
+static void a_document_is_one_string(void **state)
+{
+    static const char *const wrong[] = {
+        "{\"type\":\"ReJSON-RL\",\"elements\":[]}\n",
+        "{\"type\":\"ReJSON-RL\",\"elements\":[{}]}\n",
+        "{\"type\":\"ReJSON-RL\",\"elements\":[\"[\"]}\n",
+        "{\"type\":\"ReJSON-RL\",\"elements\":[\"1\"],\"more\":true}\n",
+        "{\"type\":\"MBbloom--\",\"elements\":[]}\n",
+        "{\"type\":\"MBbloom--\",\"elements\":[[\"1\",\"header\"]]}\n"};
+    struct caller *c = *state;
+
+    caller_says(c, "json.set k $ [1.10,18446744073709551616]");
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_non_null(load(c, wrong[i]));
+    is_row(c, "ReJSON-RL", "\"elements\":[\"[1.10,18446744073709551616]\"]");
+}
+
+/* Would break: the chunks do not fit the header, so the load fails or the
+ * filter forgets items. */
+static void a_filter_may_change_while_it_is_read(void **state)
+{
+    static const char *const cases[][3] = {
+        {"+bf.madd k b c d e", "bf.exists k a", "#1"},
+        {"bf.insert k capacity 500 items z", "bf.exists k z", "#1"},
+        {"json.set k $ 7", "json.get k", "'7'"},
+        {"del k", "exists k", "0"}};
+    struct caller *c = *state;
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const char *const commands[] = {"bf.insert k capacity 1 items a",
+                                        cases[i][0], NULL};
+        char *text;
+
+        meanwhile = commands;
+        text = dump(c, "MBbloom--", COAT_OK);
+        caller_says(c, "del k");
+        assert_null(load(c, text));
+        free(text);
+        assert_string_equal(caller_says(c, "%s", cases[i][1]), cases[i][2]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CALLER_TEST(each_type_has_its_row),
+        CALLER_TEST(a_document_is_one_string),
+        CALLER_TEST(a_filter_may_change_while_it_is_read),
         CALLER_TEST(large_ones_come_back_whole),
         CALLER_TEST(consumer_groups_come_back),
         CALLER_TEST(a_long_list_that_changes_is_refused),

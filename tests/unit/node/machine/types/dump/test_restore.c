@@ -11,6 +11,8 @@
 #include "tests/unit/node/machine/calls/caller.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)
+#define DOCUMENT(string)                                                       \
+    BYTES("\7\x81\x45\xe2\x52\x38\xdf\x91\x2c\3\5" string "\0")
 
 /* Runs "RESTORE k ttl payload options" and returns the reply as text. */
 static const char *restore_payload(struct caller *c, const char *ttl,
@@ -225,10 +227,61 @@ static void newer_payloads_need_a_marked_entry(void **state)
     assert_string_equal(rig_says(r, "HGET k f"), "'v'");
 }
 
+static void documents_and_filters_are_restored(void **state)
+{
+    struct caller *c = *state;
+
+    restores(c, "70", DOCUMENT("\10[ 1.50 ]"), "", "+OK");
+    restores(c, "0", DOCUMENT("\3[1,"), "REPLACE", "JSON at offset 3");
+    restores(c, "0", DOCUMENT("\0"), "REPLACE", "JSON at offset 0");
+    assert_says(c, "PTTL k", "70");
+    round_trip(c, "k");
+    assert_says(c, "JSON.GET k", "'[1.50]'");
+    caller_says(c, "BF.INSERT f CAPACITY 1 ITEMS a b c d");
+    round_trip(c, "f");
+    assert_says(c, "BF.MEXISTS k a d e", "[#1 #1 #0]");
+    restores(c, "1", DOCUMENT("\2[]"), "REPLACE ABSTTL", "+OK");
+    assert_says(c, "EXISTS k", "0");
+}
+
+static void append_completes_a_document(void **state)
+{
+    struct caller *c = *state;
+
+    restores(c, "0", DOCUMENT("\2[]"), "APPEND", "no such key");
+    assert_says(c, "SET k [tr", "+OK");
+    restores(c, "0", DOCUMENT("\2ue"), "APPEND", "invalid JSON");
+    restores(c, "0", DOCUMENT("\3ue]"), "APPEND", "+OK");
+    restores(c, "0", DOCUMENT("\1 "), "APPEND", "-WRONGTYPE");
+    assert_says(c, "JSON.GET k", "'[true]'");
+}
+
+/* Would break: a replica of 0.2.0 gets another result than this one. */
+static void documents_and_filters_need_an_entry_of_level_8(void **state)
+{
+    const struct slice filter =
+        BYTES("\7\x81\x30\x16\xe5\xa2\x89\xbe\xf8\4\0");
+    struct rig *r = *state;
+
+    r->level = SINCE_7;
+    assert_string_equal(
+        logged(r, DOCUMENT("\2[]"), 9, true),
+        "-ERR the value cannot be restored: it is module data (ReJSON-RL)");
+    assert_string_equal(
+        logged(r, filter, 9, true),
+        "-ERR the value cannot be restored: it is module data (MBbloom--)");
+    r->level = SINCE_8;
+    assert_non_null(strstr(logged(r, DOCUMENT("\2[]"), 9, true), "OK"));
+    assert_non_null(strstr(logged(r, filter, 9, true), "damaged"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         RIG_TEST(newer_payloads_need_a_marked_entry),
+        RIG_TEST(documents_and_filters_need_an_entry_of_level_8),
+        CALLER_TEST(documents_and_filters_are_restored),
+        CALLER_TEST(append_completes_a_document),
         CALLER_TEST(every_type_is_restored_from_its_dump),
         CALLER_TEST(a_refused_payload_changes_nothing),
         CALLER_TEST(what_has_expired_is_not_restored),
