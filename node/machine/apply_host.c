@@ -326,6 +326,10 @@ static enum status write_key(struct call *c, struct slice key,
 
     if (st != STATUS_OK)
         return st;
+    if (h->expiry) {
+        ttl = h->expiry->flags & OPERATION_TTL ? h->expiry->expire : ttl;
+        to.deadline = ttl ? c->clock_ms + ttl : 0;
+    }
     if (ttl && call_gets_default_ttl(c, &to, !f.held.present ||
                                                  f.row->note.born == h->call)) {
         to.deadline = c->clock_ms + ttl;

@@ -48,6 +48,8 @@ struct apply_host {
     struct overlay *overlay;
     struct doing *doing;
     struct slice route;      /* the command's own key */
+    /* If set, its flags give a written key its expiry (call_flags.h). */
+    const struct operation *expiry;
     struct apply_host_sum sum;
     bool trial;              /* dry run that only finds missing records */
     uint64_t command, call;  /* serial numbers, never reused */

@@ -2,6 +2,7 @@
 #include "proto/call/call_check.h"
 
 #include "proto/call/answer.h"
+#include "proto/call/call_flags.h"
 #include "proto/call/call_level.h"
 #include "proto/call/call_names.h"
 #include "proto/call/eval.h"
@@ -251,8 +252,28 @@ static enum status check_exec(const struct operation *o, const char **why)
     return st;
 }
 
+/* Validates a call that has some of `allowed`, the flags of call_flags.h. */
+static enum status check_flagged(const struct operation *o, uint32_t allowed,
+                                 const char **why)
+{
+    const struct call_kind *kind = call_kind_of(o);
+
+    *why = "a flag is not allowed for this call";
+    if (!kind || kind->family != FAMILY_JSON || kind->last != 1 ||
+        o->flags & ~allowed ||
+        (o->flags & OPERATION_TTL &&
+         (o->flags & OPERATION_PERSIST || !o->expire)))
+        return STATUS_INVALID;
+    return check_call(o, 0, why);
+}
+
 enum status call_check(const struct operation *o, const char **why)
 {
+    const uint32_t of_documents =
+        o->op == OP_CALL ? CALL_CONDITIONS | CALL_EXPIRY : OPERATION_META;
+
+    if (o->flags & of_documents)
+        return check_flagged(o, of_documents, why);
     if (o->flags & OPERATION_PIECES ? o->flags & OPERATION_STALE
                                     : o->flags & OPERATION_IF_VERSION) {
         *why =

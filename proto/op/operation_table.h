@@ -172,11 +172,13 @@ enum operation_since {
     /* Redis commands; CALL may write, LOOK only reads: calls.h */             \
     X(CALL, 35, SINCE_5,                                                       \
       KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE | KIND_PARTS,      \
-      OPERATION_ANY_GROUP, call_check)                                         \
+      OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_IF_VERSION |      \
+          OPERATION_TTL | OPERATION_PERSIST | OPERATION_ANY_GROUP,             \
+      call_check)                                                              \
     X(LOOK, 36, SINCE_5,                                                       \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,       \
       OPERATION_STALE | OPERATION_PIECES | OPERATION_IF_VERSION |              \
-          OPERATION_ANY_GROUP,                                                 \
+          OPERATION_META | OPERATION_ANY_GROUP,                                \
       call_check)                                                              \
     /* several Redis commands, executed atomically: exec.h */                  \
     X(EXEC, 37, SINCE_5, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_PARTS,   \

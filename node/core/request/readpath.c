@@ -164,7 +164,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
     if (x->op == OP_LOOK &&
-        read_call_reports_ttl(call_kind_of(&out->operation)))
+        (x->meta || read_call_reports_ttl(call_kind_of(&out->operation))))
         out->now_ms = shard_clock(s);
     if (x->op == OP_LOOK &&
         read_call_reports_idle(call_kind_of(&out->operation)))

@@ -22,7 +22,7 @@ struct read_state {
     scratch_host_read *read;
     scratch_host_share *share;
     void *arg;
-    uint64_t deadline; /* deadline of the last key read */
+    uint64_t version, deadline; /* of the last key read */
     uint64_t *lookups;
     enum status owned;
 };
@@ -112,6 +112,7 @@ static void seen(void *arg, struct slice key, uint64_t version,
     struct read_state *x = arg;
 
     (void)key;
+    x->version = version;
     x->deadline = deadline;
     *x->lookups = lookups_add(*x->lookups, version != 0);
 }
@@ -191,6 +192,11 @@ enum status read_call_run(struct read_call_context *k,
                               scratch_host_relied(k->scratch));
         if (end < UINT64_MAX)
             st = run(k, &x, MIN_OF(l->now_ms, end - 1));
+    }
+    if (st == STATUS_OK && o->flags & OPERATION_META) { /* call_flags.h */
+        buf_u64(&k->answer, x.version);
+        buf_u64(&k->answer, x.deadline);
+        buf_u64(&k->answer, MAX_OF(l->now_ms, l->clock_ms));
     }
     return loop && st == STATUS_TOO_LARGE ? STATUS_INCOMPLETE : st;
 }

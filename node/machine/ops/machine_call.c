@@ -16,6 +16,7 @@
 #include "node/machine/ops/machine_assemble.h"
 #include "node/machine/page_prefetch.h"
 #include "proto/call/call_check.h"
+#include "proto/call/call_flags.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 
@@ -53,6 +54,7 @@ struct calling {
     /* The call's first entry in the step's list of key changes. */
     unsigned first_change;
     bool open;               /* a command is in progress, since `began` */
+    bool met;                /* its conditions have been checked, and hold */
     struct apply_host_mark began;
     struct exec exec;        /* its `calls` are those not yet run */
     struct page_prefetch prefetch;
@@ -226,7 +228,7 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
     else if (call_kind_of(o)->family <= FAMILY_STRING ||
              (call_kind_of(o)->family == FAMILY_HASH &&
               call_kind_level(call_kind_of(o)) > LEVEL_OF_CALLS) ||
-             machine_default_ttl(m, keyspace))
+             o->flags & OPERATION_TTL || machine_default_ttl(m, keyspace))
         s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms + 1);
     return STATUS_OK;
 }
@@ -431,6 +433,7 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
     buf_clear(&x->messages);
     x->began = apply_host_mark(h);
     x->open = true;
+    x->met = false;
     return true;
 }
 
@@ -487,6 +490,25 @@ static void end(struct calling *x, enum status st, struct slice answer,
     overlay_end(h->overlay);
 }
 
+/* Checks a call's conditions only once, because it may resume after a write. */
+static enum status check_conditions(struct calling *x,
+                                    const struct operation *o)
+{
+    struct current now = {0};
+    bool stored;
+    enum status st;
+
+    if (x->met || !(o->flags & CALL_CONDITIONS))
+        return STATUS_OK;
+    st = apply_host_header(&x->host, o->key, &now.v.version,
+                           &now.v.expire_at_ms, &stored);
+    now.present = now.v.version;
+    if (st == STATUS_OK)
+        st = machine_conditions(o, &now);
+    x->met = st == STATUS_OK;
+    return st;
+}
+
 void machine_call(struct doing *d, const struct operation *o, struct result *r)
 {
     struct calling *x = calling_of(d);
@@ -494,11 +516,17 @@ void machine_call(struct doing *d, const struct operation *o, struct result *r)
 
     if (!begin(x, o->key, r))
         return;
-    st = run(x, o, d->s->clock_ms, &x->answer);
+    st = check_conditions(x, o);
+    if (st == STATUS_OK) {
+        x->host.expiry = o->flags & CALL_EXPIRY ? o : NULL;
+        st = run(x, o, d->s->clock_ms, &x->answer);
+        x->host.expiry = NULL;
+        st = st == STATUS_NOT_MET ? STATUS_OK : st; /* the answer is an error */
+    }
     if (st == STATUS_INCOMPLETE)
         wait_for_fetch(d, reader_of(slice_str("")));
     else
-        end(x, st == STATUS_NOT_MET ? STATUS_OK : st, buf_slice(&x->answer), r);
+        end(x, st, buf_slice(&x->answer), r);
 }
 
 /* Checks that the keys which a script read or a MULTI watched are unchanged.

@@ -64,6 +64,32 @@ static void malformed_calls_are_refused(void **state UNUSED)
     assert_int_equal(checked(typed_exec(e, "", &room)), STATUS_BAD_MESSAGE);
 }
 
+static enum status flagged(const char *line, uint32_t flags)
+{
+    struct operation o = call(line);
+
+    o.flags = flags;
+    o.expire = 1;
+    return checked(o);
+}
+
+/* Breaks if a flag reaches an older replica, or a coordinator ignores it. */
+static void only_calls_on_one_document_take_conditions(void **state UNUSED)
+{
+    const uint32_t both = OPERATION_IF_VERSION | OPERATION_TTL;
+    const char *set = "JSON.SET k $ 1";
+
+    assert_int_equal(flagged(set, both), STATUS_OK);
+    assert_int_equal(flagged("JSON.GET k", OPERATION_META), STATUS_OK);
+    assert_int_equal(flagged(set, both | OPERATION_ANY_GROUP), STATUS_INVALID);
+    assert_int_equal(flagged(set, both | OPERATION_PERSIST), STATUS_INVALID);
+    assert_int_equal(flagged("JSON.MSET k $ 1", both), STATUS_INVALID);
+    assert_int_equal(flagged("HSET k f v", both), STATUS_INVALID);
+    assert_int_equal(flagged("HGET k f", OPERATION_META), STATUS_INVALID);
+    assert_int_equal(flagged("JSON.GET k", OPERATION_META | OPERATION_PIECES),
+                     STATUS_INVALID);
+}
+
 /* Breaks if deletes are refused on a full disk, so that no space can be
  * freed. */
 static void pops_and_deletes_add_nothing(void **state UNUSED)
@@ -155,6 +181,7 @@ int main(void)
         cmocka_unit_test(a_transaction_adds_if_either_branch_does),
         cmocka_unit_test(every_key_is_validated),
         cmocka_unit_test(malformed_calls_are_refused),
+        cmocka_unit_test(only_calls_on_one_document_take_conditions),
         cmocka_unit_test(pops_and_deletes_add_nothing),
         cmocka_unit_test(many_random_picks_are_slow),
         cmocka_unit_test(long_patterns_and_many_sources_are_slow),
