@@ -1,9 +1,19 @@
 /* listing.c - see listing.h. */
 #include "client/stream/listing.h"
 
+#include <strings.h>
+
 #include "client/stream/cursor.h"
 #include "proto/base/glob.h"
 #include "proto/slot.h"
+
+/* Also accepts plain names for the types that Redis names after modules. */
+static enum layout_type type_named(const char *name)
+{
+    return !strcasecmp(name, "json")    ? LAYOUT_TYPE_JSON
+           : !strcasecmp(name, "bloom") ? LAYOUT_TYPE_BLOOM
+                                        : value_type_named(slice_str(name));
+}
 
 const char *listing_configure(struct coat_scan *s,
                               const struct coat_scan_options *o, instant now)
@@ -15,10 +25,10 @@ const char *listing_configure(struct coat_scan *s,
     if (o->budget > COAT_TIMEOUT_MAX)
         return "the budget is out of range";
     if (o->type) {
-        enum layout_type type = value_type_named(slice_str(o->type));
+        enum layout_type type = type_named(o->type);
 #define X(constant, number, name, ...) " " name
         if (type == LAYOUT_TYPES)
-            return "the type must be one of:" VALUE_TYPE_TABLE(X);
+            return "the type must be one of:" VALUE_TYPE_TABLE(X) " json bloom";
 #undef X
         l->types = (uint8_t)(1u << type);
     }

@@ -180,7 +180,8 @@ static bool skip(struct scan_run *r, struct slice store_key)
 }
 
 /* Returns 0 if the stored count is not the length: a stream's includes its
- * consumer groups, and a hash's may include expired fields. */
+ * consumer groups, a hash's may include expired fields, and a type with
+ * another's shape counts its chunks or blocks. */
 static uint32_t length_of(const struct scan_run *r,
                           const struct layout_value *v)
 {
@@ -188,6 +189,7 @@ static uint32_t length_of(const struct scan_run *r,
     struct layout_collection c;
 
     if (!(r->scan.flags & SCAN_LISTING) || v->type == LAYOUT_TYPE_STREAM ||
+        v->type >= LAYOUT_TYPES || value_types[v->type].shape != v->type ||
         (due && due <= MAX_OF(r->gone_ms, r->due_ms)) ||
         layout_collection_parse(v->flags, v->bytes, &c) != STATUS_OK)
         return 0;
