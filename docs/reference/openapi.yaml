@@ -88,6 +88,93 @@ paths:
         "412": {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
 
+  /v1/json/{name}:
+    parameters:
+      - name: name
+        in: path
+        required: true
+        description: The key; any bytes, percent-encoded.
+        schema: {type: string}
+      - name: key
+        in: query
+        description: The key, if the path is `/v1/json/`. For keys such as `..`.
+        schema: {type: string}
+      - $ref: "#/components/parameters/keyspace"
+      - $ref: "#/components/parameters/timeout_ms"
+      - name: If-Match
+        in: header
+        description: A version in double quotes, or `*` for any version.
+        schema: {type: string}
+      - name: If-None-Match
+        in: header
+        description: Versions for a read; `*` to write only a missing key.
+        schema: {type: string}
+      - name: path
+        in: query
+        description: >-
+          A part of the document. A read returns an array of all matches of a
+          path that begins with `$`, or the first match of one with a dot.
+        schema: {type: string, pattern: "^[$.]", maxLength: 4096}
+    get:
+      operationId: getDocument
+      summary: Read a JSON document, or a part of it
+      parameters:
+        - $ref: "#/components/parameters/indent"
+      responses:
+        "200": {$ref: "#/components/responses/Document"}
+        "304": {$ref: "#/components/responses/Version"}
+        "404": {$ref: "#/components/responses/Error"}
+        "409": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    head:
+      operationId: headDocument
+      summary: Read a document's version, size and expiry
+      parameters:
+        - $ref: "#/components/parameters/indent"
+      responses:
+        "200": {$ref: "#/components/responses/Document"}
+        "304": {$ref: "#/components/responses/Version"}
+        default: {description: An error.}
+    put:
+      operationId: putDocument
+      summary: Store a document, or set the values at a path
+      parameters:
+        - $ref: "#/components/parameters/ttl_ms"
+        - $ref: "#/components/parameters/keep_ttl"
+        - $ref: "#/components/parameters/idempotency_key"
+      requestBody:
+        required: true
+        content: {application/json: {schema: {}}}
+      responses:
+        "204": {$ref: "#/components/responses/Version"}
+        "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    patch:
+      operationId: patchDocument
+      summary: Apply a merge patch (RFC 7396)
+      parameters:
+        - $ref: "#/components/parameters/ttl_ms"
+        - $ref: "#/components/parameters/idempotency_key"
+      requestBody:
+        required: true
+        content: {application/merge-patch+json: {schema: {}}}
+      responses:
+        "204": {$ref: "#/components/responses/Edited"}
+        "412": {$ref: "#/components/responses/Error"}
+        "415": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteDocument
+      summary: Delete a document, or the values at a path
+      parameters:
+        - $ref: "#/components/parameters/idempotency_key"
+      responses:
+        "204": {$ref: "#/components/responses/Edited"}
+        "404": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/kv:
     get:
       operationId: scan
@@ -107,7 +194,10 @@ paths:
           schema: {type: string, maxLength: 64}
         - name: type
           in: query
-          schema: {type: string, enum: [string, hash, set, zset, list, stream]}
+          schema:
+            type: string
+            enum: [string, hash, set, zset, list, stream, json, bloom,
+                   ReJSON-RL, MBbloom--]
         - name: budget_ms
           in: query
           description: Ends the scan with a cursor after about this time.
@@ -312,6 +402,11 @@ components:
       in: query
       description: Keep the key's expiry if it has one.
       schema: {type: boolean}
+    indent:
+      name: indent
+      in: query
+      description: Spaces per level. With 0, the text is compact.
+      schema: {type: integer, minimum: 0, maximum: 8, default: 0}
     prefix:
       name: prefix
       in: query
@@ -377,6 +472,23 @@ components:
           description: The time until the key expires.
           schema: {type: string, pattern: "^[0-9]+$"}
       content: {application/octet-stream: {}}
+    Document:
+      description: The JSON text.
+      headers:
+        ETag: {$ref: "#/components/headers/ETag"}
+        Coatcheck-Expires-At-Ms:
+          description: When the key expires, since 1970.
+          schema: {type: string, pattern: "^[0-9]+$"}
+        Coatcheck-Ttl-Ms:
+          description: The time until the key expires.
+          schema: {type: string, pattern: "^[0-9]+$"}
+      content: {application/json: {schema: {}}}
+    Edited:
+      description: Done.
+      headers:
+        ETag:
+          description: The new version, if the document was written.
+          schema: {type: string, pattern: '^"[0-9]+"$'}
     Version:
       description: The key's version, without its value.
       headers:
@@ -417,7 +529,9 @@ components:
         key: {type: string}
         key_base64: {type: string, contentEncoding: base64}
         version: {type: string, pattern: "^[0-9]+$"}
-        type: {type: string, enum: [string, hash, set, zset, list, stream]}
+        type:
+          type: string
+          enum: [string, hash, set, zset, list, stream, ReJSON-RL, MBbloom--]
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         size: {type: integer, description: Only in scans.}

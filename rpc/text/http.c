@@ -213,7 +213,7 @@ static bool read_target(struct http_request *r, struct slice target)
 
 static const char *const methods[] = {
     [HTTP_GET] = "GET", [HTTP_HEAD] = "HEAD", [HTTP_POST] = "POST",
-    [HTTP_PUT] = "PUT", [HTTP_DELETE] = "DELETE"};
+    [HTTP_PUT] = "PUT", [HTTP_DELETE] = "DELETE", [HTTP_PATCH] = "PATCH"};
 
 const char *http_method_name(enum http_method method)
 {

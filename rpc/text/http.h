@@ -28,6 +28,7 @@ enum http_method {
     HTTP_POST,
     HTTP_PUT,
     HTTP_DELETE,
+    HTTP_PATCH,
     HTTP_OTHER, /* unknown method; invalid for http_method_name() */
 };
 

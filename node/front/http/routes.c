@@ -17,12 +17,15 @@ enum {
     POST = 1 << HTTP_POST,
     PUT = 1 << HTTP_PUT,
     DELETE = 1 << HTTP_DELETE,
+    PATCH = 1 << HTTP_PATCH,
 };
 
 /* The first row that matches the path is used. */
 static const struct route routes[] = {
     {"/v1/status", GET | HEAD, ROUTE_API, BODY_SMALL, console_status},
     {"/v1/kv/*", GET | HEAD | PUT | POST | DELETE, ROUTE_API, BODY_VALUE,
+     kv_key},
+    {"/v1/json/*", GET | HEAD | PUT | PATCH | DELETE, ROUTE_API, BODY_VALUE,
      kv_key},
     {"/v1/kv", GET, ROUTE_API, BODY_SMALL, kv_scan},
     {"/v1/watch", GET, ROUTE_API, BODY_SMALL, kv_watch},
@@ -98,7 +101,7 @@ static enum page refuse_method(struct http_response *out, unsigned methods)
     const char *before = "Allow: ";
     char *at = allow;
 
-    for (enum http_method m = HTTP_GET; m <= HTTP_DELETE; m++)
+    for (enum http_method m = HTTP_GET; m < HTTP_OTHER; m++)
         if (methods & 1u << m) {
             at = stpcpy(stpcpy(at, before), http_method_name(m));
             before = ", ";

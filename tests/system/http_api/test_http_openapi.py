@@ -12,6 +12,7 @@ from tools import absent
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 STALE, ANY = {"If-Match": '"0"'}, {"If-None-Match": "*"}
 COMMANDS = [["SET", "r", {"base64": "/w=="}], ["INCR", "r"], ["MGET", "x", 1]]
+DOC = "/v1/json/d"
 REQUESTS = [
     ("PUT", "/v1/kv/a?ttl_ms=900000", b"1"), ("PUT", "/v1/kv/%ff", b"\0"),
     ("GET", "/v1/kv/a"), ("GET", "/v1/kv/a", None, ANY), ("GET", "/v1/kv/b"),
@@ -23,6 +24,13 @@ REQUESTS = [
     ("POST", "/redis/multi-exec", COMMANDS),
     ("POST", "/redis/set/r", b"1"), ("GET", "/redis/get/r"),
     ("GET", "/redis/del/r"),
+    ("PUT", DOC + "?ttl_ms=900000", b"{}"), ("PUT", DOC, b"{"),
+    ("PUT", DOC, b"1", ANY), ("PATCH", DOC, b'{"a":1}'),
+    ("PATCH", DOC, b"1", ANY), ("PATCH", DOC, b"1", {"Content-Type": "a/b"}),
+    ("GET", DOC), ("GET", DOC, None, ANY), ("GET", DOC + "?path=.b"),
+    ("GET", "/v1/json/a"), ("HEAD", DOC), ("HEAD", DOC, None, ANY),
+    ("DELETE", DOC + "?path=.a"), ("DELETE", DOC + "?path=.a"),
+    ("DELETE", DOC, None, STALE),
     ("GET", "/v1/kv?delimiter=a"), ("GET", "/v1/kv?delimiter=%ff"),
     ("GET", "/v1/kv"), ("GET", "/v1/kv?limit=1"),
     ("DELETE", "/v1/kv/a"), ("DELETE", "/v1/kv/a"),
@@ -47,7 +55,7 @@ def check_request(h, paths, validate, method, url, body=None, headers=None):
     file. Returns the path, method and status."""
     path = url.partition("?")[0]
     if path not in paths:
-        path = re.match("/v1/kv/|/redis/", path)[0] + "{path}"
+        path = re.match("/v1/kv/|/v1/json/|/redis/", path)[0] + "{path}"
     operation = paths[path][method.lower()]
     if isinstance(body, list):
         validate(body, operation["requestBody"]["content"]["application/json"]
@@ -99,7 +107,8 @@ def the_openapi_file_describes_the_server():
 
     text = (ROOT / "docs/reference/openapi.yaml").read_bytes()
     spec = yaml.safe_load(text)
-    paths = resolve(spec, spec)["paths"]
+    paths = {path.replace("{name}", "{path}"): item
+             for path, item in resolve(spec, spec)["paths"].items()}
     routes = re.findall('{"(/(?:v1|redis).*?)", [A-Z]',
                         (ROOT / "node/front/http/routes.c").read_text())
     expect({r.replace("*", "{path}").rstrip("/") for r in routes} == set(paths),
@@ -120,5 +129,5 @@ def the_openapi_file_describes_the_server():
                 for status in set(item[method]["responses"]) - {"default"}:
                     expect((path, method, status) in seen,
                            f"{method} {path} never returned {status}")
-                if re.match("/v1/(kv|watch)", path) and method != "head":
+                if re.match("/v1/(kv|json|watch)", path) and method != "head":
                     check_parameters(h, path, method, item)

@@ -81,7 +81,8 @@ static const char *message_of(enum coat_status st, const char *detail)
 {
     switch (st) {
     case COAT_WRONG_TYPE:
-        return "the key does not hold a string: use /redis for other types";
+        return "the key does not hold a string: use /v1/json for a document, "
+               "and /redis for other types";
     case COAT_CANCELLED:
     case COAT_CLOSED:
         return "the request was interrupted before it was executed";
@@ -100,4 +101,17 @@ void kv_format_error(struct buf *out, enum coat_status st, const char *detail)
 void kv_fail(struct exchange *x, enum coat_status st, const char *detail)
 {
     exchange_fail(x, (enum status)st, message_of(st, detail));
+}
+
+void kv_fail_document(struct exchange *x, enum coat_status st,
+                      const char *detail)
+{
+    if (st == COAT_WRONG_VERSION)
+        exchange_error(x, 501, coat_status_name(st),
+                       "JSON documents need feature level 8: run `coatcheck "
+                       "upgrade`", false);
+    else if (st == COAT_WRONG_TYPE)
+        exchange_fail(x, STATUS_WRONG_TYPE, detail);
+    else
+        kv_fail(x, st, detail);
 }

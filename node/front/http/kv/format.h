@@ -27,5 +27,8 @@ void kv_format_error(struct buf *out, enum coat_status st, const char *detail);
 
 /* Respond with an error of the client library. `detail` may be empty. */
 void kv_fail(struct exchange *x, enum coat_status st, const char *detail);
+/* Likewise for a request to /v1/json. */
+void kv_fail_document(struct exchange *x, enum coat_status st,
+                      const char *detail);
 
 #endif

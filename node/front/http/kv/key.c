@@ -1,7 +1,8 @@
-/* key.c - reads, writes, deletes and increments one key. */
+/* key.c - reads, writes and deletes one key: a string or a JSON document. */
 #include <limits.h>
 #include <stdlib.h>
 
+#include "client/document.h"
 #include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/http/kv/keyed_write.h"
@@ -9,23 +10,28 @@
 #include "node/front/http/kv/pool.h"
 #include "node/front/http/kv/query.h"
 
+#define MERGE_PATCH "application/merge-patch+json"
+
 struct key_request {
     struct exchange *x; /* NULL after the HTTP client disconnects */
     struct kv_client *client;
     enum kv_operation operation;
+    bool document, removes_key;
     struct kv_tags match, none_match;
 };
 
-static const char *fields_of(struct buf *out, const struct coat_reply *reply,
-                             enum kv_operation operation)
+static const char *fields_of(const struct key_request *k,
+                             const struct coat_reply *reply)
 {
+    struct buf *out = &k->client->fields;
+
     buf_clear(out);
     json_text_raw(out, KV_SANDBOX);
-    if (reply->version && operation != KV_DELETE) {
+    if (reply->version && !k->removes_key) {
         kv_format_number(out, "ETag: \"", reply->version);
         json_text_raw(out, "\"\r\n");
     }
-    if (reply->deadline && operation == KV_GET) {
+    if (reply->deadline && k->operation == KV_GET) {
         uint64_t now = MIN_OF(reply->clock, reply->deadline);
         kv_format_number(out, "Coatcheck-Expires-At-Ms: ", reply->deadline);
         if (now)
@@ -37,21 +43,28 @@ static const char *fields_of(struct buf *out, const struct coat_reply *reply,
     return (const char *)out->data;
 }
 
+static void fail(const struct key_request *k, enum coat_status st,
+                 const char *detail)
+{
+    (k->document ? kv_fail_document : kv_fail)(k->x, st, detail);
+}
+
 static void respond(const struct key_request *k, const struct coat_reply *reply)
 {
     struct http_response r = {.code = 200};
     bool get = k->operation == KV_GET;
 
     if (reply->status) {
-        kv_fail(k->x, reply->status, reply->detail);
+        fail(k, reply->status, reply->detail);
         return;
     }
     if (get && k->match.count && !kv_tags_match(&k->match, reply->version)) {
         kv_fail(k->x, COAT_NOT_MET, "");
         return;
     }
-    r.fields = fields_of(&k->client->fields, reply, k->operation);
-    r.type = get ? "application/octet-stream" : NULL;
+    r.fields = fields_of(k, reply);
+    if (get)
+        r.type = k->document ? EXCHANGE_JSON : "application/octet-stream";
     if (get && kv_tags_match(&k->none_match, reply->version))
         r.code = 304;
     else if (get || k->operation == KV_POST)
@@ -101,6 +114,21 @@ static const char *take_headers(struct key_request *k,
     return NULL;
 }
 
+/* Accepts the default types of curl and fetch(), but no other patch format:
+ * merging a JSON Patch (RFC 6902) would replace the document with it. */
+static bool is_merge_patch(const struct http_request *r)
+{
+    struct slice rest, type;
+
+    if (!http_field(r, "content-type", &rest))
+        return true;
+    rest = http_cut(&rest, ';');
+    type = http_cut(&rest, ' ');
+    return http_is(type, MERGE_PATCH) || http_is(type, "application/json") ||
+           http_is(type, "application/x-www-form-urlencoded") ||
+           http_is(type, "text/plain");
+}
+
 static struct coat_write options_of(const struct key_request *k,
                                     const struct kv_query *q)
 {
@@ -139,6 +167,23 @@ static struct operation write_of(const struct key_request *k,
     };
 }
 
+static struct document_request document_of(const struct key_request *k,
+                                           const struct kv_query *q,
+                                           struct slice body)
+{
+    return (struct document_request){
+        .call = k->operation == KV_GET     ? CALL_JSON_GET
+                : k->operation == KV_PUT   ? CALL_JSON_SET
+                : k->operation == KV_PATCH ? CALL_JSON_MERGE
+                                           : CALL_JSON_DEL,
+        .key = q->text[KV_KEY],
+        .value = body,
+        .path = q->text[KV_PATH],
+        .indent = (unsigned)q->number[KV_INDENT],
+        .with = options_of(k, q),
+    };
+}
+
 static enum coat_status submit(struct key_request *k, const struct kv_query *q,
                                struct slice body)
 {
@@ -151,6 +196,10 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
      * (ordering domain). On a shared lane, a retried write would delay other
      * writes to its key, or fail once they overtake it. */
     how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
+    if (k->document) {
+        const struct document_request d = document_of(k, q, body);
+        return document_submit(c, &d, &how, on_reply, k);
+    }
     switch (k->operation) {
     case KV_PUT:
         return coat_set_with(c, key, kv_bytes(body), &with, &how, on_reply, k);
@@ -179,9 +228,21 @@ static bool start(struct key_request *k, const struct http_request *r,
         kv_fail(k->x, COAT_INVALID, why);
         return false;
     }
+    if (k->operation == KV_PATCH && !is_merge_patch(r)) {
+        exchange_refuse(k->x, 415, "PATCH takes a merge patch (RFC 7396)",
+                        "Accept-Patch: " MERGE_PATCH "\r\n");
+        return false;
+    }
+    k->document = q->document;
+    /* A path of one character is the root. */
+    k->removes_key = k->operation == KV_DELETE && q->text[KV_PATH].size <= 1;
     if (idempotency_key.size && k->operation != KV_GET) {
-        struct operation o = write_of(k, q, r->body);
-        kv_keyed_write(k->x, idempotency_key, q, &o);
+        const struct document_request d = document_of(k, q, r->body);
+        struct buf room = {0};
+        struct operation o =
+            k->document ? document_encode(&d, &room) : write_of(k, q, r->body);
+        kv_keyed_write(k->x, idempotency_key, q, &o, k->removes_key);
+        buf_release(&room);
         return false;
     }
     k->client = kv_pool_acquire(k->x, r, k->operation, q);
@@ -189,7 +250,7 @@ static bool start(struct key_request *k, const struct http_request *r,
         return false;
     st = submit(k, q, r->body);
     if (st) {
-        kv_fail(k->x, st, coat_client_refusal(k->client->library));
+        fail(k, st, coat_client_refusal(k->client->library));
         kv_pool_release(k->client);
     }
     return !st;
@@ -201,6 +262,7 @@ void kv_key(struct exchange *x, const struct http_request *r)
     static const enum kv_operation operations[] = {
         [HTTP_GET] = KV_GET,   [HTTP_HEAD] = KV_GET,      [HTTP_PUT] = KV_PUT,
         [HTTP_POST] = KV_POST, [HTTP_DELETE] = KV_DELETE,
+        [HTTP_PATCH] = KV_PATCH,
     };
     struct key_request *k = xmalloc(sizeof *k);
     struct kv_query q;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/document.h"
 #include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/traffic.h"
@@ -13,6 +14,7 @@
 struct keyed_write {
     struct claim claim;
     struct submission write;
+    bool removes_key; /* then the response has no version */
     char keyspace[KEYSPACE_NAME_MAX + 1];
 };
 
@@ -26,14 +28,15 @@ static void release(void *user)
     free(w);
 }
 
-static void respond(struct exchange *x, enum op op, const struct reply *r)
+static void respond(const struct keyed_write *w, const struct reply *r)
 {
+    const enum op op = w->write.request.operation.op;
     char fields[sizeof KV_SANDBOX + 32] = KV_SANDBOX;
 
-    if (r->version && op != OP_DELETE)
+    if (r->version && !w->removes_key)
         snprintf(fields, sizeof fields, KV_SANDBOX "ETag: \"%" PRIu64 "\"\r\n",
                  r->version);
-    exchange_respond(x, (struct http_response){
+    exchange_respond(w->write.x, (struct http_response){
         .code = op == OP_INCR ? 200 : 204, .fields = fields,
         .body = op == OP_INCR ? r->value : slice_str("")});
 }
@@ -41,14 +44,23 @@ static void respond(struct exchange *x, enum op op, const struct reply *r)
 static void on_written(struct submission *s, const struct reply *r)
 {
     struct keyed_write *w = CONTAINER_OF(s, struct keyed_write, write);
+    const bool document = s->request.operation.op == OP_CALL;
+    char detail[DOCUMENT_DETAIL_SIZE];
+    struct coat_reply result = {.status = (enum coat_status)r->status,
+                                .value = kv_bytes(r->value),
+                                .detail = r->detail ? r->detail : ""};
 
-    if (r->status == STATUS_OK)
-        respond(s->x, s->request.operation.op, r);
+    if (document)
+        result = document_decode(&result, detail);
+    if (result.status == COAT_OK)
+        respond(w, r);
     else if (r->status == STATUS_EXPIRED ||
              (w->claim.repeated && keyed_is_inconclusive(&r->operation)))
         kv_fail(s->x, COAT_UNKNOWN, "");
+    else if (document)
+        kv_fail_document(s->x, result.status, result.detail);
     else
-        kv_fail(s->x, (enum coat_status)r->status, r->detail ? r->detail : "");
+        kv_fail(s->x, result.status, result.detail);
     release(w);
 }
 
@@ -78,7 +90,8 @@ static void sample(struct exchange *x, const struct request *q)
 }
 
 void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
-                    const struct kv_query *q, const struct operation *o)
+                    const struct kv_query *q, const struct operation *o,
+                    bool removes_key)
 {
     static const struct exchange_events events = {.cancel = release};
     const char *why = NULL;
@@ -91,6 +104,7 @@ void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
         return;
     }
     w = xcalloc(1, sizeof *w);
+    w->removes_key = removes_key;
     snprintf(w->keyspace, sizeof w->keyspace, "%s",
              kv_query_string(q, KV_KEYSPACE));
     copy.keyspace = slice_str(w->keyspace);

@@ -9,6 +9,7 @@
 /* Executes `o` at most once, in the keyspace and within the timeout of `q`, and
  * responds. Copies its arguments. */
 void kv_keyed_write(struct exchange *x, struct slice idempotency_key,
-                    const struct kv_query *q, const struct operation *o);
+                    const struct kv_query *q, const struct operation *o,
+                    bool removes_key);
 
 #endif

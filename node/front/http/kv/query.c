@@ -5,12 +5,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "client/document.h"
 #include "proto/codec/codec.h"
 #include "rpc/text/event_source.h"
 #include "rpc/text/resp.h"
 
 enum {
-    ONE_KEY = KV_GET | KV_PUT | KV_DELETE | KV_POST,
+    ONE_KEY = KV_GET | KV_PUT | KV_DELETE | KV_POST | KV_PATCH,
     RANGE = KV_SCAN | KV_WATCH,
     TIMEOUT_DEFAULT_MS = 10000,
     NAME_SHOWN_MAX = 40,
@@ -24,11 +25,13 @@ static const struct parameter {
     unsigned operations;
     enum { BYTES, TEXT, INTEGER, BOOLEAN } type;
     int64_t min, max;
+    bool only_documents;
 } parameters[KV_PARAMETERS] = {
     [KV_KEYSPACE] = {"keyspace", ONE_KEY | RANGE, TEXT, 0, 0},
     [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | RANGE, INTEGER, 1, 60000},
     [KV_KEY] = {"key", ONE_KEY | KV_WATCH, BYTES, 0, 0},
-    [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST, INTEGER, 1, TTL_MAX_MS},
+    [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST | KV_PATCH, INTEGER, 1,
+                   TTL_MAX_MS},
     [KV_KEEP_TTL] = {"keep_ttl", KV_PUT | KV_POST, BOOLEAN, 0, 0},
     [KV_INCR] = {"incr", KV_POST, INTEGER, INT64_MIN, INT64_MAX},
     [KV_PREFIX] = {"prefix", RANGE, BYTES, 0, 0},
@@ -43,6 +46,8 @@ static const struct parameter {
     [KV_TYPE] = {"type", KV_SCAN, TEXT, 0, 0},
     [KV_BUDGET_MS] = {"budget_ms", KV_SCAN, INTEGER, 1, 60000},
     [KV_OLDEST] = {"oldest", KV_WATCH, BOOLEAN, 0, 0},
+    [KV_PATH] = {"path", ONE_KEY, TEXT, 0, 0, true},
+    [KV_INDENT] = {"indent", KV_GET, INTEGER, 0, DOCUMENT_INDENT_MAX, true},
 };
 
 /* ---- parameters ---- */
@@ -87,6 +92,13 @@ static bool take_value(struct kv_query *q, unsigned i, struct slice encoded,
            refuse(q, "%s must be true, false, 1 or 0", p->name);
 }
 
+static bool applies(const struct kv_query *q, enum kv_operation operation,
+                    unsigned i)
+{
+    return parameters[i].operations & operation &&
+           (q->document || !parameters[i].only_documents);
+}
+
 static bool take_pair(struct kv_query *q, enum kv_operation operation,
                       struct slice pair)
 {
@@ -94,13 +106,13 @@ static bool take_pair(struct kv_query *q, enum kv_operation operation,
     const char *comma = "";
 
     for (unsigned i = 0; i < KV_PARAMETERS; i++)
-        if (parameters[i].operations & operation &&
+        if (applies(q, operation, i) &&
             slice_equal(name, slice_str(parameters[i].name)))
             return take_value(q, i, pair, true);
     refuse(q, "unknown parameter '%.*s'; this request takes: ",
            (int)MIN_OF(name.size, (size_t)NAME_SHOWN_MAX), name.data);
     for (unsigned i = 0; i < KV_PARAMETERS; i++) {
-        if (!(parameters[i].operations & operation))
+        if (!applies(q, operation, i))
             continue;
         refuse(q, "%s%s", comma, parameters[i].name);
         comma = ", ";
@@ -118,8 +130,12 @@ static bool check(const struct http_request *r, enum kv_operation operation,
                          "A-Z a-z 0-9 . _ -");
     if (operation == KV_POST && !q->text[KV_INCR].data)
         return refuse(q, "POST requires ?incr=N; use PUT to store a value");
-    if (operation != KV_PUT && r->body.size)
-        return refuse(q, "only PUT takes a body");
+    if (!(operation & (KV_PUT | KV_PATCH)) && r->body.size)
+        return refuse(q, "only PUT %s a body",
+                      q->document ? "and PATCH take" : "takes");
+    /* JSON.GET could take a bare name for one of its options. */
+    if (q->text[KV_PATH].data && !strchr("$.", q->text[KV_PATH].data[0]))
+        return refuse(q, "invalid path at offset 0: expected $ or a dot");
     if (operation == KV_PUT && q->number[KV_TTL_MS] && q->number[KV_KEEP_TTL])
         return refuse(q, "PUT takes ttl_ms or keep_ttl, not both");
     if (operation == KV_WATCH && q->text[KV_KEY].data && !q->text[KV_KEY].size)
@@ -138,13 +154,14 @@ bool kv_query_parse(const struct http_request *r, enum kv_operation operation,
     /* Reserve all the space now, so that slices into the buffer stay valid.
      * This size suffices because decoding never lengthens a value. */
     buf_reserve(&q->storage, rest.size + key.size + id.size + KV_PARAMETERS);
+    for (unsigned slashes = 0; slashes < 2; slashes++) /* skip "/v1/" */
+        (void)http_cut(&key, '/');
+    q->document = http_is(http_cut(&key, '/'), "json");
     while (rest.size) {
         struct slice pair = http_cut(&rest, '&');
         if (pair.size && !take_pair(q, operation, pair))
             return false;
     }
-    for (unsigned slashes = 0; slashes < 3; slashes++) /* skip "/v1/kv/" */
-        (void)http_cut(&key, '/');
     if (key.size && !take_value(q, KV_KEY, key, false))
         return false;
     /* A reconnecting EventSource reuses its URL, so Last-Event-ID overrides the

@@ -7,12 +7,13 @@
 enum kv_parameter {
     KV_KEYSPACE, KV_TIMEOUT_MS, KV_KEY, KV_TTL_MS, KV_KEEP_TTL, KV_INCR,
     KV_PREFIX, KV_BEGIN, KV_END, KV_MATCH, KV_LIMIT, KV_REVERSE, KV_KEYS_ONLY,
-    KV_CURSOR, KV_DELIMITER, KV_TYPE, KV_BUDGET_MS, KV_OLDEST, KV_PARAMETERS,
+    KV_CURSOR, KV_DELIMITER, KV_TYPE, KV_BUDGET_MS, KV_OLDEST, KV_PATH,
+    KV_INDENT, KV_PARAMETERS,
 };
 
 enum kv_operation {
     KV_GET = 1, KV_PUT = 2, KV_DELETE = 4, KV_POST = 8, KV_SCAN = 16,
-    KV_WATCH = 32,
+    KV_WATCH = 32, KV_PATCH = 64,
 };
 
 struct kv_query {
@@ -20,6 +21,7 @@ struct kv_query {
      * parameter. The keyspace and the numeric timeout have defaults. */
     struct slice text[KV_PARAMETERS];
     int64_t number[KV_PARAMETERS]; /* values of integers and booleans */
+    bool document;                 /* the route is /v1/json */
     struct buf storage;
     char error[240];
 };
