@@ -13,19 +13,25 @@
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
 #include "client/cli/kv/write_options.h"
+#include "client/document.h"
+#include "proto/call/call_flags.h"
+#include "proto/op/value_type.h"
 
 /* ---- set ---- */
 
 struct set_args {
     const char *key, *value, *file;
+    bool document;
     struct coat_write with;
 };
 
-enum { KEY_KEEP_TTL = 300 };
+enum { KEY_KEEP_TTL = 300, KEY_TYPE };
 
 static const struct argp_option set_options[] = {
     {"file", 'f', "PATH", 0, "Read the value from this file", 0},
     {"keep-ttl", KEY_KEEP_TTL, NULL, 0, "Keep the key's current deadline", 0},
+    {"type", KEY_TYPE, "TYPE", 0,
+     "string (the default), or json to store a JSON document", 0},
     {0},
 };
 
@@ -49,6 +55,13 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
     case 'f':
         a->file = arg;
         return 0;
+    case KEY_TYPE:
+        a->document = !strcasecmp(arg, "json") ||
+                      value_type_named(slice_str(arg)) == LAYOUT_TYPE_JSON;
+        if (!a->document && strcasecmp(arg, "string") != 0)
+            argp_error(state, "--type must be string or json; use `coatcheck "
+                       "run` for other types");
+        return 0;
     case KEY_KEEP_TTL:
         a->with.flags |= COAT_KEEP_TTL;
         return 0;
@@ -69,6 +82,11 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
         if (a->with.flags & COAT_KEEP_TTL && (a->with.ttl || a->with.deadline))
             argp_error(state, "--keep-ttl cannot be combined with --ttl or "
                        "--deadline");
+        if (a->document &&
+            (a->with.flags & ~(CALL_CONDITIONS | (unsigned)COAT_KEEP_TTL) ||
+             a->with.deadline))
+            argp_error(state, "--type json cannot be combined with --deadline, "
+                       "--if-value, --if-fence or --previous");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -100,6 +118,20 @@ static void write_print(struct keys *k, struct slice key,
     }
 }
 
+static enum coat_status set_submit(struct keys *k, const struct set_args *a,
+                                   struct slice value)
+{
+    const struct document_request d = {CALL_JSON_SET, slice_str(a->key), value,
+                                       .with = a->with};
+    struct coat_client *c = coat_session_client(k->session);
+
+    if (a->document)
+        return document_submit(c, &d, NULL, coat_session_reply, k->session);
+    return coat_set_with(c, COAT_STR(a->key),
+                         COAT_BYTES(value.data, value.size), &a->with, NULL,
+                         coat_session_reply, k->session);
+}
+
 int cmd_set(struct cli *cli, int argc, char **argv)
 {
     struct set_args a = {0};
@@ -116,10 +148,7 @@ int cmd_set(struct cli *cli, int argc, char **argv)
         buf_release(&value);
         return code ? code : EXIT_USAGE;
     }
-    rv = coat_set_with(coat_session_client(k.session), COAT_STR(a.key),
-                       COAT_BYTES(value.data, value.size), &a.with, NULL,
-                       coat_session_reply, k.session);
-    rv = keys_wait(&k, rv, &reply);
+    rv = keys_wait(&k, set_submit(&k, &a, buf_slice(&value)), &reply);
     if (rv == COAT_OK || reply->has_value)
         write_print(&k, slice_str(a.key), reply, "ok");
     if (rv)
@@ -169,11 +198,11 @@ static error_t get_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp get_argp = {
     get_options, get_take, "KEY",
-    "Print KEY's value unchanged. On a terminal, a newline is added unless you "
-    "use -o raw.", cli_common, NULL,
-    NULL};
+    "Print KEY's value, a string or a JSON document, unchanged. On a terminal, "
+    "JSON is indented and a newline is added, unless you use -o raw.",
+    cli_common, NULL, NULL};
 
-static void get_print(struct cli *cli, const char *key,
+static void get_print(struct cli *cli, const char *key, bool document,
                       const struct coat_reply *reply)
 {
     struct slice value = slice_of(reply->value.data, reply->value.size);
@@ -184,6 +213,9 @@ static void get_print(struct cli *cli, const char *key,
         return;
     }
     j = key_object(slice_str(key), COAT_OK, reply->version);
+    if (document)
+        json_object_set_new(j, "type",
+                            json_string(value_type_name(LAYOUT_TYPE_JSON)));
     json_set_bytes(j, "value", value);
     if (reply->deadline)
         json_set_expiry(j, reply);
@@ -257,12 +289,32 @@ static bool value_write(const char *path, struct slice value)
     return ok;
 }
 
+/* Reads a key that is not a string. It checks the type first, because the
+ * user's rights or the feature level may not allow JSON.GET. */
+static enum coat_status get_document(struct keys *k, const char *key,
+                                     const struct coat_call *how,
+                                     const struct coat_reply **reply)
+{
+    const struct document_request d = {CALL_JSON_GET, .key = slice_str(key)};
+    enum coat_status rv = coat_look_wait(k->session, COAT_STR(key), how, reply);
+
+    if (rv)
+        return rv;
+    if (!(*reply)->value.size ||
+        *(const uint8_t *)(*reply)->value.data != LAYOUT_TYPE_JSON)
+        return COAT_WRONG_TYPE;
+    rv = document_submit(coat_session_client(k->session), &d, how,
+                         coat_session_reply, k->session);
+    return keys_wait(k, rv, reply);
+}
+
 int cmd_get(struct cli *cli, int argc, char **argv)
 {
     struct get_args a = {0};
     struct coat_call how = {0};
     const struct coat_reply *reply;
     struct slice bytes;
+    bool document;
     struct keys k;
     enum coat_status rv;
     int code = EXIT_DONE;
@@ -273,6 +325,9 @@ int cmd_get(struct cli *cli, int argc, char **argv)
     rv = coat_get(coat_session_client(k.session), COAT_STR(a.key), &how,
                   coat_session_reply, k.session);
     rv = keys_wait(&k, rv, &reply);
+    document = rv == COAT_WRONG_TYPE;
+    if (document)
+        rv = get_document(&k, a.key, &how, &reply);
     bytes = slice_of(reply->value.data, reply->value.size);
     if (rv)
         code = keys_fail(&k, "get", slice_str(a.key), rv);
@@ -282,7 +337,7 @@ int cmd_get(struct cli *cli, int argc, char **argv)
                    : cli_error(cli, EXIT_REFUSED, "get: cannot write %s: %s",
                                a.file, strerror(errno));
     else
-        get_print(cli, a.key, reply);
+        get_print(cli, a.key, document, reply);
     keys_close(&k);
     return code;
 }

@@ -34,8 +34,9 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
 
 static const struct argp argp = {
     NULL, take, "COMMAND [ARGUMENT...]",
-    "Run a Redis command on hashes, sets, sorted sets, lists, streams, strings "
-    "or keys, a script (EVAL) or a function (FCALL). The command is atomic, "
+    "Run a Redis command on hashes, sets, sorted sets, lists, streams, JSON "
+    "documents, Bloom filters, strings or keys, a script (EVAL) or a function "
+    "(FCALL). The command is atomic, "
     "and may use any keys. Without -k, FUNCTION manages function libraries. "
     "Options must precede COMMAND. Everything after COMMAND is passed as its "
     "arguments.\v"

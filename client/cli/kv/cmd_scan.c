@@ -26,7 +26,8 @@ static const struct argp_option scan_options[] = {
      "List one level: for keys that contain TEXT after PREFIX, print each "
      "common prefix once", 0},
     {"type", KEY_TYPE, "TYPE", 0,
-     "Only keys of this type: string, hash, set, zset, list or stream", 0},
+     "Only keys of this type: string, hash, set, zset, list, stream, json or "
+     "bloom", 0},
     {"limit", KEY_LIMIT, "N", 0, "Print at most N keys", 0},
     {"limit-bytes", KEY_LIMIT_BYTES, "SIZE", 0,
      "Stop once keys and values add up to SIZE, such as 64K or 20M", 0},

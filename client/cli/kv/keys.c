@@ -8,6 +8,7 @@
 #include "client/cli/words.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
+#include "proto/json/doc_parse.h"
 #include "proto/limits.h"
 
 bool keys_open_pinned(struct keys *k, struct cli *cli)
@@ -150,18 +151,26 @@ void json_set_expiry(json_t *object, const struct coat_reply *reply)
                         never ? json_null() : json_u64(reply->deadline));
 }
 
-/* Indented if it is a JSON object or array: for people only. */
+/* Indents a JSON object or array. Jansson would alter its numbers. */
 static bool print_json(struct cli *cli, struct slice value)
 {
-    json_t *j;
+    const struct doc_style style = {slice_str("  "), slice_str("\n"),
+                                    slice_str(" ")};
+    struct doc_budget budget = {SIZE_MAX};
+    struct buf room = {0}, text = {0};
+    struct doc_parsed parsed;
+    bool ok;
 
     if (!value.size || (value.data[0] != '{' && value.data[0] != '['))
         return false;
-    j = json_loadb((const char *)value.data, value.size, 0, NULL);
-    if (!j)
-        return false;
-    json_print(j, cli->out);
-    return true;
+    parsed = doc_parse(&budget, value, buf_reserve(&room, value.size));
+    ok = !parsed.error && doc_format(&budget, parsed.value, &style,
+                                     8 * (size_t)VALUE_BYTES_MAX, &text);
+    if (ok)
+        fprintf(cli->out, "%.*s\n", (int)text.size, (const char *)text.data);
+    buf_release(&room);
+    buf_release(&text);
+    return ok;
 }
 
 void keys_print_value(struct cli *cli, struct slice value)

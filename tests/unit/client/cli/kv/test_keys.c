@@ -15,7 +15,7 @@ static const char *e; /* the endpoints */
  * other bytes than the value's. */
 static void json_is_indented_for_people_only(void **state)
 {
-    static const char value[] = "{\"b\":[1,2],\"a\":null}";
+    static const char value[] = "{\"b\":[1,19.90],\"a\":null}";
     struct nodes *t = nodes_start(1);
     struct run *r;
 
@@ -26,6 +26,7 @@ static void json_is_indented_for_people_only(void **state)
     r = run_cli_input(NULL, 0, true,
                       (const char *const[]){"-e", e, "get", "k", NULL});
     assert_has(r->out, "\r\n  \"b\": [");
+    assert_has(r->out, " 19.90\r\n");
     free(r);
     RUN_CODE(0, "-e", e, "set", "k", "{broken");
     r = run_cli_input(NULL, 0, true,
