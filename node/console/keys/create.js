@@ -3,7 +3,20 @@
 import { h } from "../dom.js";
 import { select } from "../widgets.js";
 import { dialog, inputFor, lineInput, ttlInput } from "./forms.js";
-import { COLLECTIONS, TYPE_NAMES, ifAbsent } from "./types.js";
+import { BLOOM, COLLECTIONS, TYPE_NAMES, ifAbsent } from "./types.js";
+
+/**
+ * The types that a Redis command creates.
+ * @type {Record<string,
+ *   Pick<import("./types.js").Collection, "inputs" | "add">>}
+ */
+const BY_COMMAND = {
+  ...COLLECTIONS,
+  [BLOOM]: {
+    inputs: ["Error rate (such as 0.01)", "Capacity"],
+    add: (key, values) => ["BF.RESERVE", key, ...values],
+  },
+};
 
 /**
  * Resolves to the new key, or to "" if the viewer cancels.
@@ -18,7 +31,7 @@ export async function createKey(keyspace, prefix) {
   const inputs = new Map();
   let type = "string";
   let key = "";
-  const labels = () => COLLECTIONS[type]?.inputs ?? ["Value"];
+  const labels = () => BY_COMMAND[type]?.inputs ?? ["Value"];
 
   /** @param {string} chosen */
   function choose(chosen) {
@@ -32,10 +45,10 @@ export async function createKey(keyspace, prefix) {
     key = name.read();
     if (!key) throw new Error("A key cannot be empty.");
     const values = labels().map((label) => inputs.get(label).read());
-    const created = type === "string"
-      ? keyspace.putIf(key, values[0], { "If-None-Match": "*" },
-        { ttl_ms: ttl.read() })
-      : keyspace.run(ifAbsent(COLLECTIONS[type].add(key, values), ttl.read()));
+    const created = type in BY_COMMAND
+      ? keyspace.run(ifAbsent(BY_COMMAND[type].add(key, values), ttl.read()))
+      : keyspace.putIf(key, type, values[0], { "If-None-Match": "*" },
+        { ttl_ms: ttl.read() });
     if (!await created) throw new Error("This key already exists.");
   }
 

@@ -5,13 +5,14 @@ import { duration } from "../format.js";
 import {
   badge, empty, facts, failure, inline, loading, spread,
 } from "../widgets.js";
+import { loadBloom } from "./bloom.js";
 import { toEscaped } from "./bytes.js";
 import { loadCollection } from "./collection.js";
 import { button, dialog, ttlInput } from "./forms.js";
 import { loader } from "./paging.js";
 import { renameKey } from "./rename.js";
 import { loadString } from "./string.js";
-import { COLLECTIONS, typeBadge } from "./types.js";
+import { BLOOM, COLLECTIONS, typeBadge } from "./types.js";
 
 /** @typedef {import("../dom.js").Child} Child */
 
@@ -67,7 +68,6 @@ const remove = ({ keyspace, key, change }) => change("Delete this key?",
 async function render(open, type, ttl) {
   const end = Date.now() + ttl;
   const remaining = () => ttl < 0 ? 0 : Math.max(end - Date.now(), 1);
-  const load = type in COLLECTIONS ? loadCollection : loadString;
   /** @param {Content} content */
   const panel = (content) => [
     h("header", { class: "key-name" },
@@ -85,12 +85,14 @@ async function render(open, type, ttl) {
       ] : badge("plain", "Read-only"))),
     h("div", { class: "stack tight key-content" }, content.body),
   ];
+  const loaded = type in COLLECTIONS
+    ? loadCollection(open, COLLECTIONS[type],
+      (part) => open.job.show(panel(part)))
+    : type === BLOOM ? loadBloom(open) : loadString(open, type);
   // Show a load error in place of the content, so that the key can still be
   // deleted.
-  return panel(
-    await load(open, COLLECTIONS[type], (part) => open.job.show(panel(part)))
-      .catch((error) =>
-        ({ facts: {}, action: null, body: failure(error.message) })));
+  return panel(await loaded.catch((error) =>
+    ({ facts: {}, action: null, body: failure(error.message) })));
 }
 
 /**

@@ -127,7 +127,8 @@ const NOTATIONS = {
  * @param {string} label @returns {Input}
  */
 export function valueInput(label, bytes = "") {
-  const area = h("textarea", { ...VERBATIM, rows: 8, "aria-label": label });
+  const rows = Math.max(bytes.split("\n", 20).length, 8);
+  const area = h("textarea", { ...VERBATIM, rows, "aria-label": label });
   const head = h("div");
   let notation = "text";
   const read = () => NOTATIONS[notation].parse(area.value);

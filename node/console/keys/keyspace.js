@@ -1,11 +1,11 @@
-// The requests of the key browser: /v1/kv and /redis, within one keyspace.
+// The requests of the key browser: /v1 and /redis, within one keyspace.
 
 import { ApiError, postJson, requestOnce, requestWithRetries } from "../api.js";
 import * as format from "../format.js";
 import {
   fromArray, fromField, fromText, percentEncode, toArray,
 } from "./bytes.js";
-import { COLLECTIONS } from "./types.js";
+import { COLLECTIONS, DOCUMENT } from "./types.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
 /** @typedef {(Bytes | number)[]} Command */
@@ -122,10 +122,11 @@ export class Keyspace {
   /**
    * Returns the key's URL. The key is in the query, because browsers would
    * normalize a key like ".." in the path.
-   * @param {Bytes} key
+   * @param {Bytes} key @param {string} type "string" or DOCUMENT.
    */
-  keyUrl(key, query = {}) {
-    return this.url("/v1/kv/", { key, ...query });
+  keyUrl(key, type, query = {}) {
+    const path = type === DOCUMENT ? "/v1/json/" : "/v1/kv/";
+    return this.url(path, { key, ...query });
   }
 
   /** @param {string} url */
@@ -177,12 +178,16 @@ export class Keyspace {
     missing.forEach((entry, i) => (entry.length = replies[i].result));
   }
 
-  /** Reads a string's first bytes. @param {Bytes} key @param {number} limit */
-  async get(key, limit) {
-    const response = await this.#read(this.keyUrl(key));
+  /**
+   * Reads the first bytes of a string or a document.
+   * @param {Bytes} key @param {string} type @param {number} limit
+   */
+  async get(key, type, limit) {
+    const response = await this.#read(this.keyUrl(key, type));
     const value = await readUpTo(response, limit);
     // Content-Length is no guide: a proxy may have compressed the response.
-    const size = value.length > limit ? await this.run(["STRLEN", key]) : 0;
+    const measure = type === DOCUMENT ? ["JSON.DEBUG", "MEMORY"] : ["STRLEN"];
+    const size = value.length > limit ? await this.run([...measure, key]) : 0;
     return {
       value: value.slice(0, limit),
       size: Math.max(value.length, size),
@@ -191,14 +196,25 @@ export class Keyspace {
   }
 
   /**
-   * Writes a string. Returns false if the condition does not hold.
-   * @param {Bytes} key @param {Bytes} value
+   * Reads a document as indented text, or null if that is too long. The node
+   * indents it, because JSON.parse() would round numbers and reorder names.
+   * @param {Bytes} key @param {number} limit
+   */
+  async indented(key, limit) {
+    const url = this.keyUrl(key, DOCUMENT, { indent: 2 });
+    const text = await readUpTo(await this.#read(url), limit);
+    return text.length > limit ? null : text;
+  }
+
+  /**
+   * Writes a string or a document. Returns false if the condition fails.
+   * @param {Bytes} key @param {string} type @param {Bytes} value
    * @param {Record<string, string>} headers The condition.
    * @param {{ttl_ms: number} | {keep_ttl: 1}} expiry
    */
-  async putIf(key, value, headers, expiry) {
+  async putIf(key, type, value, headers, expiry) {
     try {
-      await requestOnce(this.keyUrl(key, expiry),
+      await requestOnce(this.keyUrl(key, type, expiry),
         { method: "PUT", headers, body: toArray(value), signal: this.signal });
       return true;
     } catch (error) {

@@ -39,6 +39,9 @@ import { h } from "../dom.js";
  * @property {(key: Bytes, row: Row) => Command} remove
  */
 
+export const DOCUMENT = "ReJSON-RL";
+export const BLOOM = "MBbloom--";
+
 /** @type {Record<string, string>} */
 export const TYPE_NAMES = {
   string: "String",
@@ -47,6 +50,8 @@ export const TYPE_NAMES = {
   set: "Set",
   zset: "Sorted set",
   stream: "Stream",
+  [DOCUMENT]: "JSON",
+  [BLOOM]: "Bloom",
 };
 
 /** @param {string} type */

@@ -81,6 +81,13 @@ def the_key_browser_shows_and_edits_every_type():
 
 
 @test(full=True)
+def the_key_browser_handles_documents_and_filters():
+    """Breaks if an edit rounds a number, reorders members or loses another
+    client's write."""
+    drive("keys_documents.mjs", secure=False)
+
+
+@test(full=True)
 def the_key_browser_edits_with_tls_and_a_login():
     """Breaks if a request of the key browser does not use the login
     session."""
