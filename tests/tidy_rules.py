@@ -94,7 +94,7 @@ MAY_INCLUDE = {
     "node/front/http/redis/": [*_FOR_FRONTENDS, "node/front/http/",
                                "node/front/redis/admin/gateway.h"],
     "node/front/http/kv/": [*_FOR_FRONTENDS, "node/front/http/",
-                            "client/coatcheck.h", "client/document.h",
+                            "client/coatcheck.h", "client/json/document.h",
                             "client/embedded.h"],
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",
@@ -247,7 +247,7 @@ UNTESTED |= {name: "see tests/system/history/test_history_space.py"
              for name in ("client/view/history.c",
                           "node/shell/history/footprint_meter.c",
                           "node/shell/history/image_reader.c")}
-UNTESTED["client/document.c"] = "see tests/system/http_api/test_http_json.py"
+UNTESTED["client/json/document.c"] = "see test_http_json.py in tests/system"
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \
     "see tests/system/redis_txn/test_redis_contexts.py"

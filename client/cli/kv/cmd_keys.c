@@ -13,7 +13,7 @@
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
 #include "client/cli/kv/write_options.h"
-#include "client/document.h"
+#include "client/json/document.h"
 #include "proto/call/call_flags.h"
 #include "proto/op/value_type.h"
 

@@ -118,7 +118,7 @@ def check_other_routes(c, h):
         same([events.next()[0], events.next()[0]], ["put", "expire"])
 
 
-@test(ci=True)
+@test
 def http_documents_have_paths_conditions_and_expiry():
     """Breaks if a status code changes with a command's error text, or a refused
     write still sets its TTL."""

@@ -105,7 +105,8 @@ def guarded_requests():
             if kind != "REDIS":
                 query = "?prefix=" if path == "/v1/watch" else \
                     "?incr=1" if method == "POST" else ""
-                yield method, path.replace("*", "hidden") + query, None
+                key = "hidden.json" if "json" in path else "hidden"
+                yield method, path.replace("*", key) + query, None
             elif "*" in path:
                 yield method, path.replace("*", "get/hidden"), None
             else:
@@ -120,6 +121,7 @@ def no_route_serves_anything_without_a_login_or_rights():
     request on its connection."""
     with single() as c, Http(c.nodes[1], None) as h:
         check(h.request("PUT", "/v1/kv/hidden", b"treasure"), 204)
+        check(h.request("PUT", "/v1/json/hidden.json", ["treasure"]), 204)
         add_users(c, nobody=None)
         token = run(c, "token", "create", "nobody", "t")
         logins = ({"Authorization": basic("nobody", PASSWORD)},

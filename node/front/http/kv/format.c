@@ -112,6 +112,9 @@ void kv_fail_document(struct exchange *x, enum coat_status st,
                        "upgrade`", false);
     else if (st == COAT_WRONG_TYPE)
         exchange_fail(x, STATUS_WRONG_TYPE, detail);
+    else if (st == COAT_TOO_LARGE)
+        kv_fail(x, st, "the request takes too much work, or its response "
+                       "exceeds 16 MiB: use a narrower path");
     else
         kv_fail(x, st, detail);
 }

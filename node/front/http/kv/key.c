@@ -2,7 +2,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "client/document.h"
+#include "client/json/document.h"
 #include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/http/kv/keyed_write.h"

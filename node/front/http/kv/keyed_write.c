@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/document.h"
+#include "client/json/document.h"
 #include "node/front/http/idempotency.h"
 #include "node/front/http/kv/format.h"
 #include "node/front/traffic.h"

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "client/document.h"
+#include "client/json/document.h"
 #include "proto/codec/codec.h"
 #include "rpc/text/event_source.h"
 #include "rpc/text/resp.h"

@@ -1,5 +1,5 @@
 /* document.c - see document.h. */
-#include "client/document.h"
+#include "client/json/document.h"
 
 #include <stdio.h>
 #include <stdlib.h>

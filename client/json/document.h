@@ -1,7 +1,7 @@
 /* document.h - reads and writes JSON documents with the conditions, versions
  * and statuses of strings. For the CLI and the HTTP frontend; not exported. */
-#ifndef CLIENT_DOCUMENT_H
-#define CLIENT_DOCUMENT_H
+#ifndef CLIENT_JSON_DOCUMENT_H
+#define CLIENT_JSON_DOCUMENT_H
 
 #include "client/coatcheck.h"
 #include "proto/call/calls.h"
