@@ -35,7 +35,7 @@ enum answer_kind {
     ANSWER_SET = 8,
     ANSWER_MAP = 9,
     ANSWER_PAIRS = 10,   /* RESP2: one flat array; RESP3: arrays of two */
-    ANSWER_BOOLEAN = 11, /* only from scripts, like BIG and VERBATIM */
+    ANSWER_BOOLEAN = 11, /* RESP2: 0 or 1 */
     ANSWER_BIG = 12,     /* the digits of a large integer */
     ANSWER_VERBATIM = 13, /* a string prefixed with "txt:" */
     ANSWER_KEYED = 14,   /* RESP2: arrays of two; RESP3: a map */

@@ -1,6 +1,7 @@
 /* bloom_commands.c - the BF.* commands. */
 #include "node/machine/calls/functions.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "node/machine/types/bloom/bloom_value.h"
@@ -178,6 +179,27 @@ void call_bloom_card(struct call *c)
 
     answer_integer(
         c->out, bloom_value_open(c, c->words[1], &v) ? (int64_t)v.b.items : 0);
+}
+
+void call_bloom_debug(struct call *c)
+{
+    struct bloom_value v;
+    char text[192];
+
+    if (!open_existing(c, &v))
+        return;
+    answer_begin(c->out, ANSWER_ARRAY, (uint32_t)v.b.n_layers + 1);
+    snprintf(text, sizeof text, "size:%" PRIu64, v.b.items);
+    answer_bytes(c->out, slice_str(text));
+    for (uint64_t i = 0; i < v.b.n_layers; i++) {
+        const struct bloom_layer *l = &v.b.layers[i];
+
+        snprintf(text, sizeof text,
+                 "bytes:%" PRIu64 " bits:%" PRIu64 " hashes:%" PRIu64
+                 " hashwidth:64 capacity:%" PRIu64 " size:%" PRIu64 " ratio:%g",
+                 l->bytes, l->bits, l->hashes, l->capacity, l->items, l->error);
+        answer_bytes(c->out, slice_str(text));
+    }
 }
 
 struct field {

@@ -14,6 +14,9 @@ static void items_are_added_once(void **state)
 
     assert_says(c, "bf.mexists k a b", "[#0 #0]");
     assert_says(c, "bf.card k", "0");
+    assert_says(c, "bf.reserve layers 0.01 100", "+OK");
+    assert_says(c, "bf.debug layers", "['size:0' 'bytes:144 bits:1152 "
+                "hashes:8 hashwidth:64 capacity:100 size:0 ratio:0.005']");
     assert_says(c, "bf.madd k a \"\" a", "[#1 #1 #0]");
     assert_string_equal(caller_key_events(c), "bf.add:k ");
     assert_says(c, "bf.add k a", "#0");
