@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "proto/base/decimal.h"
 #include "proto/text/json_scan.h"
 
 /* Input that is already compact is copied to the output in long runs. */
@@ -106,6 +107,18 @@ static bool may_overflow(struct slice number)
             number.data[at - 1] != '-');
 }
 
+/* Costs no budget, so that every stored document can be parsed again. */
+static bool overflows(struct slice number)
+{
+    bool minus = number.data[0] == '-';
+    struct slice magnitude = slice_of(number.data + minus, number.size - minus);
+
+    if (decimal_is(magnitude) &&
+        decimal_compare(magnitude, slice_str("1.7976931348623158e308")) <= 0)
+        return false;
+    return isinf(doc_double(&(struct doc_budget){0}, magnitude));
+}
+
 static bool parse_number(struct parser *p)
 {
     size_t end = p->at;
@@ -116,7 +129,7 @@ static bool parse_number(struct parser *p)
         return fail(p, number.size ? "invalid number" : "expected a value");
     if (number.size > DOC_NUMBER_MAX)
         return fail(p, "a number has at most 1024 characters");
-    if (may_overflow(number) && isinf(doc_double(p->budget, number)))
+    if (may_overflow(number) && overflows(number))
         return fail(p, "number out of range");
     p->at = end;
     return true;

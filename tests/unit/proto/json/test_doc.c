@@ -34,6 +34,17 @@ static void order_and_digits_are_kept(void **state UNUSED)
     assert_parsed("1e-999", "1e-999");
 }
 
+/* Would break: a document that grew by edits is dumped, but cannot be loaded.
+ * The largest one gets a budget of eight times its size. */
+static void large_numbers_cost_no_more_than_others(void **state UNUSED)
+{
+    struct slice text = slice_str("[1e300,-1e300,1.7976931348623157e308]");
+    uint8_t room[64];
+
+    assert_null(
+        doc_parse(&(struct doc_budget){8 * text.size}, text, room).error);
+}
+
 static void equal_strings_have_equal_bytes(void **state UNUSED)
 {
     assert_parsed("\"\\u0041\\/\\u00e9\\ud83d\\ude00\"", "\"A/é😀\"");
@@ -113,6 +124,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(order_and_digits_are_kept),
+        cmocka_unit_test(large_numbers_cost_no_more_than_others),
         cmocka_unit_test(equal_strings_have_equal_bytes),
         cmocka_unit_test(errors_have_a_position),
         cmocka_unit_test(formatting_leaves_strings_alone),
