@@ -23,6 +23,8 @@ static void the_last_matching_rule_decides(void **state UNUSED)
     assert_true(denies("+info -@dangerous", "info", ""));
     assert_true(denies("-config +config|get", "config", "SET"));
     assert_false(denies("-config +config|get", "config", "GET"));
+    assert_true(denies("-@write", "xgroup", "import"));
+    assert_true(denies("-@read", "xinfo", "export"));
     assert_false(denies("-get -future -@future", "getdel", ""));
 }
 
