@@ -261,6 +261,10 @@ TESTED_BY = {
     "node/core/history/history_vitals.c": "trimmer",
     "proto/archive/archive_name.c": "archive_file",
     "proto/auth/command_table.c": "command_rules",
+    "client/agent/deposed.c": "promotion",
+    **{f"client/agent/follow/{name}.c": "follower"
+       for name in ("fetcher", "log_run", "overview", "page_sender", "probes",
+                    "transfers")},
     "client/agent/step.c": "switchover",
     "node/core/standby/startup_wait.c": "fence_keeper",
     "node/core/receivers.c": "shard_cluster",
