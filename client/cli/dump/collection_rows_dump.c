@@ -390,19 +390,41 @@ static bool has_only_grown(const struct bloom *was, const struct bloom *now)
     return same;
 }
 
+/* Gets the number that distinguishes a filter from one that replaces it. */
+static enum coat_status ask_identity(const struct reading *r, int64_t *out)
+{
+    const struct coat_bytes w[] = {word("OBJECT"), word("SEED"),
+                                   {r->d->key.data, r->d->key.size}};
+    struct coat_answer *a = NULL;
+    enum coat_status rv = r->d->run(r->d->arg, w, ARRAY_LEN(w), &a);
+
+    *out = rv ? 0 : a->integer;
+    coat_answer_free(a);
+    return rv;
+}
+
 /* Bits are never cleared, so the layers in the header hold all items that were
- * added before it was read. Later layers are left out. */
+ * added before it was read. Later layers are left out. A part of a filter would
+ * forget items, so rows wait in a temporary file until the last is read. */
 static enum coat_status read_filter(struct reading *r, FILE *out)
 {
     struct coat_answer *a = NULL;
     struct bloom first, last;
-    enum coat_status rv = ask_header(r, &a, &first);
+    int64_t before, after;
+    enum coat_status rv = ask_identity(r, &before);
     json_t *elements = json_array();
     uint64_t bytes = 0, offset;
+    FILE *aside = NULL;
 
+    if (!rv)
+        rv = ask_header(r, &a, &first);
     for (bool more = !rv; more;) {
         if (bytes >= COLLECTION_ROW_BYTES) {
-            row_print(r, "elements_base64", elements, true, out);
+            if (!aside && !(aside = temp_file_stream())) {
+                rv = COAT_IO_ERROR;
+                break;
+            }
+            row_print(r, "elements_base64", elements, true, aside);
             elements = json_array();
             bytes = 0;
         }
@@ -412,14 +434,19 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
                                 json_base64(chunk_of(a))));
         bytes += chunk_of(a).size;
         rv = ask_part(r, a->items[0].integer, &a);
-        more = !rv && a->items[0].integer && !ferror(out) &&
+        more = !rv && a->items[0].integer &&
                bloom_chunk_offset(&first, a->items[0].integer,
                                   chunk_of(a).size, &offset);
     }
     if (!rv && !(rv = ask_header(r, &a, &last)) &&
-        !has_only_grown(&first, &last))
+        !(rv = ask_identity(r, &after)) &&
+        (before != after || !has_only_grown(&first, &last)))
         rv = COAT_WRONG_TYPE;
-    if (!rv || (rv == COAT_WRONG_TYPE && r->from))
+    if (!rv && aside && !copy_file(aside, out))
+        rv = COAT_IO_ERROR;
+    if (aside)
+        fclose(aside);
+    if (!rv)
         row_print(r, "elements_base64", elements, false, out);
     else
         json_decref(elements);

@@ -177,6 +177,8 @@ bool call_gets_default_ttl(const struct call *c, const struct held *to,
     case CALL_PFADD: /* a HyperLogLog is treated like a set */
     case CALL_PFMERGE:
         return made;
+    case CALL_BF_LOADCHUNK: /* the header replaces a filter */
+        return call_is(c, 2, "1");
     case CALL_COPY:
     case CALL_ASSIGN:
     case CALL_RESTORE:

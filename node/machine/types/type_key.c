@@ -6,6 +6,7 @@
 #include "node/machine/calls/functions.h"
 #include "node/machine/collection/collection.h"
 #include "node/machine/collection/paged.h"
+#include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/string/string_value.h"
 
 void call_key_del(struct call *c)
@@ -250,11 +251,13 @@ static void answer_property(struct call *c, enum sub sub)
 }
 
 /* OBJECT SEED. Replies with the seed by which a large hash or set orders its
- * elements (paged.h), so that a loader can send them in that order. */
+ * elements (paged.h), so that a loader can send them in that order. For a Bloom
+ * filter, replies with its identity. */
 static void answer_seed(struct call *c)
 {
     struct layout_collection head;
     struct paged_roots roots;
+    struct bloom_value filter;
     struct held h;
 
     if (call_read(c, c->words[2], 0, &h) &&
@@ -262,6 +265,9 @@ static void answer_seed(struct call *c)
         h.flags & LAYOUT_TREE &&
         collection_roots(h.flags, h.body, &head, &roots))
         answer_integer(c->out, (int64_t)roots.seed);
+    else if (h.type == LAYOUT_TYPE_BLOOM &&
+             bloom_value_open(c, c->words[2], &filter))
+        answer_integer(c->out, (int64_t)filter.identity);
     else
         answer_null(c->out);
 }

@@ -27,20 +27,21 @@ static bool load_header(struct bloom_value *v)
     struct element e;
 
     if (!collection_find(v->k, header_name, &e) ||
-        bloom_decode(e.value, &v->b) || note.size != sizeof last->items)
+        bloom_decode(e.value, &v->b) || note.size != 2 * sizeof(uint64_t))
         return false;
     last = last_layer(v);
     v->b.items += get_u64(note.data) - last->items;
     last->items = get_u64(note.data);
+    v->identity = get_u64(note.data + sizeof(uint64_t));
     v->size = bloom_offset(&v->b, v->b.n_layers);
     return last->items <= last->capacity;
 }
 
 static void save_items(struct bloom_value *v)
 {
-    const uint64_t *items = &last_layer(v)->items;
+    const uint64_t note[] = {last_layer(v)->items, v->identity};
 
-    collection_set_note(v->k, slice_of(items, sizeof *items));
+    collection_set_note(v->k, slice_of(note, sizeof note));
 }
 
 static void save_header(struct bloom_value *v)
@@ -71,6 +72,7 @@ bool bloom_value_create(struct call *c, struct slice key, const struct bloom *b,
 {
     out->call = c;
     out->b = *b;
+    out->identity = rng_next(&c->rng);
     out->k = collection_create(c, key, LAYOUT_TYPE_BLOOM);
     if (out->k)
         save_header(out);

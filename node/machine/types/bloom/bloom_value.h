@@ -5,8 +5,12 @@
  * bytes. An absent block and the rest of a short one are zeroes, so reserving
  * is cheap, and the order lets a dump skip absent blocks.
  *
- * The collection's note is a u64: the items of the last layer. It overrides the
- * header, so that adding an item writes only the key's record and blocks. */
+ * The collection's note is
+ *
+ *   u64 items of the last layer | u64 identity
+ *
+ * The first overrides the header, so that adding an item writes only the key's
+ * record and blocks. */
 #ifndef NODE_MACHINE_TYPES_BLOOM_BLOOM_VALUE_H
 #define NODE_MACHINE_TYPES_BLOOM_BLOOM_VALUE_H
 
@@ -21,6 +25,7 @@ struct bloom_value {
     struct call *call;
     struct collection *k; /* after changes, the caller must end it */
     uint64_t size;        /* bytes of all layers */
+    uint64_t identity;    /* random; tells a dump that the key was replaced */
     struct bloom b;
 };
 

@@ -95,9 +95,7 @@ static void add_filter(struct dumping *d)
         too_large(d->c);
         return;
     }
-    /* Absent blocks cost no pages, so count them as work. */
-    if (call_scans(d->c, v.size))
-        bloom_value_read(&v, 0, v.size, buf_grow(&bytes, v.size));
+    bloom_value_read(&v, 0, v.size, buf_grow(&bytes, v.size));
     add(d, &(struct rdb_item){.value = buf_slice(&bytes)});
     buf_clear(&bytes);
     bloom_encode(&v.b, &bytes);

@@ -465,13 +465,14 @@ static void a_filter_may_change_while_it_is_read(void **state)
     static const char *const cases[][3] = {
         {"+bf.madd k b c d e", "bf.exists k a", "#1"},
         {"bf.insert k capacity 500 items z", "bf.exists k z", "#1"},
+        {"bf.insert k capacity 1 items x y z", "bf.card k", "3"},
         {"json.set k $ 7", "json.get k", "'7'"},
         {"del k", "exists k", "0"}};
     struct caller *c = *state;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const char *const commands[] = {"bf.insert k capacity 1 items a",
-                                        cases[i][0], NULL};
+                                        "", cases[i][0], NULL};
         char *text;
 
         meanwhile = commands;
@@ -483,12 +484,28 @@ static void a_filter_may_change_while_it_is_read(void **state)
     }
 }
 
+static void a_deleted_filter_leaves_no_partial_rows(void **state)
+{
+    const char *const commands[] = {"", "", "", "", "", "", "del k", NULL};
+    struct caller *c = *state;
+    char *text;
+
+    caller_says(c, "bf.reserve k 0.01 6000000");
+    for (unsigned i = 0; i < 1500; i++)
+        caller_says(c, "bf.add k %u", i);
+    meanwhile = commands;
+    text = dump(c, "MBbloom--", COAT_OK);
+    assert_int_equal(strlen(text), 0);
+    free(text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CALLER_TEST(each_type_has_its_row),
         CALLER_TEST(a_document_is_one_string),
         CALLER_TEST(a_filter_may_change_while_it_is_read),
+        CALLER_TEST(a_deleted_filter_leaves_no_partial_rows),
         CALLER_TEST(large_ones_come_back_whole),
         CALLER_TEST(consumer_groups_come_back),
         CALLER_TEST(a_long_list_that_changes_is_refused),

@@ -35,7 +35,7 @@ static void stored_bytes_do_not_depend_on_the_cache(void **state UNUSED)
         mock_fill(s, "bf.madd k", "item#", 0, 1500);
         mock_reply(s, "bf.reserve sparse 0.01 1000000");
         mock_fill(s, "bf.madd sparse", "item#", 0, 200);
-        assert_int_equal(checksum(s), 0x6d7f6ef1);
+        assert_int_equal(checksum(s), 0xfc1bb23c);
         mock_free(s);
     }
 }
