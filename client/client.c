@@ -368,8 +368,9 @@ enum coat_status operate_submit(struct coat_client *c,
     }
     engine_read_clock(c);
     r = request_take(&c->pool);
-    r->consistency = write || o.op == OP_LOOK ? CONSISTENCY_LINEARIZABLE
-                                              : consistency_of(c, how);
+    r->consistency = write || (o.op == OP_LOOK && !(o.flags & OPERATION_META))
+                         ? CONSISTENCY_LINEARIZABLE
+                         : consistency_of(c, how);
     r->op = message_for(c, &o);
     r->operation = o.op;
     if (r->op == REQUEST_OPERATE && r->consistency == CONSISTENCY_STALE)

@@ -260,7 +260,7 @@ static enum status check_flagged(const struct operation *o, uint32_t allowed,
 
     *why = "a flag is not allowed for this call";
     if (!kind || kind->family != FAMILY_JSON || kind->last != 1 ||
-        o->flags & ~allowed ||
+        o->flags & ~(allowed | OPERATION_STALE) ||
         (o->flags & OPERATION_TTL &&
          (o->flags & OPERATION_PERSIST || !o->expire)))
         return STATUS_INVALID;

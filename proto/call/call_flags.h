@@ -8,7 +8,8 @@
  *   PERSIST  likewise with the keyspace's default, which may be none
  *
  * On a LOOK:
- *   META     u64 version | u64 deadline | u64 clock follow the answer */
+ *   META     u64 version | u64 deadline | u64 clock follow the answer. It may
+ *            be combined with STALE. */
 #ifndef PROTO_CALL_CALL_FLAGS_H
 #define PROTO_CALL_CALL_FLAGS_H
 

@@ -1,4 +1,5 @@
 /* eval.c - see eval.h. */
+#include "proto/call/call_flags.h"
 #include "proto/call/call_names.h"
 #include "proto/call/eval.h"
 
@@ -139,6 +140,7 @@ static enum status decode_multi(struct reader *r, uint32_t items_max,
     out->steps = rest_of(r);
     for (uint32_t i = 0; i < out->n_steps; i++)
         if (operation_decode(r, &step) != STATUS_OK ||
+            step.flags & (CALL_CONDITIONS | CALL_EXPIRY | OPERATION_META) ||
             (step.op == OP_EVAL ? (uint8_t)step.argument != EVAL_SCRIPT
                                 : step.op != OP_CALL && step.op != OP_LOOK))
             return STATUS_BAD_MESSAGE;

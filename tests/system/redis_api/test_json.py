@@ -40,6 +40,13 @@ def documents_change_atomically_across_groups():
         same(r.ask("JSON.SET", "doc0x", "$", 1), "OK")
         expect(r.ask("TTL", "doc0x") > 0, "the TTL is kept")
 
+        def read_stale():
+            return c.cli("get", "--stale", "doc0x", endpoint=2).text.strip()
+
+        r.ask("JSON.SET", "doc0x", "$", 1)  # tells node 2 of the first commit
+        c.nodes[3].kill()
+        wait_until(lambda: read_stale() == "1", 30, "a read without a majority")
+
 
 @test(ci=True)
 def documents_have_the_shapes_of_resp3_and_send_events():
