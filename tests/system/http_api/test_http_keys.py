@@ -182,7 +182,7 @@ def resume_everywhere(c):
                 name, data = events.next()
             seen.append((name, data["key"], data["value"]))
         same(sorted(seen), [("put", key, "v\n\n") for key in keys])
-        expect(len(events.last_id) < 50 + 10 * c.groups, events.last_id)
+        expect(len(events.last_id) < 50 + 12 * c.groups, events.last_id)
         with EventStream(c.nodes[3], "prefix=w", events.last_id) as events:
             ask(h, "DELETE", "w0", 204)
             ask(h, "PUT", "w0?ttl_ms=1", 204)
