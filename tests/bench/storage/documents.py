@@ -1,8 +1,9 @@
-"""documents.py - JSON documents on one node, beside hashes and Kvrocks.
+"""documents.py - JSON beside hashes and Kvrocks, and Bloom filters; one node.
 
 All writes are synced. The rows take turns, and a figure is the median of the
 rounds. CPU time is the server's, per request."""
 import json
+import random
 import statistics
 import subprocess
 import sys
@@ -36,17 +37,21 @@ ROWS = {
     "edit in 1 MB": (1, 200, ["json.numincrby", "large",
                               "$.items[14000].n", "1"]),
 }
+FILTERS = {"small": 100_000, "huge": 100_000_000}  # their capacities
+FILTER_ROWS = {f"{name}, {key} filter": (50, 30_000, [name, key, R])
+               for name in ("BF.EXISTS", "BF.ADD") for key in FILTERS}
 
 
 def measure(o: Namespace, server: Server, title: str) -> tuple[float, float]:
     """Returns requests per second, and microseconds of CPU for each."""
-    clients, count, command = ROWS[title]
+    clients, count, command = (ROWS | FILTER_ROWS)[title]
+    among = KEYS if title in ROWS else 10 ** 9
     if server.name == "Kvrocks":
         count //= 5
     cpu = common.cpu_seconds([server.process])
     done = subprocess.run(
         [o.benchmark, "-h", "127.0.0.1", "-p", str(server.port), "--csv",
-         "-c", str(clients), "-n", str(count), "-r", str(KEYS), *command],
+         "-c", str(clients), "-n", str(count), "-r", str(among), *command],
         capture_output=True, text=True, timeout=600)
     cluster.expect(done.returncode == 0, f"{title}: {done.stderr[-300:]}")
     cpu = common.cpu_seconds([server.process]) - cpu
@@ -59,6 +64,20 @@ def fill(server: Server) -> None:
     for i in range(KEYS):
         r.pipeline([("HSET", f"h:{i:012}", "f", SMALL),
                     ("JSON.SET", f"j:{i:012}", "$", SMALL)])
+
+
+def fill_filters(server: Server) -> None:
+    """Sets half of the bits, as in a full filter, and warms the cache."""
+    r = Resp(server.port)
+    for key, capacity in FILTERS.items():
+        r.ask("BF.RESERVE", key, 0.01, capacity)
+        size = int(r.ask("BF.DEBUG", key)[1].split()[0].partition(b":")[2])
+        for at in range(0, size, 1 << 20):
+            chunk = random.randbytes(min(1 << 20, size - at))
+            reply = r.ask("BF.LOADCHUNK", key, at + len(chunk) + 1, chunk)
+            cluster.expect(reply == "OK", reply)
+        for first in range(0, 500_000, 500):
+            r.ask("BF.MEXISTS", key, *range(first, first + 500))
 
 
 def main() -> int:
@@ -80,11 +99,14 @@ def main() -> int:
         fill(peer)
         rounds = [{title: (*measure(o, ours, title), *measure(o, peer, title))
                    for title in ROWS} for _ in range(o.rounds)]
+        fill_filters(ours)
+        for results in rounds:
+            results.update({t: measure(o, ours, t) for t in FILTER_ROWS})
     common.print_table(
         ["workload", "requests/s", "CPU µs", "Kvrocks: requests/s", "CPU µs"],
         [[title, *(f"{statistics.median(column):,.1f}"
                    for column in zip(*(r[title] for r in rounds)))]
-         for title in ROWS])
+         for title in ROWS | FILTER_ROWS])
     return 0
 
 
