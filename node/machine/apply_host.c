@@ -619,7 +619,7 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
         read_key, write_key, remove_key, expire_key,  rename_key,
         new_tree,    read_page, write_page, remove_page, record_key_event,
         patch_page, .allows = allows, .defer = defer, .may_page = may_page,
-        .assembles = count_assembled, .scans = count_scanned};
+        .assembles = count_assembled, .scans = count_scanned, .applies = true};
     const bool is_step = removal_is_pending(&h->removal);
     const struct apply_host_mark mark = apply_host_mark(h);
     struct ownership_check all = {h, w, STATUS_OK};

@@ -237,8 +237,8 @@ bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
         cmd->complaint = "not executed: " CALL_DUMP_LIMIT;
     if (r->status == STATUS_TOO_LARGE && cmd->what->call &&
         cmd->what->call->family == FAMILY_JSON)
-        cmd->complaint = "not executed: it would scan more than 128 MiB of "
-                         "JSON or return more than 16 MiB; use a narrower path";
+        cmd->complaint = "not executed: it would scan too much JSON or return "
+                         "more than 16 MiB; use a narrower path";
     if (r->status != STATUS_OK)
         return false;
     redis_write_answer(out, cmd->protocol, r->value);

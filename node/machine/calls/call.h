@@ -117,6 +117,7 @@ struct call_host {
      * means CALL_SCAN_MAX. */
     size_t (*scans)(struct call *c, size_t size);
 
+    bool applies;      /* every replica runs the call on its event loop */
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* If nonzero, replicas do not run the command but receive the values that
      * it wrote (assign.h), in at most this many bytes. If 0, they run it, in

@@ -120,10 +120,12 @@ def the_work_on_documents_is_bounded_per_request():
     costly = ("JSON.DEL", "k", "$..*..*..none")
     with Cluster(1, 3) as c:
         r = Resp(c.nodes[1].redis_port)
-        r.ask("JSON.SET", "k", "$", "[" * 100 + "]" * 100)
+        r.ask("JSON.SET", "k", "$", "[" * 60 + "]" * 60)
         for name in "JSON.GET", "JSON.DEL":
-            refused(r.ask(name, "k", "$" + "..*" * 9), "128 MiB")
-        same(r.pipeline([costly] * 12), [0] * 12)
+            refused(r.ask(name, "k", "$" + "..*" * 9), "narrower path")
+        same(r.ask("JSON.GET", "k", "$..*..*..*..none"), b"[]")
+        refused(r.ask("JSON.DEL", "k", "$..*..*..*..none"), "narrower path")
+        same(r.pipeline([costly] * 100), [0] * 100)
         for keys in ["k"], ["k", *KEYS]:
             refused(r.pipeline([("MULTI",), *[costly] * 1000, ("DEL", *keys),
                                 ("EXEC",)])[-1], "too much")

@@ -97,11 +97,30 @@ bool json_call_read(struct json_call *j, uint32_t i)
     return spend(j, DOCUMENT_COST + v->text.size / 2);
 }
 
+/* A replica sends no heartbeats during a call, so paths get only a part of the
+ * budget there, and little for a small document. A write has this limit on
+ * every host, because replicas will repeat it. */
+static void search(struct json_call *j)
+{
+    enum { LEAST = 4 << 20, PER_BYTE = 64, MOST = 48 << 20 };
+    size_t most = MIN_OF(LEAST + PER_BYTE * j->document.text.size,
+                         MOST - j->searched);
+    bool limited = j->c->host->applies || j->c->kind->traits & CALL_WRITES;
+    size_t granted = limited ? MIN_OF(most, j->budget.left) : j->budget.left;
+    struct doc_budget part = {granted};
+
+    jsonpath_select(&part, &j->path, j->document.text, &j->found);
+    j->searched += granted - part.left;
+    doc_spend(&j->budget, granted - part.left);
+    if (!part.left)
+        call_stop(j->c, STATUS_TOO_LARGE);
+}
+
 bool json_call_select(struct json_call *j)
 {
     buf_clear(&j->found);
     if (j->document.exists)
-        jsonpath_select(&j->budget, &j->path, j->document.text, &j->found);
+        search(j);
     else
         call_error(j->c, "ERR could not perform this operation on a key that "
                          "doesn't exist");

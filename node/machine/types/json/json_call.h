@@ -17,6 +17,7 @@
 struct json_call {
     struct call *c;
     struct doc_budget budget;
+    size_t searched; /* the part of the budget that paths have used */
     struct json_value document;
     struct slice path_text;
     struct jsonpath path;
