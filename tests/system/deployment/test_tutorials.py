@@ -1,11 +1,13 @@
-"""test_tutorials.py - the commands of the tutorials and of the migration guide
+"""test_tutorials.py - the tutorials, the recipes and the migration guide
 print what the manual shows.
 
 In a ```console block "$ " begins a command, and its output follows. A line of
 three dots stands for any number of lines. A ```c block after "Save it as
-`NAME`:" is written to that file."""
+`NAME`:" is written to that file. The ```pycon blocks run last, as one
+doctest."""
 import os
 import re
+import shlex
 import subprocess
 
 from cluster import Cluster, expect, program
@@ -22,8 +24,15 @@ PLAIN = "the tutorials use a cluster without TLS"
 def steps_of(page):
     """Returns the page's (command, expected output) pairs."""
     with open(os.path.join(DOCS, page)) as f:
-        blocks = re.findall(r"^```console\n(.*?)^```", f.read(), re.M | re.S)
-    return re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", "".join(blocks), re.M)
+        text = f.read()
+    shell, python = (
+        "".join(re.findall(rf"^```{language}\n(.*?)^```", text, re.M | re.S))
+        for language in ("console", "pycon"))
+    steps = re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", shell, re.M)
+    if python:
+        steps.append((f"printf %s {shlex.quote(python)} >page.txt && "
+                      "python3 -m doctest page.txt", ""))
+    return steps
 
 
 def programs_of(page):
@@ -83,6 +92,13 @@ def follow(page, servers=(), mode="standalone", steps_min=11):
 def the_first_tutorial_works_as_written():
     """Breaks if a command or its output changes, and the page does not."""
     follow("tutorial/first-cluster.md", mode="cluster")
+
+
+@test(ci=True, plain=PLAIN)
+def the_recipes_work_as_written():
+    """Breaks if a recipe fails or returns something else, in either mode."""
+    for mode in "cluster", "standalone":
+        follow("how-to/recipes.md", mode=mode, steps_min=2)
 
 
 @test(full=True, plain=PLAIN)
