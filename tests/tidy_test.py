@@ -25,9 +25,9 @@ DECISIONS = "docs/decisions"
 TOUR = "docs/internals/tour.md"
 CLEAN = {
     TOUR: "`x_twice()` in `proto/x.c`\n",
-    f"{DECISIONS}/README.md": "| [0001](0001-x.md) | X doubles |\n",
-    f"{DECISIONS}/0001-x.md": (
-        "# 0001: X doubles\n\nDecision 0001 is tested by `test_x`,\n"
+    f"{DECISIONS}/README.md": "[0001](../internals/x.md#x-doubles-0001)\n",
+    "docs/internals/x.md": (
+        "# X doubles (0001)\n\nDecision 0001 is tested by `test_x`,\n"
         "`proto/test_x.c` and `unit_proto_x`.\n"),
     "README.md": "# a tree\n",
     "proto/README.md": "# proto\n",
@@ -74,10 +74,11 @@ PLANTED = [
     *(("a stale decision number", "proto/x.c", f"/* {citation} */",
        "there is no decision")
       for citation in ("decision\n * 0002", f"{DECISIONS}/0001 and 0002")),
-    ("a title that differs from the index", f"{DECISIONS}/0001-x.md",
-     "# 0001: X triples", "the title in the index"),
-    ("a record that the index lacks", f"{DECISIONS}/0002-y.md", "# 0002: Y",
-     "not listed in"),
+    ("a decision in two places", "docs/internals/y.md", "# Y (0001)",
+     "has two sections"),
+    ("a decision that the index lacks", "docs/internals/y.md", "# Y (0002)",
+     "it lacks [0002]"),
+    ("a long page", "docs/x.md", "word " * 5501, "a page has at most"),
     ("a layer", "proto/x.h", '#include "rpc/conn.h"', "must not include"),
     ("two libraries", "node/shell/s.h",
      header("node/shell/s.h", "node/front/g.h"), "include each other"),
