@@ -104,7 +104,7 @@ def the_recipes_work_as_written():
 @test(full=True, plain=PLAIN)
 def the_redis_tutorial_works_as_written():
     """Breaks if a command or its output changes, and the page does not."""
-    follow("tutorial/redis-clients.md")
+    follow("tutorial/redis-clients.md", mode="cluster")
 
 
 @test(full=True, plain=PLAIN)
