@@ -22,7 +22,7 @@ from resp import Resp
 from security.test_users import add, done
 
 GUIDE = os.path.join(os.path.dirname(__file__),
-                     "../../../docs/how-to/undo-a-mistake.md")
+                     "../../../docs/how-to/restore.md")
 
 
 def use_scratch(c):
