@@ -1,5 +1,5 @@
 """What applications see of a standby, and how they find the new primary:
-docs/how-to/find-the-primary.md."""
+docs/how-to/region-loss.md."""
 import contextlib
 import pathlib
 import re
@@ -123,7 +123,7 @@ def haproxy(east, west, offset):
     path = shutil.which("haproxy") or shutil.which("/usr/sbin/haproxy")
     if not path:
         skip("haproxy is not installed: see deploy/setup test")
-    guide = pathlib.Path(ROOT, "docs/how-to/find-the-primary.md").read_text()
+    guide = pathlib.Path(ROOT, "docs/how-to/region-loss.md").read_text()
     text = re.search(r"```haproxy\n(.*?)```", guide, re.S)[1]
     text = re.sub(r"(.* )(east|west)(\d):.*", locate, text)
     address = f"127.0.0.1:{free_base_port(1) + 10}"
