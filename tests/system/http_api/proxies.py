@@ -25,8 +25,8 @@ http {
 
 
 def code_after(page, heading):
-    """The first code block after a heading of a how-to guide."""
-    text = pathlib.Path(SYSTEM_TESTS, "../../docs/how-to", page).read_text()
+    """The first code block after a heading of a reference page."""
+    text = pathlib.Path(SYSTEM_TESTS, "../../docs/reference", page).read_text()
     return re.search(rf"^#+ {heading}\n.*?^```\w+\n(.*?)^```", text,
                      flags=re.M | re.S)[1]
 
@@ -37,7 +37,7 @@ def _recipe(name, folder, ports, port, secure):
     site.write_text("".join(pathlib.Path(file).read_text()
                             for file in authority.node("site", "127.0.0.1")))
     text, count = re.subn(r"(listen |bind ):?443", rf"\g<1>127.0.0.1:{port}",
-                          code_after("proxy.md", name))
+                          code_after("http-access.md", name))
     expect(count == 1, "the recipe must listen on port 443 only")
     text = re.sub(r"node(\d):7413",
                   lambda m: f"127.0.0.1:{ports[(int(m[1]) - 1) % len(ports)]}",

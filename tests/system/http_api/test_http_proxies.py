@@ -1,4 +1,4 @@
-"""test_http_proxies.py - the recipes of docs/how-to/proxy.md work."""
+"""test_http_proxies.py - the recipes of docs/reference/http-access.md work."""
 import contextlib
 import gzip
 import http.client
