@@ -22,24 +22,25 @@ enum {
 };
 
 static const struct argp_option options[] = {
-    {"config", 'c', "FILE", 0, "YAML file with any of the settings below", 0},
+    {"config", 'c', "FILE", 0, "YAML file with settings", 0},
     {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
     {"listen", OPT_LISTEN, "HOST:PORT", 0,
-     "address for clients, or off for a single node with only its admin "
-     "socket (default: 127.0.0.1:7410)", 0},
+     "address for the command line and the C library, or off for a single node "
+     "with only its admin socket (default: 127.0.0.1:7410)", 0},
     {"peer-listen", OPT_PEER_LISTEN, "HOST:PORT", 0,
      "address for other nodes (default: 127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
      "address for Redis clients (default: off)", 0},
     {"redis-mode", OPT_REDIS_MODE, "MODE", 0,
-     "what clients of --redis-listen see: cluster (the default), or standalone "
-     "for a single Redis server", 0},
+     "what clients of --redis-listen see: cluster, or standalone for a single "
+     "Redis server (default: cluster)", 0},
     {"redis-ordered", OPT_REDIS_ORDERED, "on|off", 0,
      "pipelined commands at --redis-listen take effect in the order sent, "
      "whatever their keys (default: on in standalone mode, otherwise off)", 0},
     {"redis-outage-error", OPT_REDIS_OUTAGE_ERROR, "ERROR", 0,
      "error at --redis-listen for a command that an outage kept from running: "
-     "clusterdown (the default), or loading, which Celery survives", 0},
+     "clusterdown, or loading, which Celery survives (default: "
+     "clusterdown)", 0},
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},
@@ -60,7 +61,8 @@ static const struct argp_option options[] = {
      "address for the probes, /metrics, the HTTP API and the console (default: "
      "off)", 0},
     {"http-api", OPT_HTTP_API, NULL, 0,
-     "serve keys and Redis commands on the HTTP port", 0},
+     "serve keys and Redis commands on the HTTP port; requires "
+     "--http-listen", 0},
     {"http-console", OPT_HTTP_CONSOLE, NULL, 0,
      "serve the web console on the HTTP port; requires --http-api", 0},
     {"http-names", OPT_HTTP_NAMES, "NAME,...", 0,
@@ -93,8 +95,8 @@ static const struct argp_option options[] = {
      "--tls-cert)", 0},
     {"http-key", OPT_HTTP_KEY, "FILE", 0, "private key of --http-cert", 0},
     {"tls-mode", OPT_TLS_MODE, "HOW", 0,
-     "require (the default), or allow: also accept plain connections while a "
-     "cluster switches to TLS", 0},
+     "use allow instead of require to also accept plain connections while a "
+     "cluster switches to TLS (default: require)", 0},
     {"name", OPT_NAME, "NAME", 0,
      "the name in this node's certificate that other nodes verify (default: "
      "host of --advertise-peer)", 0},
@@ -103,71 +105,77 @@ static const struct argp_option options[] = {
     {"admin-socket", OPT_ADMIN_SOCKET, "PATH", 0,
      "Unix socket on which root and the daemon's user have admin rights "
      "(default: off)", 0},
-    {"log-level", OPT_LOG_LEVEL, "LEVEL", 0, "debug, info, warn or error", 0},
+    {"log-level", OPT_LOG_LEVEL, "LEVEL", 0,
+     "lowest level that is logged: debug, info, warn or error (default: "
+     "info)", 0},
     {"log-format", OPT_LOG_FORMAT, "FORMAT", 0,
-     "text (the default), or json: one object per line", 0},
+     "format of the log: text, or json for one object per line (default: "
+     "text)", 0},
     {"slow-ms", OPT_SLOW_MS, "N", 0,
      "add requests that take at least this long to the slow log, in "
-     "milliseconds, or off (default: 100)", 0},
+     "milliseconds; 0 adds all, and off none (default: 100)", 0},
     {"slow-keys", OPT_SLOW_KEYS, NULL, 0,
      "keep keys and the beginnings of values in the slow log", 0},
     {"script-threads-only", OPT_SCRIPT_THREADS_ONLY, NULL, 0,
      "run even quick scripts on threads, never on an event loop", 0},
     {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
-     "accept a file system on which fsync does not make data durable", 0},
+     "accept a file system on which fsync does not make data durable; only for "
+     "experiments", 0},
     {"refused-data", OPT_REFUSED_DATA, "HOW", 0,
      "what to do with a data directory that the other nodes have refused as an "
-     "older copy: refuse (the default), catch-up (the node votes once it has "
-     "caught up with a leader), lose-writes (it votes at once; writes that "
-     "only it had acknowledged are lost)", 0},
+     "older copy: refuse, catch-up (the node votes once it has caught up with "
+     "a leader), lose-writes (it votes at once; writes that only it had "
+     "acknowledged are lost) (default: refuse)", 0},
     {"skip-entry", OPT_SKIP_ENTRY, "GROUP:INDEX,...", 0,
-     "skip log entries that no replica of their group can apply, as reported "
-     "by status; give the same list to all nodes", 0},
+     "skip up to 16 log entries that no replica of their group can apply, as "
+     "reported by status; give the same list to all nodes", 0},
     {"segment-mib", OPT_SEGMENT_MIB, "N", 0,
-     "size of a log segment, in MiB (default: 64)", 0},
+     "size of a log segment, 32 to 1024 MiB (default: 64)", 0},
     {"segment-fill-mib", OPT_SEGMENT_FILL_MIB, "N", 0,
      "how much of a new segment is filled with zeros in advance, in MiB "
      "(default: all)", 0},
     {"memory-mib", OPT_MEMORY_MIB, "N", 0,
-     "memory for caches and unflushed data, in MiB (default: one eighth of the "
-     "machine's memory, at most a quarter of the container's limit)", 0},
+     "memory for caches and unflushed data, in MiB, at least 64 (default: one "
+     "eighth of the machine's memory, from 448 to 16384, and at most a quarter "
+     "of the container's limit)", 0},
     {"cache-mib", OPT_CACHE_MIB, "N", 0,
      "size of the block cache, in MiB; does not resize the other caches "
      "(default: a share of --memory-mib that grows with the data)", 0},
     {"compaction-threads", OPT_COMPACTION_THREADS, "N", 0,
-     "number of compactions that may run at once (default: one for each event "
-     "loop)", 0},
+     "number of compactions that may run at once, 1 to 64 (default: one for "
+     "each event loop)", 0},
     {"compaction-mib", OPT_COMPACTION_MIB, "N", 0,
-     "maximum rate at which compactions write, in MiB per second (default: no "
-     "limit)", 0},
+     "maximum rate at which all compactions together write, in MiB/s (default: "
+     "no limit)", 0},
     {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
-     "maximum number of client connections (default: 10000, or fewer under a "
-     "low memory limit)", 0},
+     "maximum number of client connections for each protocol, 1 to 1000000 "
+     "(default: 10000, or fewer under a low memory limit)", 0},
     {"election-ms", OPT_ELECTION_MS, "N", 0,
-     "election timeout, in milliseconds (default: 500)", 0},
+     "election timeout, 200 to 60000 milliseconds; give the same value to all "
+     "nodes (default: 500)", 0},
     {"disk-reserve-mib", OPT_DISK_RESERVE_MIB, "N", 0,
-     "reject writes that add data when less disk space than this is free, in "
-     "MiB (default: 256)", 0},
+     "disk space to keep free by rejecting writes that add data, in MiB "
+     "(default: 256)", 0},
     {"disk-quota-mib", OPT_DISK_QUOTA_MIB, "N", 0,
      "maximum size of the data directory, in MiB (default: the whole disk)", 0},
     {"history-mib", OPT_HISTORY_MIB, "N", 0,
      "disk space for change streams and unarchived changes, in MiB (default: a "
-     "tenth of the disk or of disk-quota-mib)", 0},
+     "tenth of the disk or of --disk-quota-mib)", 0},
     {"snapshot-mib", OPT_SNAPSHOT_MIB, "N", 0,
      "maximum rate for sending and receiving snapshots, in MiB/s (default: "
      "128)", 0},
     {"threads", OPT_THREADS, "N", 0,
-     "number of event loop threads; each serves a share of the groups "
+     "number of event loop threads, 1 to 64; each serves a share of the groups "
      "(default: half of the available cores, from 1 to 4)", 0},
     {"founders", OPT_FOUNDERS, "HOST:PORT,...", 0,
      "client addresses of the nodes that form the cluster once all of them are "
      "running and empty; give the same list to all nodes", 0},
     {"initial-groups", OPT_INITIAL_GROUPS, "N", 0,
-     "number of data groups that the founders create (default: one per "
-     "thread, at least two per founder, and more as the cluster grows)", 0},
+     "number of data groups that the founders create, 1 to 1024 (default: one "
+     "per thread, at least two per founder, and more as the cluster grows)", 0},
     {"initial-replicas", OPT_INITIAL_REPLICAS, "N", 0,
-     "replicas of each group that the founders create (default: 3, or as many "
-     "as there are founders)", 0},
+     "replicas of each group that the founders create (default: 3, at most one "
+     "per founder)", 0},
     {"initial-admin-password-file", OPT_INITIAL_ADMIN_PASSWORD_FILE, "FILE", 0,
      "create the cluster with the user admin, whose password is in this file",
      0},
@@ -180,7 +188,8 @@ static const struct argp_option options[] = {
     {"zone", OPT_ZONE, "NAME", 0,
      "for a new node: its failure domain, such as a rack (default: none)", 0},
     {"weight", OPT_WEIGHT, "N", 0,
-     "for a new node: its relative share of the replicas (default: 100)", 0},
+     "for a new node: its relative share of the replicas, 1 to 1000 (default: "
+     "100)", 0},
     {"check-config", OPT_CHECK, NULL, 0, "check the settings, then exit", 0},
     {"temporary-node-clock", OPT_PAST_CLOCK, NULL, OPTION_HIDDEN, NULL, 0},
     {NULL, 'h', NULL, 0, "same as --help", -1}, /* argp provides only -? */

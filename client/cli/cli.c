@@ -360,7 +360,9 @@ static const struct argp_option options[] = {
      "$COATCHECK_PASSWORD, then $COATCHECK_PASSWORD_FILE, then a prompt)", 0},
     /* Or it would be short for the other, and an error would show it. */
     {"password", KEY_PASSWORD, "TEXT", OPTION_HIDDEN, NULL, 0},
-    {"output", 'o', "table|json|raw", 0, "Output format", 0},
+    {"output", 'o', "table|json|raw", 0,
+     "Output format: table for people, json for programs, raw for unmodified "
+     "bytes (default: table)", 0},
     {"timeout", KEY_TIMEOUT, "MS", 0,
      "Timeout of each request in milliseconds (default: 5000)", 0},
     {0},

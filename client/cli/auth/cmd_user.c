@@ -428,10 +428,10 @@ static const struct argp_option user_options[] = {
     {"keep", KEY_KEEP, 0, 0,
      "With password: keep the old passwords valid as well", 0},
     {"requests", KEY_REQUESTS, "N", 0,
-     "With add and limit: requests a second on each node, or none", 0},
+     "With add and limit: requests per second on each node, or none", 0},
     {"bytes", KEY_BYTES, "SIZE", 0,
-     "With add and limit: bytes received and sent a second on each node, such "
-     "as 10M, or none", 0},
+     "With add and limit: bytes received and sent per second on each node, "
+     "such as 10M, or none", 0},
     {"connections", KEY_CONNECTIONS, "N", 0,
      "With add and limit: connections to each node, or none", 0},
     {0},

@@ -44,7 +44,8 @@ static const struct argp_option options[] = {
      "List the busiest of these instead of the nodes", 0},
     {"sort", KEY_SORT, "requests|bytes", 0,
      "The order of --by (default: requests)", 0},
-    {"limit", KEY_LIMIT, "N", 0, "The rows of --by (default: 20)", 0},
+    {"limit", KEY_LIMIT, "N", 0,
+     "Number of rows of --by, up to 100 (default: 20)", 0},
     {0},
 };
 

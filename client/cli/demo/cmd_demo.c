@@ -30,9 +30,10 @@ static const struct argp_option options[] = {
      "Keep the cluster in DIR (default: a temporary directory, which is "
      "removed at the end)", 0},
     {"nodes", KEY_NODES, "N", 0,
-     "Number of nodes; resizes an existing cluster (default: 3)", 0},
+     "Number of nodes, 1 to 64; resizes an existing cluster (default: 3)", 0},
     {"groups", KEY_GROUPS, "G", 0,
-     "Number of data groups (default: 6, and more as the cluster grows)", 0},
+     "Number of data groups, 1 to 1024 (default: 6, and more as the cluster "
+     "grows)", 0},
     {"base-port", KEY_BASE_PORT, "P", 0,
      "Node n uses six ports from P + 10n (default: 7400)", 0},
     {"secure", KEY_SECURE, NULL, 0,

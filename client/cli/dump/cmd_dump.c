@@ -81,8 +81,8 @@ static const struct argp argp = {
     "Write all keys, or some, as JSON lines that load reads: "
     "{\"key\":\"k\",\"value\":\"v\"}, in key order; with deadline_ms if the "
     "key expires. Hashes, lists and the other collections have a type and "
-    "elements in the place of the value. FILE is replaced when all is "
-    "written.\v"
+    "elements instead of a value. FILE is replaced only when the dump is "
+    "complete.\v"
     "A dump is not a snapshot: each page of keys is linearizable, see "
     "coatcheck scan --help.",
     children, NULL, NULL};

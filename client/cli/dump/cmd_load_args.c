@@ -98,7 +98,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "FILE|-",
-    "Write the keys of a file: JSON lines as dump makes them, "
+    "Import keys from a file: JSON lines as dump writes them, "
     "{\"key\":\"k\",\"value\":\"v\"}, with key_base64 and value_base64 for "
     "binary data, and deadline_ms or ttl_ms if the key expires; a JSON array "
     "of such objects; or a table (CSV, TSV) whose first line has these names. "

@@ -115,8 +115,7 @@ static error_t mset_take(int key, char *arg UNUSED, struct argp_state *state)
 static const struct argp mset_argp = {
     NULL, mset_take, "KEY VALUE [KEY VALUE]...",
     "Set each KEY to its VALUE, in parallel. This is not atomic: each key has "
-    "its own outcome. For atomic writes within a group, use coatcheck "
-    "txn.", set_children,
+    "its own outcome. For atomic writes, use `coatcheck txn`.", set_children,
     NULL, NULL};
 
 static int mset_some(struct keys *k, const struct many_args *a, size_t from,

@@ -31,7 +31,7 @@ static void must_be(const struct address *a, const char *text)
 static void help_is_asked_for_by_name_or_letter(void **state)
 {
     static char name[] = "coatcheckd", option[] = "--help", letter[] = "-h";
-    char by_name[8192], by_letter[8192];
+    char by_name[32768], by_letter[32768];
 
     (void)state;
     assert_int_equal(read_in_child((struct args){{name, option}, 2},

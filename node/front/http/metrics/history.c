@@ -21,7 +21,7 @@ static void write_archive(struct exposition *x, const struct archive_vitals *a)
     if (a->base_ms)
         expose_us(x, NULL, a->base_ms * 1000);
     expose_begin(x, "coatcheck_archive_cuts_total", "counter",
-                 "Attempts to create a restore point.");
+                 "Attempts to create a restore point: valid or void.");
     if (a->interval_ms) {
         expose(x, LABELS("result", "valid"), a->valid_cuts);
         expose(x, LABELS("result", "void"), a->void_cuts);
@@ -45,12 +45,14 @@ void history_metrics_write(const struct history_vitals *v, struct buf *out)
     struct exposition x = {.out = out};
 
     expose_begin(&x, "coatcheck_history_bytes", "gauge",
-                 "Size of the changes that this node stores.");
+                 "Size of the changes that this node stores: streams, "
+                 "unarchived, or trimmed and awaiting a compaction.");
     expose(&x, LABELS("kind", "streams"), v->event_bytes);
     expose(&x, LABELS("kind", "unarchived"), v->image_bytes);
     expose(&x, LABELS("kind", "trimmed"), v->trimmed_bytes);
     expose_begin(&x, "coatcheck_history_limit_bytes", "gauge",
-                 "Limit for streams and unarchived changes together.");
+                 "Limit for streams and unarchived changes together "
+                 "(history-mib).");
     expose(&x, NULL, v->bytes_max);
     write_archive(&x, &v->archive);
     write_standby(&x, &v->standby);
