@@ -29,6 +29,16 @@ def exported_functions():
 
 
 @test
+def the_generated_reference_pages_are_current():
+    """Breaks if a command, option, setting, metric or alarm has changed, and
+    its page was not generated again."""
+    done = subprocess.run([f"{ROOT}/tests/manual/generate.py", "--check",
+                           "--build", cluster.build_folder()],
+                          capture_output=True, text=True)
+    expect(done.returncode == 0, done.stderr.strip())
+
+
+@test
 def the_daemons_manual_explains_each_option_and_key():
     """Breaks if --help is parsed wrongly, or a configuration key has no
     option."""

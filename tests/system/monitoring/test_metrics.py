@@ -17,6 +17,7 @@ from resp import Resp
 from scrape import fetch, metric, samples
 
 MONITORING = os.path.join(ROOT, "deploy", "monitoring")
+LABEL_VALUES_MAX = {"alarm": 64, "status": 64, "op": 32}
 
 
 def text_of(*path):
@@ -34,9 +35,9 @@ def promtool(*arguments, stdin=""):
 
 
 def compare_with_manual(text):
-    """Checks metric names, types, labels and label counts against the
-    manual."""
-    manual = {name: (kind, dict(re.findall(r"`(\w+)` \((\d+)\)", labels)))
+    """Checks that a node serves the names, types and labels that the manual's
+    generator has read from the source, and that labels have few values."""
+    manual = {name: (kind, re.findall(r"\w+", labels))
               for name, kind, labels in re.findall(
                   r"^\| `(\w+)` \| (gauge|counter|histogram) \|([^|]*)\|",
                   text_of(ROOT, "docs/reference/metrics.md"), flags=re.M)}
@@ -51,7 +52,7 @@ def compare_with_manual(text):
         for label, value in labels.items():
             values.setdefault((family, label), set()).add(value)
     for (family, label), seen in values.items():
-        expect(len(seen) <= int(manual[family][1][label]),
+        expect(len(seen) <= LABEL_VALUES_MAX.get(label, 8),
                f"{family} has {len(seen)} values of {label}")
 
 

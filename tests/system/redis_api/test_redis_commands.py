@@ -1,9 +1,7 @@
-"""test_redis_commands.py - the table of all of Redis' commands in the manual.
+"""test_redis_commands.py - the manual accounts for all of Redis' commands.
 
-The commands are those of Redis 7.0's source and of NEWER. The running cluster
-shows which of them work. How one differs and why one is missing is written by
-hand, in the table itself; the rows "works" are made here."""
-import collections
+The commands are those of Redis 7.0's source and of NEWER. The manual's list is
+generated from the command table, and a cluster shows which of them work."""
 import glob
 import json
 import os
@@ -16,44 +14,34 @@ from paths import ROOT
 from real_servers import VALKEY_9, RealRedis
 from resp import Error, Resp
 
-MANUAL = os.path.join(ROOT, "docs/reference/redis.md")
-ROW = re.compile(r"^\| (works|differs|not yet|never) \| (.*?) \| (.*?) \|\n",
-                 re.M)
+MANUAL = os.path.join(ROOT, "docs/reference/redis-commands.md")
 MISSING = re.compile(r"unknown (sub)?command|between databases", re.I)
-# What Valkey 9.1 has beyond Redis 7.0, by group.
+# What Valkey 9.1 has beyond Redis 7.0, and some commands of Redis 8.
 NEWER = {
-    "cluster": "CLUSTERSCAN, CLUSTER CANCELSLOTMIGRATIONS, CLUSTER FLUSHSLOT, "
-               "CLUSTER GETSLOTMIGRATIONS, CLUSTER MIGRATESLOTS, "
-               "CLUSTER MYSHARDID, CLUSTER SLOT-STATS, CLUSTER SYNCSLOTS",
-    "connection": "CLIENT CAPA, CLIENT IMPORT-SOURCE, CLIENT NO-TOUCH, "
-                  "CLIENT SETINFO",
-    "generic": "WAITAOF",
-    "hash": "HEXPIRE, HEXPIREAT, HEXPIRETIME, HGETDEL, HGETEX, HPERSIST, "
-            "HPEXPIRE, HPEXPIREAT, HPEXPIRETIME, HPTTL, HSETEX, HTTL",
-    "scripting": "SCRIPT SHOW",
-    "server": "COMMANDLOG GET, COMMANDLOG HELP, COMMANDLOG LEN, "
-              "COMMANDLOG RESET",
-    "stream": "XACKDEL, XDELEX",  # from Redis 8.2
-    "string": "DELIFEQ, MSETEX, "
-              "DELEX, DIGEST, INCREX",  # from Redis 8.8
+    "CLIENT CAPA", "CLIENT IMPORT-SOURCE", "CLIENT NO-TOUCH", "CLIENT SETINFO",
+    "CLUSTER CANCELSLOTMIGRATIONS", "CLUSTER FLUSHSLOT",
+    "CLUSTER GETSLOTMIGRATIONS", "CLUSTER MIGRATESLOTS", "CLUSTER MYSHARDID",
+    "CLUSTER SLOT-STATS", "CLUSTER SYNCSLOTS", "CLUSTERSCAN", "COMMANDLOG GET",
+    "COMMANDLOG HELP", "COMMANDLOG LEN", "COMMANDLOG RESET", "DELEX", "DELIFEQ",
+    "DIGEST", "HEXPIRE", "HEXPIREAT", "HEXPIRETIME", "HGETDEL", "HGETEX",
+    "HPERSIST", "HPEXPIRE", "HPEXPIREAT", "HPEXPIRETIME", "HPTTL", "HSETEX",
+    "HTTL", "INCREX", "MSETEX", "SCRIPT SHOW", "WAITAOF", "XACKDEL", "XDELEX",
 }
 
 
 def of_redis():
-    """Returns {command: group}. Subcommands, such as "CLIENT ID", replace
+    """Returns the commands' names. Subcommands, such as "CLIENT ID", replace
     their parent command."""
-    found = {name: group for group, names in NEWER.items()
-             for name in names.split(", ")}
+    found = set(NEWER)
     for path in glob.glob(redis_suite.fetch(build_folder()) +
                           "/src/commands/*.json"):
         with open(path) as f:
             (name, row), = json.load(f).items()
         whole = f"{row.get('container', '')} {name}".strip()
         if row["group"] != "sentinel" and not whole.startswith("SENTINEL"):
-            found[whole] = row["group"].replace("_", " ")
+            found.add(whole)
     containers = {name.split()[0] for name in found if " " in name}
-    return {name: group for name, group in found.items()
-            if name not in containers or name == "COMMAND"}
+    return found - (containers - {"COMMAND"})
 
 
 def is_served(port, name):
@@ -68,51 +56,21 @@ def is_served(port, name):
     return not (isinstance(reply, Error) and MISSING.search(reply))
 
 
-def names_in(cell, known):
-    """Returns the commands in a table cell. "FUNCTION *" matches all of its
-    subcommands in `known`."""
-    return [name for item in cell.split(", ") for name in known
-            if name == item or (item[-1] == "*" and name.startswith(item[:-1]))]
-
-
-def table(rows, groups, served):
-    """Returns the rows that the manual's table should have."""
-    by_hand = [row for row in rows if row[0] != "works"]
-    left = dict(groups)
-    for state, cell, _ in sorted(by_hand, key=lambda row: "*" in row[1]):
-        names = [n for n in names_in(cell, left)
-                 if n in cell.split(", ") or served[n] == (state == "differs")]
-        expect(all(names_in(item, names) for item in cell.split(", ")),
-               f"no commands of Redis, or named twice: {cell}")
-        for name in names:
-            expect(served[name] == (state == "differs"), f"{name}: {state}?")
-            del left[name]
-    expect(all(served[name] for name in left), "missing, and no row says why: "
-           + ", ".join(sorted(name for name in left if not served[name])))
-    works = collections.defaultdict(list)
-    for name in sorted(left):
-        works[left[name]].append(name)
-    return [("works", ", ".join(works[group]), group)
-            for group in sorted(works)] + by_hand
-
-
 @test
 def the_manuals_table_of_commands_is_what_the_cluster_says():
-    """Breaks if a command is added or removed without updating the manual."""
-    groups = of_redis()
-    with Cluster(nodes=1, groups=1, options=["--redis-mode=cluster"]) as c:
-        served = {name: is_served(c.nodes[1].redis_port, name)
-                  for name in groups}
+    """Breaks if the command table omits a command of Redis, or is wrong about
+    whether it is served."""
     with open(MANUAL) as f:
-        text = f.read()
-    found = list(ROW.finditer(text))
-    rows = table([row.groups() for row in found], groups, served)
-    made = text[:found[0].start()] + "".join(
-        f"| {' | '.join(row)} |\n" for row in rows) + text[found[-1].end():]
-    path = os.path.join(build_folder(), "redis.md")
-    with open(path, "w") as f:
-        f.write(made)
-    expect(made == text, f"the manual has to be as {path} is")
+        text = " ".join(f.read().split())
+    supported, unsupported = text.split("## Unsupported commands")
+    with Cluster(nodes=1, groups=1, options=["--redis-mode=cluster"]) as c:
+        for name in sorted(of_redis()):
+            if is_served(c.nodes[1].redis_port, name):
+                expect(re.search(f"- `{name}[ `]", supported),
+                       f"{name} is served, but not listed as supported")
+            else:
+                expect(f"`{name}`" in unsupported,
+                       f"{name} is neither served nor listed as unsupported")
 
 
 @test(full=True)
@@ -122,5 +80,5 @@ def the_table_covers_all_commands_of_valkey():
         names = {name.decode().upper().replace("|", " ")
                  for name in Resp(server.port).ask("COMMAND", "LIST")}
     left = names - {name.split()[0] for name in names if " " in name}
-    left -= set(of_redis())
+    left -= of_redis()
     expect(not left, f"not in NEWER: {sorted(left)}")
