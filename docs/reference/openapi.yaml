@@ -537,6 +537,7 @@ components:
         size: {type: integer, description: Only in scans.}
         length: {type: integer, description: Elements; only in scans.}
         expires_at_ms: {type: [integer, "null"], description: Only in scans.}
+        value_omitted: {const: true, description: Only in put events.}
         evicted: {const: true, description: Only in delete events.}
         index:
           type: integer
