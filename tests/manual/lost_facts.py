@@ -35,7 +35,8 @@ def main() -> int:
     parser.add_argument("--old", nargs="+", default=["docs", "README.md"],
                         help="the pages or folders to check")
     parser.add_argument("--new", nargs="+", type=pathlib.Path,
-                        default=[*ROOT.glob("docs/**/*.md"), ROOT / "README.md"],
+                        default=[*ROOT.glob("docs/**/*.md"),
+                                 ROOT / "README.md"],
                         help="the pages that should have their facts")
     options = parser.parse_args()
     text = normalized(" ".join(page.read_text() for page in options.new))

@@ -25,7 +25,7 @@ settings:
   # one, and keeps the order of pipelines (docs/reference/standalone.md).
   # redis-mode: standalone
   # Let running Redis Cluster and Sentinel clients use added nodes
-  # (docs/reference/redis-clients.md and sentinel.md).
+  # (docs/how-to/stay-connected.md).
   # redis-cluster-redirect: true
   # redis-sentinel-spread: true
 

@@ -94,6 +94,12 @@ def the_first_tutorial_works_as_written():
     follow("tutorial/first-cluster.md", mode="cluster")
 
 
+@test(full=True, plain=PLAIN)
+def the_quick_start_works_as_written():
+    """Breaks if a command or its output changes, and the README does not."""
+    follow("../README.md", mode="cluster", steps_min=2)
+
+
 @test(ci=True, plain=PLAIN)
 def the_recipes_work_as_written():
     """Breaks if a recipe fails or returns something else, in either mode."""

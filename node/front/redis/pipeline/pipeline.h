@@ -1,5 +1,5 @@
 /* pipeline.h - lets one connection's commands share commits, and keeps the
- * order of an ordered connection. See docs/internals/batching.md.
+ * order of an ordered connection. See docs/internals/frontends.md.
  *
  * Commands that would wait for each other (rule.h) go as one request, a BATCH.
  * They stay in the connection's input meanwhile. When the batch has ended, they
