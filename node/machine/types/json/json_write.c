@@ -160,8 +160,7 @@ JSON_COMMAND(set)
 
 JSON_COMMAND(merge)
 {
-    if (json_call_ends_at(j, 4))
-        reply_put(j->c, put(j, 1, false, false, KEY_EVENT_JSON_MERGE));
+    reply_put(j->c, put(j, 1, false, false, KEY_EVENT_JSON_MERGE));
 }
 
 JSON_COMMAND(mset)
