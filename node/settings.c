@@ -148,7 +148,7 @@ static const struct argp_option options[] = {
      "maximum rate at which all compactions together write, in MiB/s (default: "
      "no limit)", 0},
     {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
-     "maximum number of client connections for each protocol, 1 to 1000000 "
+     "maximum number of native clients, and of Redis clients, 1 to 1000000 "
      "(default: 10000, or fewer under a low memory limit)", 0},
     {"election-ms", OPT_ELECTION_MS, "N", 0,
      "election timeout, 200 to 60000 milliseconds; give the same value to all "

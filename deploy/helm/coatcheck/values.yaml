@@ -25,7 +25,7 @@ settings:
   # one, and keeps the order of pipelines (docs/reference/standalone.md).
   # redis-mode: standalone
   # Let running Redis Cluster and Sentinel clients use added nodes
-  # (docs/how-to/stay-connected.md).
+  # (docs/how-to/resize.md).
   # redis-cluster-redirect: true
   # redis-sentinel-spread: true
 

@@ -277,5 +277,5 @@ void redis_no_move(struct redis_client *c, const struct redis_args *a,
     (void)c;
     (void)a;
     redis_error(out, "ERR keys cannot be moved or swapped between databases in "
-                     "one step; copy, then delete");
+                     "one step; use DUMP and RESTORE");
 }
