@@ -118,6 +118,28 @@ static void read_log(struct salvage *s, const struct indexed_timeline *t,
     }
 }
 
+/* Reads the cuts that were kept since the histories forked. If a deposed
+ * primary was promoted again, they include the end of its earlier timeline. */
+static void mark_conflicts(struct salvage *s)
+{
+    const struct indexed_timeline *ancestor = s->timeline;
+    uint64_t fork = ancestor->last;
+
+    while (ancestor->parent &&
+           ancestor->kept <= ancestor->file.start.sequence) {
+        fork = ancestor->file.parent_cut.sequence;
+        ancestor = ancestor->parent;
+    }
+    for (unsigned i = 0; i < s->index->n_timelines; i++) {
+        const struct indexed_timeline *t = &s->index->timelines[i];
+        if (t >= ancestor ||
+            archive_marker_compare(&t->file.primary,
+                                   &s->timeline->file.primary) > 0)
+            read_log(s, t, t == ancestor ? fork : t->file.start.sequence,
+                     MIN_OF(t->last, t->kept));
+    }
+}
+
 /* Reads the catalog that is in force at the timeline's end. */
 static bool read_catalog(struct salvage *s, struct backup_manifest *out)
 {
@@ -232,12 +254,8 @@ static int salvage_timeline(struct cli *cli, struct archive_index *x,
                            "incomplete: the log has a gap before timeline %s; "
                            "restore it and compare the data", t->name.text);
     read_log(&s, t, after, t->last);
-    for (unsigned i = 0; s.table.count && i < x->n_timelines; i++) {
-        const struct indexed_timeline *later = &x->timelines[i];
-        if (archive_marker_compare(&later->file.primary, &t->file.primary) > 0)
-            read_log(&s, later, later->file.start.sequence,
-                     MIN_OF(later->last, later->kept));
-    }
+    if (s.table.count)
+        mark_conflicts(&s);
     print_changes(&s, &catalog);
     backup_manifest_release(&catalog);
     for (size_t i = 0; i < s.table.count; i++)

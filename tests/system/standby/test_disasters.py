@@ -30,9 +30,12 @@ def a_deposed_primary_returns_by_a_forced_promotion():
     """Breaks if it stays read-only, overlooks a live rival, or leaves an
     archive from which the rival's writes cannot be salvaged."""
     with regions() as (east, west):
+        east.set("mistake", b"before the fork")
+        wait_caught_up(east, west)
         east.agent.stop()
         east.set("order", b"paid")
         promote(west)
+        west.set("order", b"canceled")
         west.set("mistake", b"west")
         west.agent.wait_restorable()
         east.agent.start()
@@ -45,7 +48,8 @@ def a_deposed_primary_returns_by_a_forced_promotion():
         expect_read_only(west)
         east.agent.wait_restorable()
         listed = ask(east, "archive", "salvage", east.agent.path)
-        expect(listed.splitlines() == ["put\t-\tdefault\tmistake"], listed)
+        expect(listed.splitlines() == ["put\t-\tdefault\tmistake",
+                                       "put\tconflict\tdefault\torder"], listed)
         east.agent.check_restore()
 
 
