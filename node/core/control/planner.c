@@ -533,7 +533,6 @@ static struct plan zones(struct planner *t)
 
 static struct plan groups(struct planner *t)
 {
-    const enum cluster_role role = t->map->role.kind;
     struct plan p = auto_groups_next(&t->places, &t->fills);
 
     if (p.why == PLAN_JOINING) /* the shares are about to change */
@@ -542,11 +541,6 @@ static struct plan groups(struct planner *t)
         p = wait_for(t, p);
     if (!p.verdict)
         p = planner_groups_next(&t->places);
-    if ((p.change.kind == MAP_MOVE_BEGIN ||
-         p.change.kind == MAP_GROUP_PLACED) &&
-        (t->facts->switching ||
-         (role != CLUSTER_PRIMARY && role != CLUSTER_DEPOSED)))
-        p = (struct plan){.verdict = PLAN_WAIT, .why = PLAN_SWITCH};
     return p.verdict == PLAN_WAIT ? wait_for(t, p) : p;
 }
 

@@ -132,8 +132,12 @@ static struct plan place(const struct balance *p, const struct map_group *g,
                          struct placing *x)
 {
     const unsigned at = (unsigned)(g - p->map->groups);
+    const enum cluster_role role = p->map->role.kind;
     struct plan next = change(p, g, MAP_MOVE_BEGIN, PLAN_SLOTS);
 
+    if (p->facts->switching ||
+        (role != CLUSTER_PRIMARY && role != CLUSTER_DEPOSED))
+        return wait_for(g, PLAN_SWITCH);
     load_placing(p->map, x);
     if (x->moves[at] >= MOVES_AHEAD || x->blocked)
         return wait_for(g, PLAN_SLOTS);
@@ -187,7 +191,7 @@ static struct plan compact(const struct balance *p, struct placing *x)
     unsigned first;
     int room;
 
-    if (p->map->role.kind != CLUSTER_PRIMARY)
+    if (p->facts->switching || p->map->role.kind != CLUSTER_PRIMARY)
         return wait_for(meta, PLAN_SWITCH);
     load_placing(p->map, x);
     b = x->slots;

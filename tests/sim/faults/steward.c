@@ -312,6 +312,7 @@ const char *steward_waits(struct cluster *c)
 {
     const struct cluster_map *map;
     const char *why;
+    bool held;
 
     if (!c->steward)
         return NULL;
@@ -323,14 +324,16 @@ const char *steward_waits(struct cluster *c)
         if (why)
             return why;
     }
+    /* Moves that a switch has suspended resume only on a primary. */
+    held = map->role.kind == CLUSTER_STANDBY;
     for (unsigned i = 0; i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];
-        if (g->state != GROUP_SERVING || g->placing)
+        if (g->placing ? !held : g->state != GROUP_SERVING)
             return "a group comes or goes";
         if (!group_is_done(c, g))
             return "a group has other members than the map";
     }
-    if (map->n_moves || map->compacting)
+    if (map->n_moves || (map->compacting && !held))
         return "slots are on their way";
     return is_planned(c, map) ? NULL : "the map is to change";
 }

@@ -405,6 +405,23 @@ static void compaction_yields_to_a_pause_and_a_switch(void **state UNUSED)
     release(s);
 }
 
+/* The switch waits for the new group, so held moves must not delay it. */
+static void a_group_is_created_while_a_switch_holds_moves(void **state UNUSED)
+{
+    struct context *s = begin(3, 3);
+    struct plan p;
+
+    add(s);
+    s->map->groups[1].state = GROUP_LEAVING;
+    s->map->groups[1].placing = true;
+    s->facts.switching = true;
+    while ((p = next(s)).verdict == PLAN_CHANGE)
+        change(s, p.change);
+    assert_int_equal(s->map->groups[4].state, GROUP_SERVING);
+    assert_int_equal(s->map->n_moves, 0);
+    release(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,6 +437,7 @@ int main(void)
         cmocka_unit_test(a_cancelled_move_starts_again),
         cmocka_unit_test(compaction_leaves_one_arc_per_group),
         cmocka_unit_test(compaction_yields_to_a_pause_and_a_switch),
+        cmocka_unit_test(a_group_is_created_while_a_switch_holds_moves),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
