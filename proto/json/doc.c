@@ -2,6 +2,7 @@
 #include "proto/json/doc.h"
 
 #include <stdlib.h>
+#define XXH_INLINE_ALL /* the client library does not link libxxhash */
 #include <xxhash.h>
 
 #include "proto/base/decimal.h"
