@@ -207,8 +207,11 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     d->gathered += cmd->gathered.size - cmd->counted;
     cmd->counted = cmd->gathered.size;
     if (cmd->counted > budget(BUDGET_REDIS_GATHERED) &&
-        cmd->failed == STATUS_OK)
-        cmd->failed = STATUS_BUSY;
+        cmd->failed == STATUS_OK) {
+        cmd->failed = STATUS_TOO_LARGE;
+        cmd->complaint = "the reply is too large for this node's memory "
+                         "limit: request fewer keys at once";
+    }
     cmd->begun = node_now(); /* it gets on: its time begins anew */
     cmd->lost = false;
     if (cmd->repeat && cmd->failed == STATUS_OK) {

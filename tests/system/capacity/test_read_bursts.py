@@ -81,3 +81,15 @@ def clients_that_never_read_do_not_stop_a_burst():
             s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
             s.sendall(encode(("MGET", *KEYS * 3)) + encode(("QUIT",)))
         burst(connect, 100, [("MGET", *KEYS)])
+
+
+@test(full=True)
+def a_reply_that_never_fits_is_not_to_be_retried():
+    """Would break: cluster clients repeat an MGET that gets TRYAGAIN."""
+    with Cluster(1, 2, start=False) as c:
+        c.nodes[1].prefix = cgroups.mock_limit(256)
+        c.start()
+        with contextlib.closing(Resp(c.nodes[1].redis_port)) as r:
+            r.pipeline([("SET", key, PAGE) for key in KEYS])
+            reply = str(r.ask("MGET", *KEYS * 15))[:100]
+            expect(reply.startswith("ERR the reply is too large"), reply)
