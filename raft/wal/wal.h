@@ -214,6 +214,8 @@ uint64_t wal_used_bytes(const struct wal *w);
  * keeps up to WAL_FREE_MAX free segments for recycling, instead of one. Call
  * this from a timer: the decision holds until the next call. */
 void wal_keep_free(struct wal *w, bool allowed, wal_instant now);
+/* Removes this segment as soon as it is free, instead of recycling it. */
+void wal_mark_damaged(struct wal *w, uint64_t segment);
 /* The oldest segment in use is held by entries of *group, from *index on:
  * flushing its store and releasing, or rewriting them, frees it. False when
  * only the segment being written is held. Costs O(groups), more after

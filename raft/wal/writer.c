@@ -75,6 +75,14 @@ void wal_keep_free(struct wal *w, bool allowed, wal_instant now)
     w->keeps_free = allowed && now.us < w->busy_until.us;
 }
 
+void wal_mark_damaged(struct wal *w, uint64_t segment)
+{
+    struct wal_segment *s = wal_segments_at(&w->segments, segment);
+
+    if (s)
+        s->worn = true;
+}
+
 static bool next_remove(struct wal *w, wal_instant now, struct wal_effect *out)
 {
     unsigned keep = w->keeps_free ? WAL_FREE_MAX : 1;

@@ -120,6 +120,7 @@ static void tell_damage(struct node *n, uint64_t segment, const char *what)
     if (r->damaged == segment)
         return;
     r->damaged = segment;
+    wal_mark_damaged(n->journal.wal, segment);
     snprintf(r->damage, sizeof r->damage,
              "log segment %016" PRIx64 " %s: check the disk", segment, what);
     log_error("wal_damage", "segment=%" PRIu64 " what=\"%s\"", segment, what);
@@ -196,13 +197,14 @@ static void shorten(struct node *n)
     enum log_keep keep = wal_accepts_entries(w)   ? KEEP_TRAILING
                          : wal_accepts_deletes(w) ? KEEP_SNAPSHOTS
                                                   : KEEP_NOTHING;
+    const bool is_long = wal_used_bytes(w) >= many;
     unsigned most;
     uint32_t at = 0, group;
     uint64_t index;
 
-    if (keep == KEEP_TRAILING && wal_used_bytes(w) < many)
+    if (keep == KEEP_TRAILING && !is_long && !n->relief->damaged)
         return;
-    if (keep == KEEP_TRAILING && n->disk_free)
+    if (keep == KEEP_TRAILING && is_long && n->disk_free)
         keep = retention_keep(wal_used_bytes(w) - many, n->disk_free);
     most = keep == KEEP_TRAILING ? 1 : PINS_AT_ONCE;
     for (unsigned i = 0; i < most && wal_pinning_next(w, &at, &group, &index);

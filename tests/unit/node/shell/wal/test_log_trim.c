@@ -32,10 +32,17 @@ static int setup(void **state)
     return 0;
 }
 
+static void wait_workers(struct bare *b)
+{
+    while (b->n.loops[0].uv->active_reqs.count)
+        uv_run(b->n.loops[0].uv, UV_RUN_ONCE);
+}
+
 static int teardown(void **state)
 {
     struct bare *b = *state;
 
+    wait_workers(b); /* the last tick may have started a scrub */
     relief_stop(&b->n);
     stores_close(&b->n.loops[0]);
     store_env_free(b->n.env);
@@ -73,12 +80,6 @@ static size_t find_text(const char *path, const char *text)
 }
 
 /* One round of scrubbing over all that is complete. */
-static void wait_workers(struct bare *b)
-{
-    while (b->n.loops[0].uv->active_reqs.count)
-        uv_run(b->n.loops[0].uv, UV_RUN_ONCE);
-}
-
 static void scrub_all(struct bare *b)
 {
     struct wal_segment_info s;
@@ -265,6 +266,36 @@ static void who_is_out_of_service_lets_go_of_what_cannot_be_read(void **state)
     effects_release(&l->fx);
 }
 
+/* Would break: idle groups keep a damaged segment in a short log, and the node
+ * must not be restarted for as long. */
+static void a_damaged_segment_is_freed_without_another_scrub(void **state)
+{
+    struct bare *b = *state;
+    struct loop *l = &b->n.loops[0];
+
+    for (uint32_t group = 2; group <= 4; group++) {
+        bare_reset(b, group, 1);
+        bare_append(b, group, "seldom");
+    }
+    fill(b, 2, 12);
+    wal_release(b->n.journal.wal, 2, wal_last(b->n.journal.wal, 2));
+    bare_settle(b);
+    file_flip(bare_segment(b, 2), 20000);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+    l->shard = shard_new(&(struct shard_options){.node = 1}, b->n.dir.map);
+    for (l->ticks = 1; l->ticks < 10; l->ticks++) {
+        relief_tick(&b->n);
+        wait_workers(b);
+        bare_settle(b);
+        assert_int_equal(disk_settle(&b->n, true), STATUS_OK);
+    }
+    assert_null(relief_damage(&b->n));
+    shard_free(l->shard);
+    l->shard = NULL;
+    effects_release(&l->fx);
+}
+
 /* Would break: nothing to write again, or a group that is not there. */
 static void rewriting_nothing_is_harmless(void **state)
 {
@@ -335,6 +366,7 @@ int main(void)
         T(a_segment_that_is_not_opened_is_not_missing),
         T(entries_that_cannot_be_written_again_are_told),
         T(who_is_out_of_service_lets_go_of_what_cannot_be_read),
+        T(a_damaged_segment_is_freed_without_another_scrub),
         T(rewriting_nothing_is_harmless),
         T(many_small_batches_are_all_checked),
         T(a_segment_that_is_cut_short_is_told),
