@@ -132,11 +132,15 @@ static void mark_conflicts(struct salvage *s)
     }
     for (unsigned i = 0; i < s->index->n_timelines; i++) {
         const struct indexed_timeline *t = &s->index->timelines[i];
-        if (t >= ancestor ||
+        if (t < ancestor &&
             archive_marker_compare(&t->file.primary,
-                                   &s->timeline->file.primary) > 0)
-            read_log(s, t, t == ancestor ? fork : t->file.start.sequence,
-                     MIN_OF(t->last, t->kept));
+                                   &s->timeline->file.primary) <= 0)
+            continue;
+        if (t != ancestor && !t->parent && t->kept > t->file.start.sequence)
+            fprintf(s->cli->err, "the log has a gap before timeline %s, so "
+                    "conflicts from that time are not marked\n", t->name.text);
+        read_log(s, t, t == ancestor ? fork : t->file.start.sequence,
+                 MIN_OF(t->last, t->kept));
     }
 }
 

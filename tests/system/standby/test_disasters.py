@@ -57,6 +57,8 @@ def a_deposed_primary_returns_by_a_forced_promotion():
 def a_deposed_primary_returns_without_its_agent():
     with regions() as (east, west):
         promote(west)
+        west.set("mistake", b"west")
+        west.agent.wait_restorable()
         wait_role(east, "deposed")
         east.agent.stop()
         says(east, WITHOUT_ARCHIVE, 0, "promoted")
@@ -65,6 +67,8 @@ def a_deposed_primary_returns_without_its_agent():
         wait_role(west, "deposed")
         with standby_of(east) as north:
             expect_equal(east, north)
+        done = east.cli("archive", "salvage", east.agent.path)
+        expect("mistake" in done.text and "not marked" in done.err, done.err)
 
 
 @test(full=True)
