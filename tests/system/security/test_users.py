@@ -74,7 +74,7 @@ HARMLESS.update("wait waitaof save bgsave lastsave role".split())
 WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
          "msetex": "1 k v",
          "xreadgroup": "group g c streams k >", "xgroup": "destroy k g",
-         "xinfo": "groups k",
+         "xinfo": "groups k", "json.debug": "memory k",
          "script": "load x", "pubsub": "channels", "function": "list"}
 
 
