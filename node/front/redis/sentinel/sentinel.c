@@ -286,12 +286,26 @@ void redis_sentinel_tick(struct sentinel *s)
     sentinel_announce(s);
 }
 
+/* For a loop that stops before loop 0 has updated the view. */
+static void mark_self_down(struct sentinel *s)
+{
+    struct sentinel_view *view = &s->shared->view;
+
+    sentinel_lock(s);
+    for (unsigned i = 0; i < view->n; i++)
+        if (view->nodes[i].id == s->l->node->id)
+            view->nodes[i].state = SENTINEL_DOWN;
+    sentinel_unlock(s);
+}
+
 void redis_sentinel_stop(struct sentinel *s)
 {
     if (!s || s->stopped)
         return;
     s->serving = false;
-    if (!s->l->index)
+    if (s->l->index)
+        mark_self_down(s);
+    else
         step(s);
     sentinel_announce(s);
     s->stopped = true;
