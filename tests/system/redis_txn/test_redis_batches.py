@@ -180,19 +180,23 @@ def any_unknown_write_holds_any_later_command():
         down = up % 3 + 1
         healthy = place.key_in(hosts[up], "healthy")
         later = [*kinds(healthy), [("FLUSHDB",)], [("PUBLISH", "nobody", 1)]]
-        firsts = [kinds(place.key_in(hosts[down], f"paused{i}"))[i]
-                  for i in range(5)]
-        clients = [connect(c.nodes[up], 0) for _ in firsts]
+        # A connection for each pair: the first refusal of a pipeline would
+        # also refuse its later writes.
+        pairs = [(kinds(place.key_in(hosts[down], f"paused{i}.{k}"))[i], second)
+                 for i in range(5) for k, second in enumerate(later)]
+        clients = [connect(c.nodes[up], 0) for _ in pairs]
         same(clients[0].ask("SET", place.key_in(hosts[down], "warm"), 1), "OK")
         with c.without(down, asleep=True):
-            for r, first in zip(clients, firsts):
+            for r, (first, _) in zip(clients, pairs):
                 r.socket.sendall(b"".join(map(encode, first)))
-            for r, first in zip(clients, firsts):
+            for r, (first, second) in zip(clients, pairs):
                 fails([r.read() for _ in first][-1], "UNKNOWN")
-                r.socket.sendall(b"".join(map(encode, sum(later, []))))
-            for r in clients:
-                for commands in later:
-                    fails([r.read() for _ in commands][-1], "still unknown")
+                r.socket.sendall(b"".join(map(encode, second)))
+            for r, (_, second) in zip(clients, pairs):
+                errors = [reply for reply in [r.read() for _ in second]
+                          if reply not in ("OK", "QUEUED")]
+                fails(errors[0], "still unknown")
+                fails(errors[-1], "not executed")
         for n, r in enumerate(clients, 1):
             wait_until(lambda: r.ask("INCR", healthy) == n, 20, "it goes on")
 
