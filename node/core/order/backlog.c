@@ -40,25 +40,41 @@ void backlog_expire(struct backlog *b, instant now)
     }
 }
 
-enum status backlog_begin(struct shard *s, const struct routed *q)
+static struct refusal *find(const struct shard *s, const struct routed *q)
 {
-    struct backlog *b = &s->backlog;
+    const struct hash_table *t = &s->backlog.by_key;
+    struct hash_table_item *found =
+        t->count ? hash_table_first(t, hash_of(s, q)) : NULL;
+
+    return found ? CONTAINER_OF(found, struct refusal, by_key) : NULL;
+}
+
+static enum status begin(struct shard *s, const struct routed *q, bool waited)
+{
     const struct session *id = q->session;
-    struct hash_table_item *found;
+    struct refusal *r;
 
     if (!id->sequence)
         return STATUS_OK;
-    found =
-        b->by_key.count ? hash_table_first(&b->by_key, hash_of(s, q)) : NULL;
-    if (found) {
-        struct refusal *r = CONTAINER_OF(found, struct refusal, by_key);
-        if (id->sequence > r->sequence && id->acknowledged <= r->sequence &&
-            !instant_reached(s->now, r->until))
-            return r->why;
-        forget(b, r);
-    }
-    b->routing = q;
+    r = find(s, q);
+    if (r && id->sequence > r->sequence && id->acknowledged <= r->sequence &&
+        !instant_reached(s->now, r->until))
+        return r->why;
+    /* A write that has waited here is no sign that the client is resending. */
+    if (r && !(waited && id->sequence < r->sequence))
+        forget(&s->backlog, r);
+    s->backlog.routing = q;
     return STATUS_OK;
+}
+
+enum status backlog_begin(struct shard *s, const struct routed *q)
+{
+    return begin(s, q, false);
+}
+
+enum status backlog_resume(struct shard *s, const struct routed *q)
+{
+    return begin(s, q, true);
 }
 
 void backlog_end(struct shard *s)
@@ -76,6 +92,8 @@ void backlog_answered(struct shard *s, struct origin to, enum status status)
         q->from.conn != to.conn || q->from.id != to.id ||
         b->by_key.count >= BACKLOG_MAX)
         return;
+    if ((r = find(s, q))) /* that of a later write */
+        forget(b, r);
     if (!b->by_key.count)
         TAILQ_INIT(&b->by_age);
     r = xmalloc(sizeof *r);

@@ -6,6 +6,7 @@
 #include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/move/mover.h"
+#include "node/core/order/backlog.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
@@ -259,6 +260,20 @@ static enum lane_state decide(struct shard *s, struct deferred_request *x)
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }
 
+static void release(struct shard *s, const struct routed *q,
+                    enum lane_state state, struct effects *fx)
+{
+    /* The node resends a large write itself (large_write.c). */
+    enum status st = is_join(q) ? STATUS_OK : backlog_resume(s, q);
+
+    if (st == STATUS_OK && state == LANE_FREE)
+        requests_go(s, q, fx);
+    else
+        replies_refuse(s, q->from, routed_op(q), q->group,
+                       st ? st : STATUS_BUSY, fx);
+    backlog_end(s);
+}
+
 void wait_slot_turn(struct shard *s, struct effects *fx)
 {
     struct wait_slot *w = s->waiting;
@@ -283,11 +298,7 @@ void wait_slot_turn(struct shard *s, struct effects *fx)
         }
         lane_leave(w, held_of(x)->lane);
         deferred_push(&w->spent, x);
-        if (state == LANE_FREE)
-            requests_go(s, &x->q, fx);
-        else
-            replies_refuse(s, x->q.from, routed_op(&x->q), x->q.group,
-                           STATUS_BUSY, fx);
+        release(s, &x->q, state, fx);
     }
 }
 

@@ -1,5 +1,6 @@
 /* test_backlog.c - a full batch does not cause BUSY, and no write overtakes a
  * refused write to the same key. */
+#include "node/store/rocks/pressure.h"
 #include "tests/unit/node/core/asking.h"
 
 static struct trial t;
@@ -75,6 +76,55 @@ static void nothing_overtakes_a_refused_write(void **state UNUSED)
     }
 }
 
+static void press(struct sim_node *n, uint16_t pressure)
+{
+    n->pressure = pressure;
+    trial_run(&t, 300);
+}
+
+/* Pipelines `count` writes to a store that is behind, so that most wait. */
+static struct sim_node *begin_waiting(uint16_t pressure, uint64_t count)
+{
+    struct sim_node *n = begin();
+
+    press(n, pressure);
+    for (uint64_t i = 1; i <= count; i++)
+        send_set(n, "k", 32 << 10, i, 0);
+    return n;
+}
+
+static void nothing_overtakes_a_write_that_waited_in_vain(void **state UNUSED)
+{
+    struct sim_node *n = begin_waiting(PRESSURE_MAX, 10);
+
+    assert_int_equal(asking_wait()->status, STATUS_BUSY);
+    press(n, 0);
+    assert_int_equal(set(n, "k", 1, 11, 0), STATUS_BUSY);
+    assert_int_equal(set(n, "k", 1, 1, 0), STATUS_OK);
+    end();
+}
+
+static void nothing_overtakes_a_write_refused_after_a_wait(void **state UNUSED)
+{
+    struct sim_node *n = begin_waiting(800, 5);
+
+    limit(n, 1000);
+    assert_int_equal(set(n, "k", 1, 6, 0), STATUS_BUSY);
+    end();
+}
+
+static void a_refusal_outlasts_earlier_writes_that_wait(void **state UNUSED)
+{
+    struct sim_node *n = begin_waiting(800, 140); /* the queue overflows */
+
+    assert_int_equal(asking_wait()->status, STATUS_BUSY);
+    trial_run(&t, 500);
+    send_set(n, "k", 1, 141, 0);
+    assert_true(asking.answered);
+    assert_int_equal(asking.reply.status, STATUS_BUSY);
+    end();
+}
+
 static void a_write_that_never_returns_is_forgotten(void **state UNUSED)
 {
     struct sim_node *n = begin();
@@ -95,6 +145,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(writes_of_over_half_a_batch_are_not_refused),
         cmocka_unit_test(nothing_overtakes_a_refused_write),
+        cmocka_unit_test(nothing_overtakes_a_write_that_waited_in_vain),
+        cmocka_unit_test(nothing_overtakes_a_write_refused_after_a_wait),
+        cmocka_unit_test(a_refusal_outlasts_earlier_writes_that_wait),
         cmocka_unit_test(a_write_that_never_returns_is_forgotten),
     };
 
