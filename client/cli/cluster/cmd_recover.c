@@ -419,6 +419,7 @@ static int force(struct cli *cli, const struct survey *s,
 {
     struct claims_summary said = {0};
     int code = check(cli, q, all, a);
+    bool affected;
 
     if (code)
         return code;
@@ -426,15 +427,18 @@ static int force(struct cli *cli, const struct survey *s,
         print_report(cli, s, all, foreseen, true);
     fflush(cli->out);
     code = recover_force(cli, s, q, &said);
-    if (code)
-        return code;
+    /* Report these slots after an error too: a later run may not see them. */
+    affected = said.disputed || said.sent || said.partly || said.empty;
     if (cli->output == OUTPUT_JSON) {
-        print_json(cli, s, all, &said, true);
-        return 0;
+        if (affected || !code)
+            print_json(cli, s, all, &said, true);
+        return code;
     }
-    if (said.disputed || said.sent || said.partly || said.empty)
+    if (affected)
         fprintf(cli->out, "Outcome for the affected slots:\n");
     print_slots(cli, &said);
+    if (code)
+        return code;
     fprintf(cli->out,
             "All slots are served again. Each group that lost its majority has "
             "one replica until nodes are available for more (see `coatcheck "

@@ -122,10 +122,9 @@ static void lose_once(struct fake_node *n, const struct map_change *c)
         n->forgets = !times++;
 }
 
-/* Forces a recovery from the loss of node 3, and drops the first reply to a map
- * change of `kind`. Group 1 has a single replica, on `node`: it survives on
- * node 1 and is lost on node 3. */
-static void force_losing(unsigned kind, uint32_t node)
+/* Node 3 is lost. Group 1 has a single replica, on `node`: it survives on node
+ * 1 and is lost on node 3. The nodes are left paused. */
+static struct nodes *begin_with_one_replica(uint32_t node)
 {
     struct nodes *t = begin(1);
     struct map_group *g = &t->f.map->groups[1];
@@ -142,6 +141,14 @@ static void force_losing(unsigned kind, uint32_t node)
         t->f.leaders[i] = 1;
     t->f.nodes[0].mode = t->f.nodes[1].mode = FAKE_FORWARD;
     t->f.claims = true;
+    return t;
+}
+
+/* Forces a recovery, and drops the first reply to a map change of `kind`. */
+static void force_losing(unsigned kind, uint32_t node)
+{
+    struct nodes *t = begin_with_one_replica(node);
+
     t->f.changed = lose_once;
     lost_kind = kind;
     times = 0;
@@ -164,6 +171,30 @@ static void a_group_is_dropped_though_the_answer_is_lost(void **state)
 {
     (void)state;
     force_losing(MAP_GROUP_DROP, 3);
+}
+
+static void refuse_the_drop(struct fake_node *n, const struct map_change *c)
+{
+    if (c->kind == (int)MAP_GROUP_SLOTS)
+        n->cluster->map->groups[1].sealed = false;
+}
+
+/* Breaks if an error in a late step hides which slots have lost their keys. */
+static void the_outcome_is_reported_despite_an_error(void **state UNUSED)
+{
+    for (unsigned json = 0; json < 2; json++) {
+        struct nodes *t = begin_with_one_replica(3);
+        struct run *r;
+        t->f.changed = refuse_the_drop;
+        fake_thread_start(&t->f);
+        r = RUN("-e", e, "--timeout=30000", "-o", json ? "json" : "table",
+                "recover", "--lost=3", "--force");
+        assert_int_equal(r->code, 4);
+        assert_has(r->out, json ? "\"slots_empty\": 4096"
+                                : "Outcome for the affected slots:\n");
+        free(r);
+        nodes_stop(t);
+    }
 }
 
 static void nonsense_is_a_usage_error(void **state)
@@ -191,6 +222,7 @@ int main(void)
         cmocka_unit_test(nonsense_is_a_usage_error),
         cmocka_unit_test(a_group_settles_once_though_the_answer_is_lost),
         cmocka_unit_test(a_group_is_dropped_though_the_answer_is_lost),
+        cmocka_unit_test(the_outcome_is_reported_despite_an_error),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
