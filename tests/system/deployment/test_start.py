@@ -7,6 +7,7 @@ import tempfile
 
 from cluster import Cluster, Node, expect, free_base_port, program
 from harness import shared_cluster, test
+from paths import ROOT
 
 
 def daemon(*arguments, seconds=240, **how):
@@ -213,3 +214,17 @@ def the_environment_configures_a_node_that_logs_json():
         lines = [json.loads(line) for line in node.said().splitlines()]
         ignored = [x["name"] for x in lines if x["event"] == "variable_ignored"]
         expect(ignored == ["COATCHECKD_TREADS"], f"{ignored}")
+
+
+@test
+def the_image_warns_that_it_overrides_a_file_given_by_c():
+    """Breaks if the file's data directory is ignored without a word."""
+    def warns(*command):
+        path = f"{os.path.dirname(program('coatcheckd'))}:{os.defpath}"
+        return "override the file's" in subprocess.run(
+            [f"{ROOT}/deploy/container/entrypoint", *command], check=True,
+            env={"PATH": path}, text=True, capture_output=True).stderr
+
+    expect(warns("-c", "node.yaml", "--version"), "no warning")
+    expect(not warns("--config", "node.yaml", "--version"), "--config")
+    expect(not warns("sh", "-c", "true"), "another program's option")
