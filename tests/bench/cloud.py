@@ -60,6 +60,16 @@ def start_cluster(o: Namespace, stack: contextlib.ExitStack, build: str,
     return c
 
 
+def keys_apart(clusters: list[Cluster]) -> list[str]:
+    """Two keys that share a group in none of the clusters, whose releases may
+    place slots differently."""
+    places = list(map(Placement, clusters))
+    first, second = places[0].apart("a", "b")
+    while any(p.group_of(first) == p.group_of(second) for p in places):
+        second += "b"
+    return [first, second]
+
+
 def has_error(reply: object) -> bool:
     return isinstance(reply, Error) or (isinstance(reply, list) and
                                         any(map(has_error, reply)))
@@ -173,7 +183,7 @@ def main() -> int:
             expect(measure(o, port, Workload("", put), seconds)[0] >= o.sync_ms,
                    f"{name} answers a SET in less time than a sync takes")
         before = list(map(leaders, clusters))
-        works = workloads(Placement(clusters[0]).apart("a", "b"))
+        works = workloads(keys_apart(clusters))
         rows = [row for name, work in works.items() if name in o.only
                 for row in table_rows(o, turns, work)]
         print(f"\nSyncs of {o.sync_ms:g} ms, {o.round_trip_ms:g} ms between "
