@@ -263,8 +263,7 @@ static enum lane_state decide(struct shard *s, struct deferred_request *x)
 static void release(struct shard *s, const struct routed *q,
                     enum lane_state state, struct effects *fx)
 {
-    /* The node resends a large write itself (large_write.c). */
-    enum status st = is_join(q) ? STATUS_OK : backlog_resume(s, q);
+    enum status st = backlog_resume(s, q);
 
     if (st == STATUS_OK && state == LANE_FREE)
         requests_go(s, q, fx);

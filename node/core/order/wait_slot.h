@@ -12,11 +12,10 @@
  * connection still has outstanding at the former group (slot_hints.h).
  *
  * Order is preserved: no write or linearizable read of a key passes a waiting
- * request of its connection, whatever its slot. If a request is rejected, so
- * are those that wait after it (large_write.c may restart its own). All
- * requests that a node of an earlier release forwards count as one connection.
- * The queue is bounded in count, bytes and time; beyond a bound, the reply is
- * BUSY. */
+ * request of its connection, whatever its slot. If a request times out here, so
+ * do those that wait after it (large_write.c may restart its own). All requests
+ * that a node of an earlier release forwards count as one connection. The queue
+ * is bounded in count, bytes and time; beyond a bound, the reply is BUSY. */
 #ifndef NODE_CORE_ORDER_WAIT_SLOT_H
 #define NODE_CORE_ORDER_WAIT_SLOT_H
 

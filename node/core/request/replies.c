@@ -59,7 +59,6 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         s->deliver(s, to, op, r, fx);
         return;
     }
-    backlog_answered(s, to, r->status);
     if (to.conn & ORIGIN_PEER) {
         struct peer *p = peers_of_origin(s, to.conn);
         bool write = operation_is_write(op);
@@ -69,6 +68,7 @@ void replies_send(struct shard *s, struct origin to, enum op op,
             .status = write ? STATUS_UNKNOWN : STATUS_BUSY};
         if (!p || !p->up[CHANNEL_BULK] || to.conn != peers_origin(p))
             return;
+        backlog_answered(s, to, r->status);
         if (!write && s->map->level >= SINCE_7)
             instead.argument = r->value.size;
         if (!link_takes(p, op, r->value.size))
@@ -78,6 +78,7 @@ void replies_send(struct shard *s, struct origin to, enum op op,
     }
     if (operation_is(op, KIND_PARTS) && large_write_restarts(s, to, r))
         return;
+    backlog_answered(s, to, r->status);
     wait_script_answered(s, to, r->status);
     e = effects_add(fx, EFFECT_REPLY, r->hint_group);
     e->reply.to = to;

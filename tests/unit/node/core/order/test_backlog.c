@@ -1,5 +1,6 @@
 /* test_backlog.c - a full batch does not cause BUSY, and no write overtakes a
  * refused write to the same key. */
+#include "node/core/order/wait_slot.h"
 #include "node/store/rocks/pressure.h"
 #include "tests/unit/node/core/asking.h"
 
@@ -10,6 +11,7 @@ static struct sim_node *begin(void)
 {
     struct cluster_options o = trial_three();
 
+    o.part_bytes = 20000; /* values above twice this go in parts */
     trial_start(&t, &o);
     asking_begin(&t);
     trial_run(&t, 5000);
@@ -113,6 +115,32 @@ static void nothing_overtakes_a_write_refused_after_a_wait(void **state UNUSED)
     end();
 }
 
+static void nothing_overtakes_a_write_in_parts_that_waited(void **state UNUSED)
+{
+    struct sim_node *n = begin_waiting(PRESSURE_MAX, 10);
+
+    assert_int_equal(set(n, "large", 50000, 11, 0), STATUS_BUSY);
+    press(n, 0);
+    assert_int_equal(set(n, "large", 1, 12, 0), STATUS_BUSY);
+    end();
+}
+
+/* Its sender resolves such writes newest first, which must not be refused. */
+static void a_refusal_that_cannot_be_sent_is_forgotten(void **state UNUSED)
+{
+    struct sim_node *leader = begin_waiting(900, 0);
+    struct sim_node *n = trial_other(&t, leader);
+
+    for (uint64_t i = 1; i <= 10; i++)
+        send_set(n, "k", 32 << 10, i, 0);
+    trial_run(&t, 100);
+    start_crash(&t.c, n);
+    trial_run(&t, 300);
+    assert_false(wait_slot_has(leader->loops[0].shard, 1, 0));
+    assert_int_equal(leader->loops[0].shard->backlog.by_key.count, 0);
+    end();
+}
+
 static void a_refusal_outlasts_earlier_writes_that_wait(void **state UNUSED)
 {
     struct sim_node *n = begin_waiting(800, 140); /* the queue overflows */
@@ -147,6 +175,8 @@ int main(void)
         cmocka_unit_test(nothing_overtakes_a_refused_write),
         cmocka_unit_test(nothing_overtakes_a_write_that_waited_in_vain),
         cmocka_unit_test(nothing_overtakes_a_write_refused_after_a_wait),
+        cmocka_unit_test(nothing_overtakes_a_write_in_parts_that_waited),
+        cmocka_unit_test(a_refusal_that_cannot_be_sent_is_forgotten),
         cmocka_unit_test(a_refusal_outlasts_earlier_writes_that_wait),
         cmocka_unit_test(a_write_that_never_returns_is_forgotten),
     };
