@@ -120,6 +120,8 @@ and its service.")
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/
     DESTINATION share/doc/coatcheck-server FILES_MATCHING PATTERN *.md
     PATTERN *.png PATTERN decisions EXCLUDE PATTERN examples EXCLUDE)
+  install(FILES ${debian}/lintian-overrides RENAME coatcheck-server
+    DESTINATION share/lintian/overrides)
   # Avoid share/doc, which minimal systems do not install.
   set(monitoring ${PROJECT_SOURCE_DIR}/deploy/monitoring)
   install(FILES ${monitoring}/alerts.yml ${monitoring}/dashboard.json
