@@ -67,6 +67,12 @@ enum {
     LEVEL_OF_SCRIPT_CONTEXT = 8, /* per-script TIME; subscriber counts */
     /* INCREX, DELEX, DIGEST, and SET with IFNE, IFDEQ or IFDNE. */
     LEVEL_OF_VALUE_CONDITIONS = 8,
+
+    LEVEL_OF_DECIMAL_FLOATS = 9, /* INCRBYFLOAT adds as HINCRBYFLOAT does */
+    LEVEL_OF_KEPT_ORDER = 9,
+    LEVEL_OF_LOG_SALVAGE = 9,
+    LEVEL_OF_SERVING_PEERS = 9,
+    LEVEL_OF_SLOT_SIZES = 9,
 };
 
 #endif

@@ -49,7 +49,8 @@ enum { PROTOCOL_VERSION = 1 };
  *      functions (function.h); client tracking; backup marks (backup.h);
  *      replies that tell what a script was denied; the cluster port
  *   7  version 0.2: docs/reference/compatibility.md lists what it adds
- *   8  version 0.3: likewise */
-enum { FEATURE_LEVEL = 8 };
+ *   8  version 0.3: likewise
+ *   9  version 0.4: likewise */
+enum { FEATURE_LEVEL = 9 };
 
 #endif

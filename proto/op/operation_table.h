@@ -77,6 +77,7 @@ enum operation_since {
     SINCE_6 = 6,
     SINCE_7 = 7,
     SINCE_8 = 8,
+    SINCE_9 = 9,
 };
 
 /* Sorted by number. Columns: name, number on the wire and in logs, feature

@@ -125,6 +125,9 @@ static const struct {
     [8] = {HELLO_KNOWS_LEVEL_8,
            "the peer's release is too old for this cluster, which uses feature "
            "level 8: upgrade it"},
+    [9] = {HELLO_KNOWS_LEVEL_9,
+           "the peer's release is too old for this cluster, which uses feature "
+           "level 9: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 

@@ -383,9 +383,10 @@ static bool level_refuses(struct shard *s, const struct request *q,
         .detail = level == SINCE_5   ? NEEDS_LEVEL(5)
                   : level == SINCE_6 ? NEEDS_LEVEL(6)
                   : level == SINCE_7 ? NEEDS_LEVEL(7)
-                                     : NEEDS_LEVEL(8)};
+                  : level == SINCE_8 ? NEEDS_LEVEL(8)
+                                     : NEEDS_LEVEL(9)};
 
-    static_assert(FEATURE_LEVEL == 8, "each level has its message");
+    static_assert(FEATURE_LEVEL == 9, "each level has its message");
     if (level < SINCE_5 || level <= s->map->level)
         return false;
     replies_send(s, q->from, q->operation.op, &reply, fx);

@@ -17,7 +17,7 @@ static void it_may_be_repeated(void **state)
            "--dry-run");
     EXPECT(0, "all features of this release are now enabled\n", "upgrade");
     EXPECT(0, "all features of this release are already enabled\n", "upgrade");
-    EXPECT(0, "{\n  \"level\": 8,\n  \"changed\": false\n}\n", "-o", "json",
+    EXPECT(0, "{\n  \"level\": 9,\n  \"changed\": false\n}\n", "-o", "json",
            "upgrade", "--force");
     nodes_stop(t);
 }
