@@ -39,6 +39,44 @@ void identity_forget(struct identity *i, struct request_id *id)
     *id = (struct request_id){0};
 }
 
+void identity_pin(struct identity *i, struct request_id *id,
+                  struct identity_pin *pin)
+{
+    if (pin->of == i && pin->id.sequence <= id->sequence)
+        return;
+    identity_unpin(pin);
+    pin->of = i;
+    pin->id = (struct request_id){
+        .sequence = id->sequence, .older = id->older, .newer = id};
+    *(id->older ? &id->older->newer : &i->oldest) = &pin->id;
+    id->older = &pin->id;
+}
+
+void identity_unpin(struct identity_pin *pin)
+{
+    if (pin->of)
+        identity_forget(pin->of, &pin->id);
+    pin->of = NULL;
+}
+
+bool identity_took_effect(enum status answer)
+{
+    switch (answer) {
+    case STATUS_INVALID:
+    case STATUS_KEY_EMPTY:
+    case STATUS_KEY_TOO_LARGE:
+    case STATUS_VALUE_TOO_LARGE:
+    case STATUS_TOO_LARGE:
+    case STATUS_CROSS_GROUP:
+    case STATUS_DENIED:
+    case STATUS_QUOTA:
+    case STATUS_WRONG_VERSION:
+        return false;
+    default:
+        return status_retry(answer) != RETRY_SAFE;
+    }
+}
+
 void identity_told(struct identity *i, instant now, uint64_t clock_ms)
 {
     i->ahead = (int64_t)(clock_ms - now.ms);
@@ -77,8 +115,8 @@ void identity_session(struct identity *i, struct request_id *id, instant now,
     uint64_t oldest = i->oldest ? i->oldest->sequence : id->sequence;
 
     assert(id->sequence);
+    *out = (struct session){.sequence = id->sequence};
     memcpy(out->client, i->client, sizeof out->client);
-    out->sequence = id->sequence;
     out->acknowledged = MIN_OF(oldest, id->sequence);
     if (!id->not_after) {
         id->not_after = not_after(i, now, remaining);

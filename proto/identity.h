@@ -57,6 +57,22 @@ void identity_add(struct identity *i, struct request_id *id);
 /* Its request has ended. One without a number is legal. */
 void identity_forget(struct identity *i, struct request_id *id);
 
+/* Keeps a sequence number unacknowledged. A refused write that takes a new
+ * number needs this while later writes are in flight, because an acknowledged
+ * number satisfies their `after`. A zeroed struct pins nothing. */
+struct identity_pin {
+    struct identity *of;
+    struct request_id id;
+};
+/* Pins the number of `id`, unless `pin` holds a lower one of `i`. */
+void identity_pin(struct identity *i, struct request_id *id,
+                  struct identity_pin *pin);
+void identity_unpin(struct identity_pin *pin);
+
+/* Returns false if a request with this answer has neither changed nor revealed
+ * any data, so that an earlier write may still be executed after it. */
+bool identity_took_effect(enum status answer);
+
 /* A node's idea of the cluster's time. */
 void identity_told(struct identity *i, instant now, uint64_t clock_ms);
 /* Ours, until one was told; wall clock. */

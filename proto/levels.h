@@ -69,7 +69,7 @@ enum {
     LEVEL_OF_VALUE_CONDITIONS = 8,
 
     LEVEL_OF_DECIMAL_FLOATS = 9, /* INCRBYFLOAT adds as HINCRBYFLOAT does */
-    LEVEL_OF_KEPT_ORDER = 9,
+    LEVEL_OF_CHAINED_WRITES = 9, /* a session names the write before it */
     LEVEL_OF_LOG_SALVAGE = 9,
     LEVEL_OF_SERVING_PEERS = 9,
     LEVEL_OF_SLOT_SIZES = 9,

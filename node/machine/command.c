@@ -14,12 +14,18 @@ enum {
 };
 _Static_assert(PLACES >= 2 * ENTRY_COMMANDS_MAX, "a table half empty");
 
+static size_t session_bytes(const struct session *s)
+{
+    return COMMAND_SESSION_BYTES + (s->after ? sizeof s->after : 0);
+}
+
 size_t command_bytes(const struct command *c)
 {
     size_t n = COMMAND_HEADER_BYTES + operation_bytes(&c->operation);
 
-    return c->session.sequence ? n + COMMAND_SESSION_BYTES + ENTRY_CLIENT_BYTES
-                               : n;
+    return c->session.sequence
+               ? n + session_bytes(&c->session) + ENTRY_CLIENT_BYTES
+               : n;
 }
 
 void entry_writer_release(struct entry_writer *w)
@@ -80,7 +86,7 @@ bool entry_writer_add(struct entry_writer *w, const struct command *c)
     bool session = c->session.sequence != 0;
     uint16_t row = session ? client_row(w, &c->session) : COMMAND_NO_CLIENT;
     size_t bytes = COMMAND_HEADER_BYTES + operation_bytes(&c->operation) +
-                   (session ? COMMAND_SESSION_BYTES : 0);
+                   (session ? session_bytes(&c->session) : 0);
     uint8_t *at;
 
     assert(w->count < ENTRY_COMMANDS_MAX && bytes <= UINT32_MAX);
@@ -93,14 +99,16 @@ bool entry_writer_add(struct entry_writer *w, const struct command *c)
     at = buf_grow(&w->bytes, bytes);
     put_u32(at, (uint32_t)bytes);
     put_u16(at + 4, c->slot);
-    put_u16(at + 6, row);
+    put_u16(at + 6, c->session.after ? row | COMMAND_HAS_AFTER : row);
     put_u32(at + 8, c->keyspace);
     at += COMMAND_HEADER_BYTES;
     if (session) {
         uint8_t *known = row_at(w, row) + CLIENT_ID_BYTES;
         put_u64(at, c->session.sequence);
         put_u64(at + 8, c->session.not_after);
-        at += COMMAND_SESSION_BYTES;
+        if (c->session.after)
+            put_u64(at + COMMAND_SESSION_BYTES, c->session.after);
+        at += session_bytes(&c->session);
         if (c->session.acknowledged > get_u64(known))
             put_u64(known, c->session.acknowledged);
     }
@@ -199,16 +207,20 @@ struct slice entry_client(const struct entry_reader *r, unsigned row,
 static bool session_of(struct entry_reader *r, struct reader *in, unsigned row,
                        struct session *out)
 {
+    const bool has_after = row & COMMAND_HAS_AFTER;
+
     *out = (struct session){0};
     if (row == COMMAND_NO_CLIENT)
         return true;
+    row &= COMMAND_HAS_AFTER - 1;
     if (row >= entry_clients(r))
         return false;
     memcpy(out->client, entry_client(r, row, &out->acknowledged).data,
            CLIENT_ID_BYTES);
     out->sequence = reader_u64(in);
     out->not_after = reader_u64(in);
-    return out->sequence != 0;
+    out->after = has_after ? reader_u64(in) : 0;
+    return out->sequence && (out->after || !has_after);
 }
 
 /* Was this written by a program that knows more than this one? */

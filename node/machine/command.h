@@ -12,6 +12,8 @@
  * The part in brackets stands in commands that have a session: those name a row
  * of the table of clients, which is there once however many commands of one
  * client the entry has. A row's `acknowledged` is the highest of its commands.
+ * From level 9 on, COMMAND_HAS_AFTER in `client` adds the session's u64 `after`
+ * to the brackets.
  * The operation's bytes are those of proto/op/operation.h.
  *
  * `level` is COMMAND_LEVEL until the cluster has feature level 7. From then on
@@ -40,6 +42,7 @@ enum {
     COMMAND_SESSION_BYTES = 16,
     ENTRY_CLIENT_BYTES = 24,
     COMMAND_NO_CLIENT = 0xffff,
+    COMMAND_HAS_AFTER = 0x8000,
 };
 
 enum { ENTRY_JOINS = 1, ENTRY_HAS_LEADER = 2, ENTRY_LEADER_BYTES = 4 };

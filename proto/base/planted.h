@@ -159,6 +159,7 @@
     X(TAKE_UNFROZEN, "a copy of what is still written counts as whole")        \
     X(TAKE_AFTER_SKIP, "slots are taken though the freeze was given up")       \
     X(THAW_BY_TIMEOUT, "a source takes frozen slots back by the clock")        \
+    X(AFTER_IGNORED, "a write runs although the one before it was refused")    \
     X(JOIN_PASSES_BY, "a large write overtakes what waits for a frozen slot")  \
     X(RESULTS_LEFT_BEHIND, "slots move without first results")                 \
     X(ACKNOWLEDGED_LEFT_BEHIND, "... without what clients acknowledged")       \

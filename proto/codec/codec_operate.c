@@ -4,11 +4,17 @@
 #include "proto/codec/codec.h"
 #include "proto/codec/codec_parts.h"
 
+struct slice operate_request_after(uint64_t after, uint8_t *room)
+{
+    room[0] = 4 << 3 | WIRE_VARINT;
+    return slice_of(room, (size_t)(wire_put_varint(room + 1, after) - room));
+}
+
 void operate_request_encode(const struct operate_request *m, struct buf *out)
 {
     size_t size = operation_bytes(&m->operation);
     uint8_t *at = buf_reserve(out, m->keyspace.size + size + SESSION_BYTES +
-                                       3 * WIRE_FIELD_MAX);
+                                       4 * WIRE_FIELD_MAX);
     struct buf session = {0};
 
     at = wire_put_text(at, 1, m->keyspace);
@@ -20,6 +26,8 @@ void operate_request_encode(const struct operate_request *m, struct buf *out)
         at = wire_put_bytes(at, 3, buf_slice(&session));
         buf_release(&session);
     }
+    if (m->session.chained)
+        at += operate_request_after(m->session.after, at).size;
     encode_end(out, at);
 }
 
@@ -50,7 +58,8 @@ enum status operate_request_decode(struct slice bytes,
     struct reader r = reader_of(bytes);
     struct wire_field f;
     struct slice operation = {0}, session = {0};
-    bool has_operation = false;
+    bool has_operation = false, chained = false;
+    uint64_t after = 0;
     const char *reason = NULL;
     enum status st;
 
@@ -63,6 +72,9 @@ enum status operate_request_decode(struct slice bytes,
             has_operation = true;
         } else if (f.number == 3) {
             wire_take_bytes(&r, &f, &session);
+        } else if (f.number == 4) {
+            wire_take_u64(&r, &f, &after);
+            chained = true;
         }
     }
     st = r.failed || !has_operation ? STATUS_BAD_MESSAGE
@@ -72,6 +84,10 @@ enum status operate_request_decode(struct slice bytes,
     if (st == STATUS_OK) {
         st = session_decode(session, &m->session);
         reason = st == STATUS_OK ? NULL : "a malformed session";
+    }
+    if (m->session.sequence) {
+        m->session.chained = chained;
+        m->session.after = after;
     }
     if (st == STATUS_OK && m->session.sequence &&
         !operation_is_write(m->operation.op)) {

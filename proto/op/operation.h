@@ -257,8 +257,20 @@ struct session {
     uint64_t sequence;     /* 1..., one per write, never reused */
     uint64_t acknowledged; /* replies below it have arrived: forget them */
     uint64_t not_after;    /* group time, ms; at most 5 minutes ahead */
+    /* The write gets BUSY unless the client's write with this sequence number
+     * was executed or acknowledged (SAFETY, Order). 0: no such condition. */
+    uint64_t after;
+    bool chained;          /* the client sets `after` wherever order matters */
 };
 enum { SESSION_BYTES = 40, SESSION_AHEAD_MAX_MS = 300000 };
+
+/* Returns true if a write with this cached result satisfies a later write's
+ * `after`. Others may be sent again, to the coordinator if nowhere else. */
+static inline bool session_may_continue(enum status result)
+{
+    return status_retry(result) == RETRY_NO && result != STATUS_CROSS_GROUP &&
+           result != STATUS_TOO_LARGE;
+}
 
 /* LEAVE: `value` has the ids of senders that have ended, `key` is any of the
  * group's. Only of those is it true that none of their writes can come any
@@ -269,7 +281,8 @@ enum { SESSION_BYTES = 40, SESSION_AHEAD_MAX_MS = 300000 };
  * bytes alone. */
 enum { LEAVE_ID_BYTES = 16, LEAVE_IDS_MAX = 256 };
 
-/* SESSION_BYTES: client | u64 sequence | u64 acknowledged | u64 not_after. */
+/* SESSION_BYTES: client | u64 sequence | u64 acknowledged | u64 not_after.
+ * Each message has its own place for `after`. */
 void session_encode(const struct session *s, struct buf *out);
 /* Empty bytes are no session: all zero.
  * BAD_MESSAGE (another size), INVALID (sequence 0, acknowledged beyond it) */

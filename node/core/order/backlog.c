@@ -54,7 +54,7 @@ static enum status begin(struct shard *s, const struct routed *q, bool waited)
     const struct session *id = q->session;
     struct refusal *r;
 
-    if (!id->sequence)
+    if (!id->sequence || id->chained)
         return STATUS_OK;
     r = find(s, q);
     if (r && id->sequence > r->sequence && id->acknowledged <= r->sequence &&

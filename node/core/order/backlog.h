@@ -8,7 +8,10 @@
  * Writes are identified by their session; a write without one is never retried.
  * A refusal is forgotten when the write arrives again, when its client
  * acknowledges it, or after BACKLOG_MS. This only avoids errors, as the sender
- * enforces the order. So refusals beyond BACKLOG_MAX are not remembered. */
+ * enforces the order. So refusals beyond BACKLOG_MAX are not remembered.
+ *
+ * Chained sessions need none of this. It serves libraries before 0.4.0, and
+ * clusters below level 9. */
 #ifndef NODE_CORE_ORDER_BACKLOG_H
 #define NODE_CORE_ORDER_BACKLOG_H
 

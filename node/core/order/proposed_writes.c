@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/core/order/final_refusal.h"
+#include "node/core/request/requests.h"
 
 static struct proposed_writes *sent_of(struct shard *s, uint64_t conn)
 {
@@ -69,14 +70,15 @@ static bool is_undecided(struct shard *s, uint64_t conn,
            (r->role != GROUP_LEADER || last < r->lead_seq);
 }
 
-bool proposed_writes_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
+bool proposed_writes_overtakes(struct shard *s, const struct routed *q,
                                const struct replica *r)
 {
+    const uint64_t conn = q->from.conn;
     const struct peer *p =
         conn & ORIGIN_PEER ? peers_of_origin(s, conn) : NULL;
 
-    if (p && r->number < p->n_refused_at &&
-        (int32_t)(seen - p->refused_at[r->number]) < 0)
+    if (p && !q->session->chained && r->number < p->n_refused_at &&
+        (int32_t)(q->seen - p->refused_at[r->number]) < 0)
         return true;
     return is_undecided(s, conn, r);
 }

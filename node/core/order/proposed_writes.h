@@ -18,6 +18,7 @@
 #include "node/core/event.h"
 
 struct replica;
+struct routed;
 struct shard;
 
 /* The last batch in which an origin has a write, per group. */
@@ -36,9 +37,9 @@ uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
 void proposed_writes_note(struct shard *s, uint64_t conn,
                           const struct replica *r, uint64_t seq);
 
-/* Returns true if a write from `conn` would overtake one that may have to be
- * resent. `seen` applies to forwarded writes; see FORWARD in peer_item.h. */
-bool proposed_writes_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
+/* Returns true if the write `q` would overtake one that may have to be resent.
+ * For forwarded writes, see FORWARD in peer_item.h. */
+bool proposed_writes_overtakes(struct shard *s, const struct routed *q,
                                const struct replica *r);
 
 /* Returns true if a newer connection has reused the index of `conn`. Leftover

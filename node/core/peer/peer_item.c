@@ -35,6 +35,8 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body)
     return !r->failed;
 }
 
+enum { FORWARD_CHAINED_BYTES = SESSION_BYTES + 8 };
+
 void forward_encode(struct buf *out, const struct forward *f)
 {
     size_t begun = item_begin(out, ITEM_FORWARD);
@@ -43,9 +45,13 @@ void forward_encode(struct buf *out, const struct forward *f)
     buf_u32(out, f->remaining_ms);
     buf_u32(out, f->seen);
     buf_u32(out, f->keyspace);
-    buf_u32(out, f->session.sequence ? SESSION_BYTES : 0);
+    buf_u32(out, f->session.chained    ? FORWARD_CHAINED_BYTES
+                 : f->session.sequence ? SESSION_BYTES
+                                       : 0);
     if (f->session.sequence)
         session_encode(&f->session, out);
+    if (f->session.chained)
+        buf_u64(out, f->session.after);
     operation_encode(&f->operation, out);
     if (f->sender || f->forwarder.replica)
         buf_u32(out, f->sender);
@@ -61,15 +67,21 @@ bool forward_decode(struct slice body, struct forward *out)
 {
     struct reader r = reader_of(body);
     struct slice session;
+    bool chained;
 
     out->id = reader_u64(&r);
     out->remaining_ms = reader_u32(&r);
     out->seen = reader_u32(&r);
     out->keyspace = reader_u32(&r);
     session = reader_bytes(&r, reader_u32(&r));
+    chained = session.size == FORWARD_CHAINED_BYTES;
+    if (chained)
+        session.size = SESSION_BYTES;
     if (r.failed || session_decode(session, &out->session) != STATUS_OK ||
         operation_decode(&r, &out->operation) != STATUS_OK)
         return false;
+    out->session.chained = chained;
+    out->session.after = chained ? get_u64(session.data + SESSION_BYTES) : 0;
     out->sender = reader_left(&r) ? reader_u32(&r) : 0;
     out->forwarder = (struct replica_term){0};
     if (reader_left(&r)) {

@@ -75,7 +75,10 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
  * (they can be sent again), `seen` is the last count that the sender of a
  * FORWARD had heard of. So a write that was sent before its sender knew that an
  * earlier one of the same group was refused is known, and is refused too: else
- * it would overtake the earlier one. */
+ * it would overtake the earlier one.
+ *
+ * A chained session (level 9) ends with a further u64 `after`, and is exempt
+ * from that rule. */
 struct forward {
     uint64_t id;
     uint32_t remaining_ms;

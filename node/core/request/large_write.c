@@ -540,7 +540,8 @@ bool large_write_restarts(struct shard *s, struct origin to,
     if (!x)
         return false;
     shard_wake_by(&s->large_writes->next, s->now);
-    if (r->status == STATUS_MOVED || group_is_busy(r) ||
+    if (r->status == STATUS_MOVED ||
+        (group_is_busy(r) && !x->write->session.after) ||
         (status_retry(r->status) == RETRY_SAFE && has_moved(s, x))) {
         restart(s, x);
         pause_after(s, x, r);

@@ -271,6 +271,7 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
 
     if (op == OP_MAP && admit_refuses(s, r, q, fx))
         return;
+    script_queue_resolve_after(s, &c.session);
     if (s->log_full || (s->nearly_full && may_add(r, q->operation)))
         st = STATUS_DISK_FULL;
     if (st == STATUS_OK && q->keyspace != EVAL_STORE_KEYSPACE)

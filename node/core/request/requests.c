@@ -204,7 +204,7 @@ static bool would_overtake(struct shard *s, const struct replica *r,
     return slot_hints_overtakes(s, q) ||
            (away && (leads(r) || away != shard_leader_node(s, q->group))) ||
            (operation_is_write(op) && r && r->raft &&
-            proposed_writes_overtakes(s, q->from.conn, q->seen, r));
+            proposed_writes_overtakes(s, q, r));
 }
 
 /* OK, or why it must not be served now. */
@@ -337,8 +337,9 @@ static void take(struct shard *s, const struct request *q, bool waited,
     struct slice name = q->operation.op == OP_KEYSPACE ? slice_of(NULL, 0)
                                                        : q->keyspace;
     const struct map_keyspace *k = map_keyspace_named(s->map, name);
+    struct session session = q->session;
     struct routed routed = {.from = q->from, .operation = &q->operation,
-                            .session = &q->session,
+                            .session = &session,
                             .deadline = q->deadline,
                             .memory = q->memory};
     enum status st = k        ? STATUS_OK
@@ -347,6 +348,10 @@ static void take(struct shard *s, const struct request *q, bool waited,
 
     if (!k && st == STATUS_OK)
         return;
+    if (s->map->level < LEVEL_OF_CHAINED_WRITES) {
+        session.chained = false;
+        session.after = 0;
+    }
     if (k) {
         bool internal =
             q->internal_keyspace || eval_is_for_store(&q->operation);

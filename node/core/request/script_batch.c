@@ -50,6 +50,53 @@ void script_batch_end(struct shard *s, struct script_batch *batch)
     wake(s, 0);
 }
 
+/* ---- chained sessions ---- */
+
+static uint64_t request_hash(const uint8_t *client, uint64_t sequence)
+{
+    return (get_u64(client) ^ get_u64(client + 8)) + sequence;
+}
+
+static uint64_t *unlogged_at(struct shard *s, uint64_t hash)
+{
+    struct script_queue *e = s->evaluations;
+
+    return &e->unlogged[hash % ARRAY_LEN(e->unlogged)];
+}
+
+static void note_unlogged(struct shard *s, const struct session *session)
+{
+    const uint64_t hash = request_hash(session->client, session->sequence);
+
+    *unlogged_at(s, hash) = hash;
+}
+
+void script_queue_resolve_after(struct shard *s, struct session *session)
+{
+    const uint64_t hash = request_hash(session->client, session->after);
+
+    if (session->after && *unlogged_at(s, hash) == hash)
+        session->after = 0;
+}
+
+/* Returns true if the write before script `i` was executed, or is in its batch.
+ * Otherwise the script must be logged, so that the state machine decides. */
+static bool is_in_order(struct shard *s, struct replica *r,
+                        const struct script_batch *batch, unsigned i)
+{
+    struct session *own = &batch->members[i]->held->session;
+
+    script_queue_resolve_after(s, own);
+    while (own->after && i--) {
+        const struct session *other = &batch->members[i]->held->session;
+        if (other->sequence == own->after &&
+            !memcmp(other->client, own->client, sizeof own->client))
+            return true;
+    }
+    return batch->script_run.read_only ||
+           sessions_is_in_order(&r->machine.sessions, own);
+}
+
 /* ---- running ---- */
 
 static void answer(struct shard *s, struct script_request *x,
@@ -115,7 +162,8 @@ void script_batch_run(struct shard *s, struct replica *r,
         h->tasks[i].impatient = batch->members[i]->lock_waits >= LOCK_WAITS_MAX;
         h->tasks[i].outdated = batch->members[i]->outdated >= OUTDATED_MAX;
         h->tasks[i].logged =
-            x->session.sequence && !(x->operation.argument & EVAL_FIRST);
+            !is_in_order(s, r, batch, i) ||
+            (x->session.sequence && !(x->operation.argument & EVAL_FIRST));
     }
     batch->state = RUNNING;
     batch->began = s->now;
@@ -374,12 +422,14 @@ static void confirmed(struct shard *s, struct script_batch *batch,
             .argument = batch->script_run.tasks[i].denied,
             .value = script_task_answer(&batch->script_run.tasks[i])};
         if (st == STATUS_OK && !x->answered &&
-            would_be_dropped(s, x, r.value.size))
+            would_be_dropped(s, x, r.value.size)) {
             script_request_reject(s, x, STATUS_BUSY, fx);
-        else if (st == STATUS_OK && !x->must_refuse)
+        } else if (st == STATUS_OK && !x->must_refuse && !x->answered) {
+            note_unlogged(s, &x->held->session);
             answer(s, x, &r, fx);
-        else if (st != STATUS_OK && !x->answered)
+        } else if (st != STATUS_OK && !x->answered) {
             script_request_reject(s, x, st, fx);
+        }
     }
     script_batch_end(s, batch);
 }

@@ -88,6 +88,9 @@ struct script_queue {
      * effects may still use them. */
     struct script_batch *spent;
     instant next, next_sweep;
+    /* A direct-mapped cache of the sessions that were answered without a log
+     * entry. A miss only makes the client's next write be sent again. */
+    uint64_t unlogged[4096];
 };
 
 static inline struct replica *leader_of(const struct shard *s,

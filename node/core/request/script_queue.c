@@ -150,7 +150,8 @@ void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn)
         return;
     TAILQ_FOREACH(x, &g->all, in_queue)
         x->must_refuse |= x->held->q.from.conn == conn &&
-                     (!x->batch || x->batch->state == DRAINING);
+                          !x->held->session.chained &&
+                          (!x->batch || x->batch->state == DRAINING);
     shard_wake_by(&s->evaluations->next_sweep, s->now);
 }
 

@@ -51,6 +51,9 @@ void script_queue_free(struct script_queue *e);
  * Refuses its scripts that have not started, as they may use the same key
  * without declaring it. */
 void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn);
+/* Clears `session->after` if it names a script that was answered without a log
+ * entry, and which the state machine therefore does not know. */
+void script_queue_resolve_after(struct shard *s, struct session *session);
 
 /* Queues a copy of an OP_EVAL on the group's leader, or refuses it. */
 void script_queue_submit(struct shard *s, struct replica *r,

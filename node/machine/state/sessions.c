@@ -265,6 +265,22 @@ struct slice sessions_recall(struct sessions *s, const struct session *q)
                                     : reply_of(s, client, q->sequence);
 }
 
+bool sessions_is_in_order(struct sessions *s, const struct session *q)
+{
+    struct operation_reply before;
+    uint32_t client;
+
+    if (!q->after || PLANTED(AFTER_IGNORED))
+        return true;
+    client = session_find(s, q->client);
+    if (client == SESSION_NOBODY)
+        return false;
+    return q->after < s->clients[client].acknowledged ||
+           (operation_reply_decode(reply_of(s, client, q->after), &before) ==
+                STATUS_OK &&
+            session_may_continue(before.status));
+}
+
 enum status sessions_look(struct sessions *s, const struct session *q,
                           uint64_t clock, unsigned level, struct slice *reply)
 {

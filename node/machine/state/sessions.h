@@ -106,6 +106,9 @@ MUST_CHECK enum status sessions_look(struct sessions *s,
                                      const struct session *q, uint64_t clock,
                                      unsigned level, struct slice *reply);
 
+/* Returns true if the condition `q->after` holds. Changes no state. */
+bool sessions_is_in_order(struct sessions *s, const struct session *q);
+
 /* Is this a keyed session whose share has no room for another result? */
 bool sessions_share_is_full(const struct sessions *s, const struct session *q,
                             unsigned level);

@@ -119,6 +119,15 @@ static bool is_overtaken(const struct write *w)
     return w->order.overtaken && !w->order.doubtful;
 }
 
+/* `w` ends or is sent again, after which the writes that name it may run. */
+static void release_followers(const struct write *w)
+{
+    struct write *all = w->owner->write;
+
+    for (unsigned i = 0; i < WRITES_MAX; i++)
+        all[i].must_fail &= all[i].key != w->key;
+}
+
 /* ---- the end ---- */
 
 static void void_ended(struct write *w, enum status st, uint64_t clock)
@@ -151,9 +160,10 @@ static void finish(struct write *w, enum status st, uint64_t version,
     if (w->order.doubtful &&
         (status_retry(st) == RETRY_SAFE || st == STATUS_INVALID))
         told = STATUS_UNKNOWN;
-    if (status_retry(told) != RETRY_SAFE)
+    if (identity_took_effect(told))
         order_executed(&w->order);
     order_remove(&x->order, &w->order);
+    release_followers(w);
     if (w->by && identity_is_decided(st, clock))
         identity_answered(w->by, &w->id, st);
     else if (w->by && status_retry(told) == RETRY_UNSAFE)
@@ -300,10 +310,22 @@ static bool is_refused_unheard(struct writer *x)
     return true;
 }
 
+static void chain(struct write *w, const struct sim_loop *l, struct session *s)
+{
+    struct order_write *o = order_older(&w->order);
+    const struct write *older = o ? CONTAINER_OF(o, struct write, order) : NULL;
+
+    s->chained = true;
+    s->after = older ? older->id.sequence : 0;
+    w->must_fail = older && !older->delivered && l->shard &&
+                   shard_map(l->shard)->level >= LEVEL_OF_CHAINED_WRITES;
+}
+
 static void send(struct write *w, struct sim_node *n)
 {
     struct writer *x = w->owner;
     struct cluster *c = x->of->c;
+    struct sim_loop *l = &n->loops[x->index % n->n_loops];
     struct copy *k = xmalloc(sizeof *k);
     uint64_t left = w->deadline - c->now;
 
@@ -322,10 +344,14 @@ static void send(struct write *w, struct sim_node *n)
                                 .id = w->tried},
                        .ms = left - left / 16};
     identity_session(w->by, &w->id, clock_of(x), MS(left), &k->session);
-    if (is_refused_unheard(x))
+    if (x->index % 2 == 0 && !k->is_void)
+        chain(w, l, &k->session);
+    if (is_refused_unheard(x)) {
         free(k);
-    else
-        cluster_later(c, &n->loops[x->index % n->n_loops], 0, arrive, k);
+    } else {
+        w->delivered = true;
+        cluster_later(c, l, 0, arrive, k);
+    }
     again(w, ATTEMPT_MS);
 }
 
@@ -357,6 +383,8 @@ static void try_send(struct cluster *c UNUSED, struct write *w)
         again(w, 5);
         return;
     }
+    if (w->attempts)
+        release_followers(w);
     if (!w->settles)
         order_sent(&x->order, &w->order, line);
     send(w, n);
@@ -430,6 +458,8 @@ bool writer_replied(struct writer *x, const struct effect *e)
             w = &x->write[i];
     if (r->hint_node)
         (void)routes_set_leader(&x->routes, r->hint_group, r->hint_node);
+    if (w && w->must_fail && r->status == STATUS_OK)
+        cluster_fail(x->of->c, "request %zu overtook a refused one", w->number);
     if (!w || clock_of(x).ms < x->deaf_until)
         return true; /* too late, or to an earlier try */
     if (r->clock) {

@@ -8,7 +8,9 @@
  * and what is answered after it.
  *
  * What holds: no write, sent again or given up, is executed behind a later one
- * of the same writer to the same key (struct past, `ordered`). */
+ * of the same writer to the same key (struct past, `ordered`). Writers with an
+ * even index chain their sessions, and none of their writes passes a refused
+ * one. The others act like a library before 0.4.0. */
 #ifndef TESTS_SIM_CLIENTS_WRITERS_H
 #define TESTS_SIM_CLIENTS_WRITERS_H
 
@@ -26,6 +28,8 @@ enum { WRITERS_MAX = 3, WRITES_MAX = 12, WRITER_PLACE = 40 };
 struct write {
     struct writer *owner;
     bool busy, sent;
+    bool delivered;         /* a copy of it has gone to a shard */
+    bool must_fail;         /* it names a write that was not delivered */
     size_t number;          /* in the history */
     enum op op;
     unsigned key;
