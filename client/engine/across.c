@@ -102,8 +102,10 @@ bool across_escalates(struct coat_client *c, struct request *r,
         (r->order.doubtful && !identity_is_decided(o->status, o->clock)))
         return false;
     engine_ready(c, r);
-    if (r->by)
+    if (r->by) {
+        identity_pin(r->by, &r->session, &r->pin);
         settle_renew(c, r, o);
+    }
     if (r->operation == OP_EVAL)
         redirect_later_scripts(r);
     cross(c, r, &m.operation);

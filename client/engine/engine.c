@@ -222,6 +222,37 @@ static bool is_early(struct coat_client *c, const struct request *r)
     return w;
 }
 
+struct identity *engine_identity(struct coat_client *c, const struct request *r)
+{
+    return r->by ? r->by
+                 : identities_of(&c->identities,
+                                 c->routes.map->owner[engine_slot(c, r)]);
+}
+
+bool engine_is_chained(const struct coat_client *c, const struct request *r)
+{
+    return r->has_session && request_is_write(r) &&
+           !order_wants_void(&r->order) &&
+           c->routes.map->level >= LEVEL_OF_CHAINED_WRITES;
+}
+
+uint64_t engine_after(const struct request *r)
+{
+    const struct request *older = request_of(order_older(&r->order));
+
+    return older ? older->session.sequence : 0;
+}
+
+/* A session can name only a write of its own identity. After its slot has
+ * moved, a write therefore waits for the earlier ones to its key. */
+static bool can_name_older(struct coat_client *c, const struct request *r)
+{
+    const struct request *older = request_of(order_older(&r->order));
+
+    return !older || !engine_is_chained(c, r) ||
+           older->by == engine_identity(c, r);
+}
+
 bool engine_may_send(struct coat_client *c, struct request *r,
                      const struct link *l)
 {
@@ -238,7 +269,7 @@ bool engine_may_send(struct coat_client *c, struct request *r,
     if (c->given_ups.count && !order_wants_void(&r->order) &&
         settle_first(c, r))
         return false;
-    if (order_may_send(&c->order, &r->order, l))
+    if (order_may_send(&c->order, &r->order, l) && can_name_older(c, r))
         return !pacer_holds(c, r);
     request_move(r, REQUEST_PARKED, &c->parked);
     return false;
@@ -304,7 +335,7 @@ static void leave_order(struct coat_client *c, struct request *r,
 {
     struct order_write *doubt = order_next_doubt(&c->order, &r->order);
 
-    if (status_retry(status) != RETRY_SAFE)
+    if (identity_took_effect(status))
         order_executed(&r->order);
     order_remove(&c->order, &r->order);
     wake(c, r->order.hash, doubt);
@@ -331,6 +362,7 @@ static enum status status_for_caller(const struct request *r,
 static void leave_identity(struct coat_client *c, struct request *r,
                            enum status status, const struct outcome *o)
 {
+    identity_unpin(&r->pin);
     if (!r->by)
         return;
     if (r->order.doubtful)
@@ -495,6 +527,19 @@ static void refused(struct coat_client *c, struct request *r,
                     : retry_pause(r->pauses, &c->rng));
 }
 
+/* Returns true if the log has refused `r` because an earlier write to its key
+ * was refused. It then waits for that write, and the attempt does not count. */
+static bool follows_refusal(const struct coat_client *c,
+                            const struct request *r, const struct outcome *o)
+{
+    const struct order_write *older;
+
+    if (o->status != STATUS_BUSY || !o->clock || !engine_is_chained(c, r))
+        return false;
+    older = order_older(&r->order);
+    return older && !older->sent_on;
+}
+
 /* Learn who leads. True: somebody else than the node that answered. */
 static bool take_hint(struct coat_client *c, const struct link *l,
                       const struct outcome *o)
@@ -572,6 +617,13 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
     if (mistimed(r, o) && r->attempts < c->settings.attempts_max) {
         r->session.not_after = 0; /* stamped anew when it is sent */
         delay(c, r, retry_pause(++r->pauses, &c->rng));
+        return;
+    }
+    if (follows_refusal(c, r, o)) {
+        note_refusal(r, o);
+        r->attempts--;
+        r->order.paced = true;
+        engine_ready(c, r);
         return;
     }
     c->counters.redirects +=

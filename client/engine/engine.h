@@ -302,6 +302,12 @@ void engine_put_off(struct coat_client *c, struct request *r,
 void engine_ready(struct coat_client *c, struct request *r);
 /* Others of its key may have waited for what just happened to the write `r`. */
 void engine_wake_key(struct coat_client *c, const struct request *r);
+/* Returns the identity that a write has, or would get now. */
+struct identity *engine_identity(struct coat_client *c,
+                                 const struct request *r);
+/* Return `chained` and `after` for the session of a request's next attempt. */
+bool engine_is_chained(const struct coat_client *c, const struct request *r);
+uint64_t engine_after(const struct request *r);
 /* Have the tick run while there is something to do. */
 void engine_wake(struct coat_client *c);
 void engine_on_tick(uv_timer_t *timer);

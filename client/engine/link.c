@@ -53,8 +53,8 @@ static void stamp(struct coat_client *c, struct request *r, instant now,
                   duration remaining)
 {
     if (!r->by) {
-        r->by = identities_of(&c->identities,
-                              c->routes.map->owner[engine_slot(c, r)]);
+        identity_unpin(&r->pin);
+        r->by = engine_identity(c, r);
         identity_add(r->by, &r->session);
     }
     identity_stamp(r->by, &r->session, &r->payload, now, remaining);
@@ -71,8 +71,8 @@ static bool link_send(struct link *l, struct request *r)
         .type = r->relayed ? MESSAGE_RELAY : types[r->op],
         .kind = FRAME_REQUEST,
     };
-    uint8_t relay[RELAY_HEADER_BYTES];
-    struct slice parts[2];
+    uint8_t relay[RELAY_HEADER_BYTES], after[OPERATE_AFTER_BYTES];
+    struct slice parts[3];
     unsigned n = 0;
 
     if (!conn)
@@ -86,6 +86,8 @@ static bool link_send(struct link *l, struct request *r)
     parts[n++] = r->order.doubtful && order_wants_void(&r->order)
                      ? settle_void_of(c, r)
                      : buf_slice(&r->payload);
+    if (engine_is_chained(c, r))
+        parts[n++] = operate_request_after(engine_after(r), after);
     reporter_sending(l, r, now);
     if (conn_send(conn, &header, parts, n, CONN_NORMAL))
         return false;

@@ -162,6 +162,9 @@ bool order_may_send(const struct order *o, const struct order_write *w,
               x->crosses != w->crosses ||
               (x->doubtful && !PLANTED(BEHIND_A_DOUBT))))
         return false;
+    for (unsigned ahead = 1; w->paced && x; x = order_older(x))
+        if (ahead++ == ORDER_WINDOW)
+            return false;
     return !younger_open(w);
 }
 

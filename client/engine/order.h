@@ -22,6 +22,9 @@
  * write is overtaken because of them. They cost a pipeline of one key one round
  * trip after a failure, and nothing while answers come.
  *
+ * From level 9 on, each write also names order_older() in its session, so that
+ * only a fault can leave one overtaken.
+ *
  * Two keys of one hash are treated as one; that only makes them wait. */
 #ifndef CLIENT_ENGINE_ORDER_H
 #define CLIENT_ENGINE_ORDER_H
@@ -29,12 +32,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum { ORDER_WINDOW = 32 };
+
 struct order_write {
     struct order_write *older, *younger;               /* in the bucket */
     struct order_write *older_unsent, *younger_unsent; /* of those not sent */
     uint32_t hash;
     bool listed;
     bool refused;        /* was sent once */
+    bool paced;          /* the log refused it: it goes out only while fewer
+                            than ORDER_WINDOW are ahead of it */
     bool overtaken;
     bool doubtful;       /* an earlier try was executed, or may yet be */
     bool voided;         /* a void was sent: from then on only voids are */

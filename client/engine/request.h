@@ -80,6 +80,7 @@ struct request {
     bool relayed;              /* a watch for a leader that is out of reach */
     struct identity *by;       /* whose; NULL: it was not sent yet */
     struct request_id session;
+    struct identity_pin pin;   /* its former number, until it is sent again */
     struct buf payload; /* the encoded request */
     coat_on_reply *on_reply;
     void *user;
