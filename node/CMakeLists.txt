@@ -90,7 +90,7 @@ add_library(coat_front STATIC
   front/redis/retry_queue.c front/redis/stopping.c front/redis/table.c
   front/redis/void.c
   front/redis/pipeline/batch.c front/redis/pipeline/collect.c
-  front/redis/pipeline/redirect.c
+  front/redis/pipeline/chain.c front/redis/pipeline/redirect.c
   front/redis/pipeline/launch.c front/redis/pipeline/order.c
   front/redis/pipeline/reads.c front/redis/pipeline/rule.c
   front/redis/admin/acl.c front/redis/admin/acl_change.c

@@ -10,6 +10,8 @@ add_executable(candidate programs/candidate.c)
 target_link_libraries(candidate PRIVATE coat_client)
 add_executable(pipeline programs/pipeline.c)
 target_link_libraries(pipeline PRIVATE coat_client)
+add_executable(burst programs/burst.c)
+target_link_libraries(burst PRIVATE coat_client)
 # Changes a value of a store that no daemon has open.
 add_executable(alter programs/alter.c)
 target_link_libraries(alter PRIVATE coat_store)
@@ -46,7 +48,7 @@ target_link_options(read_depth PRIVATE -fno-sanitize=all)
 add_custom_target(system_test_programs)
 add_dependencies(system_test_programs coatcheckd coatcheckd_failpoints coatcheck
   coatcheck_shared coatcheck_static coatcheck_texts coatcheckd_manual hammer
-  recorder ledger candidate pipeline alter count_trees watchers coat_check
+  recorder ledger candidate pipeline alter count_trees watchers coat_check burst
   client_example_epoll client_example_mirror client_example_pool read_depth)
 if(HIREDIS_FOUND)
   add_dependencies(system_test_programs redis_hiredis)

@@ -63,7 +63,7 @@ def setup(build, options=()):
                      "hammer", "recorder", "ledger", "candidate",
                      "pipeline", "coat_check", "alter", "redis_hiredis",
                      "watchers", "client_example_mirror", "count_trees",
-                     "client_example_epoll",
+                     "client_example_epoll", "burst",
                      "client_example_pool", "libread_depth.so"):
             path = os.path.join(base, name)
             if name in files and os.access(path, os.X_OK):

@@ -178,6 +178,7 @@ void redis_cmds_drop(struct redis_client *c)
             settle(cmd);
         remove_cmd(cmd);
     }
+    write_chains_release(&c->chains);
     c->door->early -= c->early;
     c->early = 0;
 }
@@ -440,13 +441,9 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     if (cmd->timing.from_client && !cmd->timing.in_keyspace)
         keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
     cmd->timing.in_keyspace = true;
-    if (write) {
-        struct redis_write *w = redis_write_place(cmd, part);
-        w->crosses = cmd->crosses;
-        redis_write_session(&c->door->senders, w, group, now,
-                            shard_clock(l->shard), &q.session);
-        if (redis_is_keyed(cmd))
-            q.session = c->gateway.session;
+    if (write && !redis_write_begin(cmd, part, group, now, &q.session)) {
+        redis_retry_later(cmd, part, STATUS_BUSY);
+        return;
     }
     if (o->op == OP_EVAL && !cmd->write.lost)
         q.operation.argument |= EVAL_FIRST;

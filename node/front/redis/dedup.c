@@ -13,13 +13,6 @@
 
 #include "proto/base/log.h"
 
-enum { LARGE_REPLY_BYTES = 16 << 10 };
-
-struct sender {
-    struct identity identity; /* first: it is freed through this */
-    instant large_reply;      /* when its group last gave one */
-};
-
 /* A name that nobody has: without one nothing could be told apart. */
 static void name_new(uint8_t *client)
 {
@@ -40,9 +33,8 @@ static struct identity *sender_of(struct redis_senders *s, uint32_t group)
         s->n = group + 1;
     }
     if (!s->v[group]) {
-        struct sender *sender = xcalloc(1, sizeof *sender);
         name_new(client);
-        s->v[group] = &sender->identity;
+        s->v[group] = xmalloc(sizeof(struct identity));
         identity_init(s->v[group], client);
     }
     return s->v[group];
@@ -69,20 +61,36 @@ void redis_write_session(struct redis_senders *s, struct redis_write *w,
     identity_session(w->by, &w->id, now, redis_timeout(w->crosses), out);
 }
 
+bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
+                       instant now, struct session *out)
+{
+    struct redis_client *c = cmd->client;
+    struct redis_senders *senders = &c->door->senders;
+    struct shard *shard = c->door->l->shard;
+    const struct cluster_map *map = shard_map(shard);
+    struct redis_write *w = redis_write_place(cmd, part);
+    const bool chained =
+        map->level >= LEVEL_OF_CHAINED_WRITES && !redis_is_keyed(cmd);
+
+    if (chained && !w->lost && !w->voided &&
+        !write_chains_admit(&c->chains, map->epoch, group,
+                            w->by ? w->by : sender_of(senders, group)))
+        return false;
+    w->crosses = cmd->crosses;
+    redis_write_session(senders, w, group, now, shard_clock(shard), out);
+    if (redis_is_keyed(cmd))
+        *out = c->gateway.session;
+    else if (chained && c->alone)
+        out->chained = !w->voided;
+    else if (chained)
+        w->chain = write_chains_add(&c->chains, map->epoch, group, w->by,
+                                    w->voided, out);
+    return true;
+}
+
 void redis_write_clock(struct redis_write *w, instant now, uint64_t clock_ms)
 {
     identity_told(w->by, now, clock_ms);
-}
-
-void redis_write_replied(const struct redis_write *w, size_t size)
-{
-    if (size > LARGE_REPLY_BYTES)
-        CONTAINER_OF(w->by, struct sender, identity)->large_reply = node_now();
-}
-
-instant redis_write_last_large_reply(const struct redis_write *w)
-{
-    return CONTAINER_OF(w->by, struct sender, identity)->large_reply;
 }
 
 void redis_write_end(struct redis_write *w)

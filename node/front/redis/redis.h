@@ -17,6 +17,7 @@
  *     some time, in the order of commands, but not if a later command with one
  *     of its keys was executed meanwhile; of one whose answer is lost that is
  *     found out first; retry.c, retry_order.c;
+ *   - no later write runs before a refused one: pipeline/chain.h;
  *   - what may have been executed is asked again too, and is executed once all
  *     the same: every write has a session; dedup.c.
  *   - commands for the coordinator and others wait for each other: across.h;
@@ -28,7 +29,7 @@
  * BOUNDS per client: CMDS_MAX commands and KEEP_BYTES of their arguments under
  * way; above, nothing is read from it, unless it does not take its replies:
  * then AHEAD_MAX, as it may have to send everything before it reads. For all
- * clients of a loop: KEEP_ALL of arguments; above, TRYAGAIN. Replies that wait:
+ * clients of a loop: KEEP_ALL of arguments; above, most wait. Unsent replies:
  * backpressure.h for one client, admission.h for all together.
  *
  * WAITING. A command that nobody can execute is asked again for 5 s. One behind
@@ -48,6 +49,7 @@
 #include "node/front/redis/commands/command.h"
 #include "node/front/redis/database.h"
 #include "node/front/redis/keys.h"
+#include "node/front/redis/pipeline/chain.h"
 #include "node/front/redis/pipeline/pipeline.h"
 #include "node/front/redis/pubsub/channels.h"
 #include "node/front/redis/pubsub/deliveries.h"
@@ -161,6 +163,8 @@ struct redis_client {
     struct room_taking taking;
     struct admission_client admission;
     struct redis_pipeline pipeline;
+    struct write_chains chains;
+    instant progress;       /* its commands last waited only for load */
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
     bool rerouted;          /* one has changed its route: across.h */
@@ -237,6 +241,7 @@ typedef void redis_release(struct redis_cmd *cmd);
 struct redis_write {
     struct request_id id;
     struct identity *by;    /* whose; NULL: it was not sent yet */
+    struct write_chain *chain; /* while an attempt is in one */
     bool lost;              /* it may have been executed */
     bool crosses;           /* as its command */
     bool voided;            /* a void was sent in its place: retry.c */
@@ -256,6 +261,7 @@ struct redis_cmd {
     bool outdated;                      /* reread.h */
     bool tells;                         /* counted in client->telling */
     bool follows;                       /* the SET before it: string.c */
+    bool reads_late;                    /* ... which failed */
     bool muted;                         /* its reply goes nowhere */
     bool waits;                         /* to ask for a piece: pieces.h */
     uint64_t seen;                      /* client->seen when it began */

@@ -7,7 +7,8 @@
  * get their first result if there is one. All of it in the order of commands,
  * and nothing of that client begins meanwhile. While the client has no room for
  * the reply a command is held, and its time does not run. Nor does it while a
- * long transaction in its database makes progress (txn/progress.h). */
+ * long transaction in its database makes progress (txn/progress.h), or while
+ * its connection waits only for load. */
 #include "node/front/redis/retry_private.h"
 
 #include <stdio.h>
@@ -103,6 +104,23 @@ void redis_cmd_begins(struct redis_cmd *cmd)
                    instant_since(cmd->begun, in_vain).ms < IN_VAIN_MS;
 }
 
+static void restart_time(struct redis_cmd *cmd, instant at)
+{
+    if (at.ms <= cmd->begun.ms || cmd->extended_ms >= EXTENDED_MAX_MS)
+        return;
+    cmd->extended_ms += (uint32_t)instant_since(at, cmd->begun).ms;
+    cmd->begun = at;
+    cmd->hurried = false;
+}
+
+/* Time that a command spends behind its connection's earlier writes, or behind
+ * other work of its group, does not count toward its timeout. */
+static void allow_for_load(struct redis_cmd *cmd, enum status why)
+{
+    if (!cmd->hurried && (why == STATUS_BUSY || cmd->client->chains.window))
+        restart_time(cmd, cmd->client->progress);
+}
+
 /* It ends early enough for another one, at another node; but a page of a scan
  * may take its time. Where this node leads there is nobody else to ask: the
  * first attempt is answered or overwritten, and each later one would be one
@@ -179,12 +197,12 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
         identity_answered(w->by, &w->id, answer->status);
     else if (w && is_open(r.status))
         redis_gave_up(cmd, part, w);
-    if (w) {
-        redis_write_replied(w, answer->value.size);
+    if (w)
         redis_write_end(w);
-    }
-    cmd->touched |= status_retry(r.status) != RETRY_SAFE &&
-                    r.status != STATUS_QUOTA;
+    if (w && r.status == STATUS_OK && cmd == TAILQ_FIRST(&cmd->client->cmds) &&
+        cmd->client->count > 1)
+        cmd->client->progress = node_now();
+    cmd->touched |= identity_took_effect(r.status);
     cmd->changed |= w && (r.status == STATUS_OK ||
                           status_retry(r.status) == RETRY_UNSAFE);
     if (!cmd->part_of) {
@@ -284,6 +302,7 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     bool rest = !n || cmd->issued < cmd->n_parts; /* else answers see to it */
     struct buf room = {0};
 
+    allow_for_load(cmd, cmd->refused);
     redis_retry_ends(cmd);
     if (cmd->is_read)
         redis_outdate_later(cmd);
@@ -344,11 +363,10 @@ static void leave(const struct leaving *x)
     }
 }
 
-/* Its client may take for ever, and a group forgets no result of this loop that
- * is younger than the oldest write with a session. So what was refused gives
- * its session back. What was lost does not wait: a void fetches its result, or
- * makes it one that was refused. */
-static void hold(struct redis_cmd *cmd)
+/* A group forgets no result of this loop that is younger than the oldest write
+ * with a session. So a refused write that may wait long gives its session back.
+ * Returns true if one cannot, because its outcome is unknown. */
+static bool release_sessions(struct redis_cmd *cmd)
 {
     bool lost = false;
 
@@ -359,6 +377,15 @@ static void hold(struct redis_cmd *cmd)
         else if (w)
             redis_write_end(w);
     }
+    return lost;
+}
+
+/* Its client may take for ever. What was lost does not wait: a void fetches its
+ * result, or makes it one that was refused. */
+static void hold(struct redis_cmd *cmd)
+{
+    const bool lost = release_sessions(cmd);
+
     if (!lost)
         redis_cmd_begins(cmd);
     if (cmd->verdict != REDIS_RETRY_NOW && cmd->verdict != REDIS_RETRY_VOID)
@@ -385,8 +412,12 @@ static void hold_without_room(struct redis_client *c)
 
 void redis_retry_client(struct redis_client *c)
 {
+    struct redis_cmd *cmd;
     struct leaving x;
 
+    if (c->chains.window)
+        TAILQ_FOREACH(cmd, &c->cmds, next)
+            release_sessions(cmd);
     redis_escalate_followers(c);
     redis_retry_judge(c);
     hold_without_room(c);
@@ -451,15 +482,6 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
     return true;
 }
 
-static void restart_time(struct redis_cmd *cmd, instant at)
-{
-    if (at.ms <= cmd->begun.ms || cmd->extended_ms >= EXTENDED_MAX_MS)
-        return;
-    cmd->extended_ms += (uint32_t)instant_since(at, cmd->begun).ms;
-    cmd->begun = at;
-    cmd->hurried = false;
-}
-
 /* Restart its time at the last progress of a long transaction. That does not
  * explain a group that stays without a leader. */
 static void extend_time(struct redis_cmd *cmd, enum status why)
@@ -468,6 +490,7 @@ static void extend_time(struct redis_cmd *cmd, enum status why)
     char name[REDIS_KEYSPACE_SIZE];
     instant at;
 
+    allow_for_load(cmd, why);
     if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->refused == why))
         return;
     at = progress_reported(l->shard, redis_keyspace_in(l, cmd->database, name));
@@ -536,16 +559,13 @@ static bool escalates(struct redis_cmd *cmd, uint32_t part,
 
 /* Its group has refused a write, perhaps because the session is full of cached
  * replies. Those of later writes stay while this one keeps its sequence number,
- * so it takes a new one. It waits as long as large replies keep coming. */
+ * so it takes a new one. */
 static bool waits_for_session(struct redis_cmd *cmd, uint32_t part,
                               struct redis_write *w,
                               const struct operation_reply *r)
 {
     if (r->status != STATUS_BUSY || !r->clock || w->lost || w->voided ||
-        redis_is_keyed(cmd))
-        return false;
-    restart_time(cmd, redis_write_last_large_reply(w));
-    if (!may_retry(cmd, part))
+        redis_is_keyed(cmd) || !may_retry(cmd, part))
         return false;
     redis_write_end(w);
     redis_retry_later(cmd, part, STATUS_BUSY);
@@ -582,8 +602,8 @@ static void hand_over_page(struct redis *d)
     }
 }
 
-void redis_result(struct redis_cmd *cmd, uint32_t part,
-                  const struct operation_reply *r)
+static void handle_result(struct redis_cmd *cmd, uint32_t part,
+                          const struct operation_reply *r)
 {
     struct redis_write *w = redis_write_of(cmd, part);
     bool early = redis_is_early(cmd, part);
@@ -633,4 +653,25 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     finish_part(cmd, part, failed.status == r->status ? r : &failed);
     if (paged)
         hand_over_page(d);
+}
+
+void redis_result(struct redis_cmd *cmd, uint32_t part,
+                  const struct operation_reply *r)
+{
+    struct redis_client *c = cmd->client;
+    struct redis_write *w = redis_write_of(cmd, part);
+    struct write_chain *chain = w ? w->chain : NULL;
+    bool resumes = false;
+
+    /* The group applies its log, but had no room for this command. */
+    if (r->status == STATUS_BUSY && r->clock && !redis_is_keyed(cmd) &&
+        !(chain && chain->broken))
+        c->progress = node_now();
+    if (chain) {
+        w->chain = NULL;
+        resumes = write_chains_remove(&c->chains, chain, w->by, &w->id, r);
+    }
+    handle_result(cmd, part, r);
+    if (resumes && c->retrying)
+        redis_retry_soon(c->door);
 }

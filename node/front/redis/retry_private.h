@@ -48,12 +48,13 @@ void redis_senders_release(struct redis_senders *s);
 void redis_write_session(struct redis_senders *s, struct redis_write *w,
                          uint32_t group, instant now, uint64_t clock_ms,
                          struct session *out);
+/* Fills in the session for an attempt of operation `part`, and adds it to its
+ * chain. Returns false if it must wait for writes in flight (chain.h). */
+MUST_CHECK bool redis_write_begin(struct redis_cmd *cmd, uint32_t part,
+                                  uint32_t group, instant now,
+                                  struct session *out);
 /* Records the group clock that a reply reported. */
 void redis_write_clock(struct redis_write *w, instant now, uint64_t clock_ms);
-/* The first function records the size of a write's reply. The second returns
- * when the write's session last got a large reply, or 0. */
-void redis_write_replied(const struct redis_write *w, size_t size);
-instant redis_write_last_large_reply(const struct redis_write *w);
 /* Ends a write whose outcome is known or no longer awaited. */
 void redis_write_end(struct redis_write *w);
 /* Returns the storage for the session state of operation `part`. */

@@ -128,10 +128,17 @@ void redis_retry_judge(struct redis_client *c)
 {
     unsigned n;
     struct retry_entry *v = entries_of(c, &n);
+    uint64_t late = 0; /* buckets of reads that later writes did not wait for */
 
     retry_order_judge(v, n, keys_of);
-    for (unsigned i = 0; i < n; i++)
-        ((struct redis_cmd *)v[i].command)->verdict = (uint8_t)v[i].verdict;
+    for (unsigned i = 0; i < n; i++) {
+        struct redis_cmd *cmd = v[i].command;
+        cmd->verdict = (uint8_t)v[i].verdict;
+        if (cmd->reads_late && !cmd->done)
+            late |= cmd->buckets;
+        else if (cmd->buckets & late && cmd->verdict == REDIS_RETRY_NOW)
+            cmd->verdict = REDIS_RETRY_WAIT;
+    }
     free(v);
 }
 
@@ -159,12 +166,13 @@ static bool is_unmarked(void *arg, struct slice key)
 
 /* Returns true if the read may have overtaken a write: a write to one of its
  * keys awaits a retry. That write must be an earlier one, because later writes
- * wait for the read. */
+ * wait for the read, unless it was to follow a SET. */
 bool redis_is_early(struct redis_cmd *cmd, uint32_t part)
 {
     const struct redis_client *c = cmd->client;
 
     return cmd->is_read && c->retrying > cmd->is_retrying &&
+           !(cmd->reads_late && cmd == TAILQ_FIRST(&c->cmds)) &&
            !(cmd->what->flags & REDIS_ALONE) &&
            !visit_part(cmd, part, is_unmarked, cmd);
 }

@@ -111,6 +111,7 @@ void redis_tell_follower(struct redis_cmd *cmd, enum status st)
         return;
     get->follows = false;
     if (st != STATUS_OK) {
+        get->reads_late = true;
         redis_count_read(get);
         redis_result(get, 0, &refused);
         return;

@@ -112,6 +112,15 @@ static bool waits_for_order(const struct redis_client *c,
            !(what->flags & REDIS_PUBSUB);
 }
 
+static bool waits_for_chains(const struct redis_client *c,
+                             const struct redis_command *what)
+{
+    const struct shard *shard = c->door->l->shard;
+
+    return c->chains.in_flight && what->flags & REDIS_WRITE && shard &&
+           write_chains_are_draining(&c->chains, shard_map(shard)->epoch);
+}
+
 /* Returns true if the command may start now; otherwise stalls the client. */
 static bool may_start(struct redis_client *c, const struct redis_command *what,
                       const struct redis_args *a, struct redis_plan plan)
@@ -126,6 +135,7 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
         return false;
     }
     if (c->count && (plan.alone || c->rerouted || waits_for_order(c, what) ||
+                     waits_for_chains(c, what) ||
                      plan.crosses != TAILQ_FIRST(&c->cmds)->crosses)) {
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
@@ -142,27 +152,12 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
     return true;
 }
 
-/* Handles a command when the loop has too many. The client is stalled if one of
- * its own commands will finish and resume it, and otherwise gets BUSY. */
-static bool refuse_busy(struct redis_client *c,
-                        const struct redis_command *what)
+/* Stalls the client while its loop has no memory for another command. */
+static bool wait_for_memory(struct redis_client *c)
 {
-    struct buf *out;
-
-    if (c->count) {
-        redis_stall(c, REDIS_STALL_ROOM);
-        return false;
-    }
-    out = conn_begin_bytes(c->conn);
-    if (out) {
-        size_t at = out->size;
-        redis_order_failed(c, what, STATUS_BUSY);
-        redis_outage_error(c, what, out, STATUS_BUSY);
-        redis_stats_rejected(c->door, c->last, redis_written_since(out, at));
-        redis_outcome_now(c, redis_written_since(out, at));
-        conn_end_bytes(c->conn);
-    }
-    return true;
+    redis_stall(c, c->count ? REDIS_STALL_ROOM : REDIS_STALL_TICK);
+    c->door->awaits_tick |= !c->count;
+    return false;
 }
 
 /* Makes a refused WATCH abort the EXEC that follows it. */
@@ -196,11 +191,8 @@ static bool replay(struct redis_client *c, const struct redis_command *what,
     if (!may_start(c, what, a, (struct redis_plan){0}))
         return false;
     cmd = redis_cmd_new(c, what);
-    if (!cmd) {
-        redis_stall(c, REDIS_STALL_TICK);
-        c->door->awaits_tick = true;
-        return false;
-    }
+    if (!cmd)
+        return wait_for_memory(c);
     cmd->muted = redis_is_muted(c);
     redis_stats_start(cmd, a);
     redis_batch_replay(cmd, a);
@@ -229,6 +221,7 @@ static bool follows_failure(const struct redis_client *c)
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
                   const struct redis_args *a, struct redis_plan plan)
 {
+    const bool is_full = c->door->kept > budget(BUDGET_REDIS_ARGUMENTS);
     struct redis_cmd *cmd;
 
     redis_share_note_key(c, what, a);
@@ -257,12 +250,16 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         redis_farewell(c, NULL);
         return true;
     }
+    /* Large commands that waited would fill the input buffers, at which clients
+     * are disconnected. */
+    if (is_full && (c->count || c->ends - c->taken <= REDIS_LARGE_BYTES))
+        return wait_for_memory(c);
     cmd = redis_cmd_new(c, what);
     if (!cmd)
-        return refuse_busy(c, what) && refused(c, what);
+        return wait_for_memory(c);
     cmd->muted = redis_is_muted(c);
     redis_stats_start(cmd, a);
-    if (c->door->kept > budget(BUDGET_REDIS_ARGUMENTS)) {
+    if (is_full) {
         redis_command_error(cmd, redis_begin(cmd), STATUS_BUSY);
         redis_end(cmd);
         return refused(c, what);

@@ -151,26 +151,52 @@ static void a_lost_write_keeps_its_sequence_number(void **state UNUSED)
     assert_int_equal(asked[2].session.sequence, asked[0].session.sequence);
 }
 
-/* Advances ten seconds, gives another client's write `line` a large reply, and
- * refuses the pending write with BUSY. */
-static void refuse_behind(const char *line)
-{
-    staged.now.ms += 10000;
-    assert_true(staged_says(staged_client(), line));
-    find_large(n_asked - 1);
-    decide(n_asked - 2, STATUS_BUSY);
-}
-
-static void a_write_waits_for_large_replies_of_its_group(void **state UNUSED)
+/* Breaks if load fails a write after five seconds, or holds it forever. */
+static void a_write_waits_while_its_group_has_no_room(void **state UNUSED)
 {
     assert_begins("getdel a");
-    for (unsigned i = 0; i < 3; i++) {
-        refuse_behind("getex a ex 9\r\n");
-        assert_admits("DELETE:a");
+    for (unsigned minute = 0; minute <= 10; minute++) {
+        staged.now.ms += 60000;
+        decide(minute, STATUS_BUSY);
+        assert_admits(minute < 10 ? "DELETE:a" : "");
     }
-    refuse_behind("getex b ex 9\r\n");
-    assert_admits("");
     assert_memory_equal(client->conn->out.data, "-TRYAGAIN", 9);
+}
+
+/* Breaks if the end of a slow pipeline times out while its start succeeds. */
+static void a_write_waits_for_earlier_writes(void **state UNUSED)
+{
+    assert_begins("set a 1");
+    assert_begins("set a 2");
+    staged.now.ms += 9000;
+    decide(0, STATUS_OK);
+    refuse(1, STATUS_BUSY);
+    assert_admits("SET:a");
+}
+
+/* Breaks if the GET is resent together with the DEL, and may see it. */
+static void a_resent_write_waits_for_an_earlier_read(void **state UNUSED)
+{
+    client->seen = UINT32_MAX; /* all three arrive together */
+    assert_begins("set a 1");
+    assert_begins("get a");
+    assert_begins("del a");
+    refuse(0, STATUS_DISK_FULL);
+    decide(1, STATUS_BUSY);
+    assert_admits("GET:a");
+    find(2, "0");
+    assert_admits("DELETE:a");
+}
+
+/* Breaks if other clients' large commands make a small one fail. */
+static void a_command_waits_for_its_loops_memory(void **state UNUSED)
+{
+    staged.door->kept = SIZE_MAX / 2;
+    assert_false(says("set a 1"));
+    staged.door->kept = 0;
+    redis_order_tick(staged.door);
+    assert_false(client->conn->paused);
+    staged_hears(client, "");
 }
 
 /* Breaks if a client that does not read can pile up the old values. */
@@ -193,7 +219,10 @@ int main(void)
         ANSWERING(only_the_oldest_exceeds_its_estimate),
         ANSWERING(a_refused_write_acknowledges_later_replies),
         ANSWERING(a_lost_write_keeps_its_sequence_number),
-        ANSWERING(a_write_waits_for_large_replies_of_its_group),
+        ANSWERING(a_write_waits_while_its_group_has_no_room),
+        ANSWERING(a_write_waits_for_earlier_writes),
+        ANSWERING(a_resent_write_waits_for_an_earlier_read),
+        ANSWERING(a_command_waits_for_its_loops_memory),
         ANSWERING(a_conditional_set_may_have_a_large_reply),
     };
 
