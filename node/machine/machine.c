@@ -485,6 +485,20 @@ static void apply_command(struct machine *m, struct machine_step *s,
         machine_assemble_previous(&d, r);
 }
 
+/* Refuses a command that would overtake the write that it names. One that gets
+ * READONLY anyway passes, so that a whole pipeline has that answer at once. */
+static bool keeps_order(struct machine *m, struct machine_step *s,
+                        const struct command *c, struct result *r)
+{
+    if (sessions_is_in_order(&m->sessions, &c->session))
+        return true;
+    *r = (struct result){.status = STATUS_BUSY, .clock = s->clock_ms};
+    return !gate_is_open(&m->gate, s->clock_ms) &&
+           !read_only_admits(
+               &(struct doing){.m = m, .s = s, .keyspace = c->keyspace},
+               &c->operation);
+}
+
 /* Whose the slot is comes first: another group's sessions and clock say nothing
  * of a request ("too late" would be taken for "never executed"). */
 static void apply_once(struct machine *m, struct machine_step *s,
@@ -500,7 +514,8 @@ static void apply_once(struct machine *m, struct machine_step *s,
         *r = (struct result){.status = STATUS_MOVED};
     } else if (!c->session.sequence) {
         apply_command(m, s, c, version, r);
-    } else if (again || machine_session_first(m, s, &c->session, r)) {
+    } else if (again || (machine_session_first(m, s, &c->session, r) &&
+                         keeps_order(m, s, c, r))) {
         apply_command(m, s, c, version, r);
         if (!s->waits)
             machine_session_remember(m, s, &c->session, r);

@@ -64,7 +64,7 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
  * n x u8 yes, same order. */
 
 /* FORWARD: u64 id | u32 remaining ms | u32 seen | u32 keyspace | u32 size of
- * the session, 0 or SESSION_BYTES | session | operation (both as in
+ * the session, or 0 | session | operation (both as in
  * proto/op/operation.h) | to programs of level 6: u32 sender, a hash of the
  * client's connection | optionally u32 group, u64 replica, u64 term: the
  * forwarder's replica (request/forward_term.h).

@@ -3,6 +3,7 @@
 #include "node/core/request/script_queue.h"
 
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/order/final_refusal.h"
 #include "node/core/request/forward_term.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
@@ -79,8 +80,8 @@ void script_queue_resolve_after(struct shard *s, struct session *session)
         session->after = 0;
 }
 
-/* Returns true if the write before script `i` was executed, or is in its batch.
- * Otherwise the script must be logged, so that the state machine decides. */
+/* Returns true if the write before script `i` was executed, or is in its
+ * batch. */
 static bool is_in_order(struct shard *s, struct replica *r,
                         const struct script_batch *batch, unsigned i)
 {
@@ -93,7 +94,7 @@ static bool is_in_order(struct shard *s, struct replica *r,
             !memcmp(other->client, own->client, sizeof own->client))
             return true;
     }
-    return batch->script_run.read_only ||
+    return refusal_is_final(s->map, STATUS_READONLY) ||
            sessions_is_in_order(&r->machine.sessions, own);
 }
 
@@ -142,6 +143,13 @@ void script_batch_run(struct shard *s, struct replica *r,
         wake(s, AGAIN_MS);
         return;
     }
+    for (unsigned i = 0; i < batch->n; i++)
+        if (!is_in_order(s, r, batch, i))
+            script_request_reject(s, batch->members[i], STATUS_BUSY, fx);
+    if (batch->spoiled) {
+        script_batch_end(s, batch);
+        return;
+    }
     *h = (struct script_run){
         .keyspace = first->held->q.keyspace,
         .default_ttl_ms = k ? k->default_ttl_ms : 0,
@@ -162,8 +170,7 @@ void script_batch_run(struct shard *s, struct replica *r,
         h->tasks[i].impatient = batch->members[i]->lock_waits >= LOCK_WAITS_MAX;
         h->tasks[i].outdated = batch->members[i]->outdated >= OUTDATED_MAX;
         h->tasks[i].logged =
-            !is_in_order(s, r, batch, i) ||
-            (x->session.sequence && !(x->operation.argument & EVAL_FIRST));
+            x->session.sequence && !(x->operation.argument & EVAL_FIRST);
     }
     batch->state = RUNNING;
     batch->began = s->now;

@@ -26,8 +26,8 @@
  * if other scripts run first. So at its third lock a script that may cross
  * groups ends with CROSS_GROUP, and the coordinator runs it.
  *
- * Sessions are not checked here. A duplicate of an executed script runs again,
- * and its EXEC finds the cached reply when it is applied.
+ * Of a session, only `after` is checked here. A duplicate of an executed script
+ * runs again, and its EXEC finds the cached reply when it is applied.
  *
  * Scripts from one sender are executed in order. If one is rejected or its
  * outcome is unknown, those that wait after it are rejected. wait_script.h
@@ -49,7 +49,7 @@ void script_queue_free(struct script_queue *e);
 
 /* Called when a write from `conn` is refused while applying, and may be resent.
  * Refuses its scripts that have not started, as they may use the same key
- * without declaring it. */
+ * without declaring it. Chained sessions need no such guess. */
 void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn);
 /* Clears `session->after` if it names a script that was answered without a log
  * entry, and which the state machine therefore does not know. */

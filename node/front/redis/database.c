@@ -94,6 +94,13 @@ bool redis_is_spread(const struct loop *l, unsigned database)
     return !database || (k && !keyspace_is_together(k->id));
 }
 
+bool redis_has_quota(const struct loop *l, unsigned database)
+{
+    const struct map_keyspace *k = keyspace_of(l, database);
+
+    return k && (k->keys_max || k->bytes_max) && !k->evict;
+}
+
 bool redis_is_atomic(const struct loop *l, unsigned database)
 {
     return redis_has_rounds(l) &&

@@ -502,6 +502,7 @@ static void turn(struct loop *l)
     if (d->yielded)
         resume_yielded(d);
     redis_turn(l);
+    redis_retry_turn(d);
     redis_pieces_turn(d);
     redis_admission_turn(d);
     redis_take_leave(d);

@@ -164,6 +164,8 @@ struct redis_client {
     struct admission_client admission;
     struct redis_pipeline pipeline;
     struct write_chains chains;
+    bool resumes;           /* they have room for its held writes */
+    instant short_since;    /* of its wait for the loop's memory, or 0 */
     instant progress;       /* its commands last waited only for load */
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
@@ -396,6 +398,7 @@ struct redis {
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     bool yielded;           /* some client waits for the turn */
     bool awaits_tick;       /* ... or for the tick */
+    bool resumes;           /* ... or has `resumes` set */
     unsigned hurry;         /* turns that are wanted at once */
     uint64_t round;         /* of asking again */
     size_t looked;          /* at so many keys in this round */
@@ -534,6 +537,7 @@ instant redis_attempt_ends(const struct redis_cmd *cmd,
 /* None of its parts is out: begin with them when others are asked again. */
 void redis_issue_later(struct redis_cmd *cmd);
 void redis_on_retry(uv_timer_t *t);
+void redis_retry_turn(struct redis *d);
 /* Send now what this client has to send again, as far as it may. */
 void redis_retry_client(struct redis_client *c);
 /* What commands waited for is there. */

@@ -39,6 +39,7 @@ enum {
     ATTEMPT_MS = 5000,        /* for a silent leader without a successor */
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
     EXTENDED_MAX_MS = 600000, /* the long transaction may be its own */
+    QUOTA_WAIT_MS = 25000,
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
     HANDOVER_SEARCH_MAX = 64, /* commands that hand_over_page() examines */
 };
@@ -115,9 +116,9 @@ static void restart_time(struct redis_cmd *cmd, instant at)
 
 /* Time that a command spends behind its connection's earlier writes, or behind
  * other work of its group, does not count toward its timeout. */
-static void allow_for_load(struct redis_cmd *cmd, enum status why)
+static void allow_for_load(struct redis_cmd *cmd)
 {
-    if (!cmd->hurried && (why == STATUS_BUSY || cmd->client->chains.window))
+    if (!cmd->hurried)
         restart_time(cmd, cmd->client->progress);
 }
 
@@ -302,7 +303,7 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     bool rest = !n || cmd->issued < cmd->n_parts; /* else answers see to it */
     struct buf room = {0};
 
-    allow_for_load(cmd, cmd->refused);
+    allow_for_load(cmd);
     redis_retry_ends(cmd);
     if (cmd->is_read)
         redis_outdate_later(cmd);
@@ -427,9 +428,9 @@ void redis_retry_client(struct redis_client *c)
     leave(&x);
 }
 
-void redis_on_retry(uv_timer_t *t)
+/* Retries the commands of `all` clients, or of those whose chains have room. */
+static void retry_clients(struct redis *d, bool all)
 {
-    struct redis *d = t->data;
     unsigned left = 0;
     struct redis_cmd *cmd;
 
@@ -442,7 +443,8 @@ void redis_on_retry(uv_timer_t *t)
            (cmd = TAILQ_FIRST(&d->retrying))) {
         TAILQ_REMOVE(&d->retrying, cmd, in_retrying);
         TAILQ_INSERT_TAIL(&d->retrying, cmd, in_retrying);
-        if (cmd->client->retried != d->round) {
+        if (cmd->client->retried != d->round && (all || cmd->client->resumes)) {
+            cmd->client->resumes = false;
             cmd->client->retried = d->round;
             redis_retry_client(cmd->client);
         }
@@ -450,6 +452,21 @@ void redis_on_retry(uv_timer_t *t)
     /* What was asked for is begun by the turn behind the next poll, which would
      * wait for whatever comes first. */
     turns_within(&d->l->turns, 0);
+}
+
+void redis_retry_turn(struct redis *d)
+{
+    if (!d->resumes)
+        return;
+    d->resumes = false;
+    retry_clients(d, false);
+}
+
+void redis_on_retry(uv_timer_t *t)
+{
+    struct redis *d = t->data;
+
+    retry_clients(d, true);
     if (!TAILQ_EMPTY(&d->retrying))
         uv_timer_start(&d->retry, redis_on_retry, RETRY_EVERY_MS, 0);
 }
@@ -490,7 +507,7 @@ static void extend_time(struct redis_cmd *cmd, enum status why)
     char name[REDIS_KEYSPACE_SIZE];
     instant at;
 
-    allow_for_load(cmd, why);
+    allow_for_load(cmd);
     if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->refused == why))
         return;
     at = progress_reported(l->shard, redis_keyspace_in(l, cmd->database, name));
@@ -655,6 +672,16 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
         hand_over_page(d);
 }
 
+/* Returns true if the group applies its log, but had no room for the command.
+ * A larger share of a quota may not come while other groups are down. */
+static bool lacked_room(const struct redis_cmd *cmd,
+                        const struct operation_reply *r)
+{
+    return r->status == STATUS_BUSY && r->clock && !redis_is_keyed(cmd) &&
+           (cmd->extended_ms < QUOTA_WAIT_MS ||
+            !redis_has_quota(cmd->client->door->l, cmd->database));
+}
+
 void redis_result(struct redis_cmd *cmd, uint32_t part,
                   const struct operation_reply *r)
 {
@@ -663,15 +690,15 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     struct write_chain *chain = w ? w->chain : NULL;
     bool resumes = false;
 
-    /* The group applies its log, but had no room for this command. */
-    if (r->status == STATUS_BUSY && r->clock && !redis_is_keyed(cmd) &&
-        !(chain && chain->broken))
+    if (lacked_room(cmd, r) && !(chain && chain->broken))
         c->progress = node_now();
     if (chain) {
         w->chain = NULL;
         resumes = write_chains_remove(&c->chains, chain, w->by, &w->id, r);
     }
     handle_result(cmd, part, r);
-    if (resumes && c->retrying)
-        redis_retry_soon(c->door);
+    if (resumes && c->retrying) {
+        c->resumes = c->door->resumes = true;
+        redis_hurry(c->door);
+    }
 }

@@ -39,10 +39,6 @@ bool machine_session_first(struct machine *m, struct machine_step *s,
     enum status st =
         sessions_look(&m->sessions, q, s->clock_ms, s->entry.level, &reply);
 
-    /* A read-only group gives a whole pipeline its final answer at once. */
-    if (st == STATUS_OK && !sessions_is_in_order(&m->sessions, q) &&
-        gate_is_open(&m->gate, s->clock_ms))
-        st = STATUS_BUSY;
     if (st == STATUS_OK || (PLANTED(RETRY_RUNS_AGAIN) && st == STATUS_EXISTS))
         return true;
     *r = (struct result){.status = st, .clock = s->clock_ms};

@@ -83,7 +83,8 @@ void redis_get(struct redis_cmd *cmd, const struct redis_args *a)
  * come later others might have written meanwhile, and been answered.)
  *
  * If the SET ends otherwise the GET is asked for as one that was refused: it is
- * told so if a later write of its key was executed meanwhile (retry.c). */
+ * told so if a later write of its key was executed meanwhile (retry.c). So no
+ * GET follows under a quota, where a SET can fail without any fault. */
 
 enum { FOLLOW_BYTES_MAX = 64 * 1024 }; /* they are copied once more */
 
@@ -98,7 +99,8 @@ bool redis_may_follow(const struct redis_cmd *cmd)
            set->op.value.size <= FOLLOW_BYTES_MAX &&
            set->database == cmd->database &&
            cmd->client->ends <= set->seen &&
-           slice_equal(set->op.key, cmd->op.key);
+           slice_equal(set->op.key, cmd->op.key) &&
+           !redis_has_quota(cmd->client->door->l, cmd->database);
 }
 
 void redis_tell_follower(struct redis_cmd *cmd, enum status st)

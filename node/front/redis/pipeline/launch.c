@@ -160,6 +160,35 @@ static bool wait_for_memory(struct redis_client *c)
     return false;
 }
 
+/* Returns true if a command should wait for its loop's memory. Blocked clients
+ * may hold that forever. Large commands that waited would fill the input
+ * buffers, at which clients are disconnected. */
+static bool may_wait_for_memory(struct redis_client *c)
+{
+    if (!c->short_since.ms)
+        c->short_since = node_now();
+    return c->count ||
+           (c->ends - c->taken <= REDIS_LARGE_BYTES &&
+            instant_since(node_now(), c->short_since).ms < REDIS_GIVE_UP_MS);
+}
+
+/* Answers BUSY to a client that has no commands in progress. */
+static bool refuse_busy(struct redis_client *c,
+                        const struct redis_command *what)
+{
+    struct buf *out = redis_is_muted(c) ? NULL : conn_begin_bytes(c->conn);
+
+    redis_order_failed(c, what, STATUS_BUSY);
+    if (out) {
+        size_t at = out->size;
+        redis_outage_error(c, what, out, STATUS_BUSY);
+        redis_stats_rejected(c->door, c->last, redis_written_since(out, at));
+        redis_outcome_now(c, redis_written_since(out, at));
+        conn_end_bytes(c->conn);
+    }
+    return true;
+}
+
 /* Makes a refused WATCH abort the EXEC that follows it. */
 static bool refused(struct redis_client *c, const struct redis_command *what)
 {
@@ -250,20 +279,14 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         redis_farewell(c, NULL);
         return true;
     }
-    /* Large commands that waited would fill the input buffers, at which clients
-     * are disconnected. */
-    if (is_full && (c->count || c->ends - c->taken <= REDIS_LARGE_BYTES))
+    cmd = is_full ? NULL : redis_cmd_new(c, what);
+    if (!cmd && may_wait_for_memory(c))
         return wait_for_memory(c);
-    cmd = redis_cmd_new(c, what);
     if (!cmd)
-        return wait_for_memory(c);
+        return refuse_busy(c, what) && refused(c, what);
+    c->short_since = (instant){0};
     cmd->muted = redis_is_muted(c);
     redis_stats_start(cmd, a);
-    if (is_full) {
-        redis_command_error(cmd, redis_begin(cmd), STATUS_BUSY);
-        redis_end(cmd);
-        return refused(c, what);
-    }
     cmd->buckets = plan.buckets;
     cmd->crosses = plan.crosses;
     c->alone = plan.alone;

@@ -197,6 +197,10 @@ static void a_command_waits_for_its_loops_memory(void **state UNUSED)
     redis_order_tick(staged.door);
     assert_false(client->conn->paused);
     staged_hears(client, "");
+    staged.door->kept = SIZE_MAX / 2; /* blocked clients can keep it so */
+    staged.now.ms += REDIS_GIVE_UP_MS;
+    assert_begins("set a 1");
+    assert_memory_equal(client->conn->out.data, "-TRYAGAIN", 9);
 }
 
 /* Breaks if a client that does not read can pile up the old values. */
