@@ -50,10 +50,22 @@ static int plan(struct cli *cli, struct change_map *m, struct survey *s)
     return code;
 }
 
-/* Fetches the newest available map and plans the change against it. */
+/* Returns true if `s` had an outdated map, and now has the current one. Unlike
+ * a new survey, this does not wait for silent endpoints, so the retry arrives
+ * while the controller still yields to it. */
+static bool catch_up(struct cli *cli, struct survey *s)
+{
+    const uint64_t epoch = s->map->epoch;
+
+    return current_map_is_supported(s->map) &&
+           current_map_try(cli, s, CURRENT_MAP_QUICK_MS) &&
+           s->map->epoch > epoch;
+}
+
+/* Fetches a map unless `s` has one, and plans the change against it. */
 static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
 {
-    int code = survey_map(cli, s);
+    int code = s->map ? 0 : survey_map(cli, s);
 
     if (!code && !s->map)
         code = cli_fail(cli, m->what, COAT_NOT_INITIALISED, "");
@@ -89,11 +101,11 @@ int change_map(struct cli *cli, struct change_map *m)
     enum op op = m->dry_run ? OP_PLAN : OP_MAP;
     struct meta_request_answer a = {0};
     struct buf value = {0};
+    struct survey s = {0};
     int code = 0;
 
     m->unknown_epoch = 0;
-    for (unsigned turn = 0;; turn++) {
-        struct survey s;
+    for (unsigned turn = 0;;) {
         code = prepare(cli, m, &s);
         if (!code) {
             buf_clear(&value);
@@ -103,13 +115,18 @@ int change_map(struct cli *cli, struct change_map *m)
             if (a.in_doubt && !m->dry_run)
                 m->unknown_epoch = MAX_OF(m->unknown_epoch, m->change.epoch);
         }
-        survey_release(&s);
         if (!code && a.status && meta_request_await_rate(cli, a.why))
             end = meta_request_now() + cli->timeout;
         if (code || !meta_request_may_retry(&a) || meta_request_now() >= end)
             break;
+        if (a.status == STATUS_BUSY && catch_up(cli, &s))
+            continue;
+        survey_release(&s);
+        s = (struct survey){0};
+        turn++;
         meta_request_pause(PAUSE_MS);
     }
+    survey_release(&s);
     if (m->unknown_epoch && (code > 0 || (!code && a.status)))
         code = cli_fail(cli, m->what, COAT_UNKNOWN, a.why);
     else if (!code && a.status)

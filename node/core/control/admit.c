@@ -112,6 +112,13 @@ static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
                   why.silent ? ", not counting those that do not answer" : "");
 }
 
+/* Returns true if the log may hold a change that the map does not show yet. */
+static bool has_pending(const struct replica *r)
+{
+    return r->applied < r->lead_floor || proposals_in_flight(&r->proposals) ||
+           !proposals_open_empty(&r->proposals);
+}
+
 /* Refuses to drain or undrain a node that is being removed. Only MAP_NODE_KEEP
  * may cancel a removal, although map_change_apply() lets MAP_NODE_STATE do so
  * too, for the logs of earlier releases.
@@ -126,9 +133,7 @@ static enum status admit_staying(struct shard *s, const struct replica *r,
         return refuse(s, STATUS_DENIED,
                       "node %u is being removed: run `coatcheck node remove "
                       "%u --cancel` to keep it", c->node, c->node);
-    if (!c->epoch &&
-        (r->applied < r->lead_floor || proposals_in_flight(&r->proposals) ||
-         !proposals_open_empty(&r->proposals)))
+    if (!c->epoch && has_pending(r))
         return refuse(s, STATUS_BUSY, "another change is in progress");
     return STATUS_OK;
 }
@@ -249,6 +254,10 @@ static enum status admit(struct shard *s, const struct replica *r,
         return refuse(s, STATUS_DENIED,
                       "its groups may hold only part of the backup: create a "
                       "new cluster and restore again");
+    if (dry_run) /* it changes nothing, so it cannot conflict */
+        c.epoch = map->epoch;
+    else if (c.epoch)
+        controller_on_request(s, c.epoch != map->epoch || has_pending(r));
     st = c.kind == MAP_LEVEL      ? admit_level(s, map, &c)
          : c.kind == MAP_NODE_ADD ? admit_directory(s, map, &c.row)
                                   : STATUS_OK;

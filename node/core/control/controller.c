@@ -22,6 +22,7 @@
 enum {
     DECIDED_MS = 5000, /* timeout for a proposal */
     LISTEN_MS = 2000,  /* a new leader collects reports for this long */
+    OWN_TURN_MS = 1000, /* follows a vain wait for a request's retry */
 };
 
 /* The latest reports. Their times are on this node's monotonic clock, so that a
@@ -59,6 +60,7 @@ struct controller {
     bool proposed;               /* a map change is in flight */
     instant proposed_at;
     instant balanced_at;         /* PLAN_LOAD has been pending since then */
+    instant yields_until;        /* see controller_on_request() */
     struct leader_holds holds;
     struct buf text;
 };
@@ -464,6 +466,22 @@ struct facts controller_facts_now(struct shard *s, uint64_t *clock_ms)
     return controller_facts(s, *clock_ms);
 }
 
+void controller_on_request(struct shard *s, bool may_lose)
+{
+    struct controller *c = s->jobs->controller;
+
+    /* A requester that always has a stale map must not stop repairs. */
+    if (!may_lose)
+        c->yields_until = (instant){0};
+    else if (instant_since(s->now, c->yields_until).ms >= OWN_TURN_MS)
+        c->yields_until = instant_add(s->now, MS(CONTROLLER_YIELD_MS));
+}
+
+bool controller_yields(const struct shard *s)
+{
+    return !instant_reached(s->now, s->jobs->controller->yields_until);
+}
+
 static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
                  struct effects *fx)
 {
@@ -483,7 +501,7 @@ static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
         instant_since(s->now, c->balanced_at).ms < LOAD_NOTICE_MS)
         return;
     c->balanced_at = s->now;
-    if (p.verdict != PLAN_CHANGE)
+    if (p.verdict != PLAN_CHANGE || controller_yields(s))
         return;
     /* If only a part of a chain commits, later steps even out the counts. */
     do
@@ -534,6 +552,7 @@ void controller_answer(struct shard *s, struct replica *r,
         return;
     if (asks && map_change_decode(q->operation->value, &change))
         abort(); /* admit_refuses() has decoded it already */
+    change.epoch = 0;
     facts = controller_facts(s, clock_ms);
     plan_text(r->machine.map, &facts, clock_ms, asks ? &change : NULL, &m);
     controller_facts_free(&facts);

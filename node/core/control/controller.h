@@ -33,6 +33,13 @@ void controller_forget_group(struct shard *s, uint32_t group);
 /* Handles the result of the proposed map change. */
 void controller_decided(struct shard *s, const struct reply *r);
 
+/* Called for each requested change that names an epoch. If it `may_lose` to
+ * another change, the cluster makes none of its own until the retry arrives, or
+ * for CONTROLLER_YIELD_MS at most. */
+enum { CONTROLLER_YIELD_MS = 3000 };
+void controller_on_request(struct shard *s, bool may_lose);
+bool controller_yields(const struct shard *s);
+
 /* Answers OP_PLAN with the running, waiting and planned changes
  * (proto/codec/plan_reply.h). If the request holds a map change, the reply
  * lists that change's consequences instead. `r` is the meta group's leader. */

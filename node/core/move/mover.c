@@ -462,7 +462,8 @@ static bool on_map_report(struct shard *s, struct replica *r,
         (c.kind != MAP_MOVE_TAKEN && c.kind != MAP_MOVE_END))
         return false;
     m = r->machine.map ? map_move_find(r->machine.map, c.value) : NULL;
-    if (m && (c.kind == MAP_MOVE_END || !m->taken))
+    /* A new owner is never held back, because clients route by the map. */
+    if (m && (c.kind == MAP_MOVE_END ? !controller_yields(s) : !m->taken))
         propose_own(s, r, &o, RECEIVER_CONTROLLER, fx);
     return true;
 }
