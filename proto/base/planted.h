@@ -154,6 +154,7 @@
     X(PAGE_BEYOND_LIMIT, "a page has the largest record, and its key again")   \
     X(COPY_FILLS_DISK, "a move copies until clients are refused")              \
     X(BIRTH_WAITS_FOR_EVER, "a new group outlives only its first node's loss") \
+    X(BUSY_ZONE_SKIPPED, "a replica avoids a busy node and crowds a zone")     \
     X(LOST_WRITE_RESENT, "a Redis write is sent again after a later one")      \
     X(CURSOR_UNCHECKED, "a page is believed to follow the one before")         \
     X(TAKE_UNFROZEN, "a copy of what is still written counts as whole")        \

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 #include "proto/levels.h"
 #include "proto/map/map_zones.h"
@@ -161,14 +162,20 @@ bool balance_many_silent(const struct balance *p)
     return silent > MAX_OF(1u, nodes / 4);
 }
 
-bool balance_is_healthy(const struct balance *p, unsigned place)
+/* Like balance_is_healthy(), but the node may be drained. */
+static bool is_present(const struct balance *p, unsigned place)
 {
     const struct map_node *n = &p->map->nodes[place];
     const struct node_facts *f =
         SORTED_FIND(p->facts->nodes, p->facts->n_nodes, node, n->id);
 
-    return n->state == NODE_SERVING && !n->silent_since && f &&
+    return n->state != NODE_LEAVING && !n->silent_since && f &&
            f->heard_ms + FACTS_OLD_MS >= p->clock_ms;
+}
+
+bool balance_is_healthy(const struct balance *p, unsigned place)
+{
+    return p->map->nodes[place].state == NODE_SERVING && is_present(p, place);
 }
 
 bool balance_fit(const struct balance *p, unsigned place,
@@ -202,14 +209,67 @@ static unsigned zone_share(const struct balance *p, const struct map_group *g)
     return (balance_wanted(p->map, g) + p->zones - 1) / MAX_OF(p->zones, 1u);
 }
 
+/* Returns how many zones may fail, whichever they are, once `out` (may be NULL)
+ * has moved to the node at index `at`. */
+static unsigned zones_survived(const struct balance *p,
+                               const struct map_group *g,
+                               const struct map_replica *out, unsigned at)
+{
+    unsigned zones[REPLICA_ROWS_MAX + 1] = {p->zone[at]};
+    unsigned sizes[REPLICA_ROWS_MAX + 1] = {1};
+    unsigned all = 1, lost = 0, survived = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        unsigned zone = p->zone[place_of(p, r->node)], k = 0;
+
+        if (r == out || r->state == REPLICA_LEAVING)
+            continue;
+        while (sizes[k] && zones[k] != zone)
+            k++;
+        zones[k] = zone;
+        sizes[k]++;
+        all++;
+    }
+    for (unsigned size = all; size; size--)
+        for (unsigned k = 0; k < all; k++)
+            if (sizes[k] == size) {
+                lost += size;
+                survived += 2 * lost < all;
+            }
+    return survived;
+}
+
+static bool lowers_tolerance(const struct balance *p, const struct map_group *g,
+                             const struct map_replica *out, unsigned at)
+{
+    const unsigned from = place_of(p, out->node);
+
+    return p->zone[at] != p->zone[from] &&
+           zones_survived(p, g, out, at) < zones_survived(p, g, out, from);
+}
+
 /* ---- choices ---- */
+
+static bool is_eligible(const struct balance *p, unsigned place,
+                        const struct map_group *g)
+{
+    return balance_is_healthy(p, place) &&
+           !map_replica_on(g, p->map->nodes[place].id) &&
+           balance_fit(p, place, g) &&
+           !(PLANTED(BUSY_ZONE_SKIPPED) && p->creating[place]);
+}
 
 static bool can_take(const struct balance *p, unsigned place,
                      const struct map_group *g)
 {
-    return balance_is_healthy(p, place) && !p->creating[place] &&
-           !map_replica_on(g, p->map->nodes[place].id) &&
-           balance_fit(p, place, g);
+    return !p->creating[place] && is_eligible(p, place, g);
+}
+
+bool balance_can_take(const struct balance *p, uint32_t node,
+                      const struct map_group *g)
+{
+    return node && can_take(p, place_of(p, node), g);
 }
 
 uint32_t balance_replacement(const struct balance *p, const struct map_group *g,
@@ -218,20 +278,52 @@ uint32_t balance_replacement(const struct balance *p, const struct map_group *g,
     unsigned least = UINT32_MAX;
     uint32_t best = 0;
 
-    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+    for (unsigned i = 0; i < p->map->n_nodes && least; i++) {
         unsigned at = p->order[i];
-        unsigned there;
-        if (!can_take(p, at, g))
+        unsigned there, cost;
+        if (!is_eligible(p, at, g))
             continue;
         there = in_zone(p, g, p->zone[at], out);
-        if (there < zone_share(p, g))
-            return p->map->nodes[at].id;
-        if (there < least) {
-            least = there;
+        cost = (there < zone_share(p, g) ? 0 : 2 * there) + !!p->creating[at];
+        if (cost < least) {
+            least = cost;
             best = p->map->nodes[at].id;
         }
     }
     return best;
+}
+
+/* Returns true if the node is drained or unreachable, and may soon be back. */
+static bool is_away(const struct balance *p, unsigned place)
+{
+    const struct map_node *n = &p->map->nodes[place];
+    const struct node_facts *f =
+        SORTED_FIND(p->facts->nodes, p->facts->n_nodes, node, n->id);
+
+    return n->state != NODE_LEAVING &&
+           (!f || f->hidden || !balance_is_healthy(p, place)) &&
+           (!n->silent_since ||
+            p->clock_ms < n->silent_since + p->map->replace_after_ms);
+}
+
+uint32_t balance_safer(const struct balance *p, const struct map_group *g,
+                       const struct map_replica *out, uint32_t node,
+                       bool patient)
+{
+    if (!node || !lowers_tolerance(p, g, out, place_of(p, node)))
+        return node;
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        const unsigned at = p->order[i];
+        const uint32_t id = p->map->nodes[at].id;
+
+        if (map_replica_on(g, id) || lowers_tolerance(p, g, out, at))
+            continue;
+        if (is_eligible(p, at, g))
+            return id;
+        if (patient && is_away(p, at))
+            node = id;
+    }
+    return node;
 }
 
 unsigned balance_others(const struct balance *p, const struct map_group *g,
@@ -268,7 +360,8 @@ static bool suits_zones(const struct balance *p, const struct map_group *g,
     unsigned from = place_of(p, r->node);
 
     return in_zone(p, g, p->zone[at], r) <
-           MAX_OF(zone_share(p, g), in_zone(p, g, p->zone[from], NULL));
+               MAX_OF(zone_share(p, g), in_zone(p, g, p->zone[from], NULL)) &&
+           !lowers_tolerance(p, g, r, at);
 }
 
 /* Returns true if a replica of `g` is on a node that should serve but is
@@ -460,9 +553,13 @@ static bool is_more_expendable(const struct balance *p,
     unsigned near_a = in_zone(p, g, p->zone[at], NULL);
     unsigned near_b = in_zone(p, g, p->zone[bt], NULL);
 
+    if (is_present(p, at) != is_present(p, bt))
+        return is_present(p, bt);
+    if (near_a != near_b)
+        return near_a > near_b;
     if (balance_is_healthy(p, at) != balance_is_healthy(p, bt))
         return balance_is_healthy(p, bt);
-    return near_a != near_b ? near_a > near_b : is_less_loaded(p, bt, at);
+    return is_less_loaded(p, bt, at);
 }
 
 const struct map_replica *balance_spare(const struct balance *p,

@@ -72,11 +72,23 @@ bool balance_is_healthy(const struct balance *p, unsigned place);
 bool balance_fit(const struct balance *p, unsigned place,
                  const struct map_group *g);
 
+/* Returns true if `node` (may be 0) can start a replica of `g` now. */
+bool balance_can_take(const struct balance *p, uint32_t node,
+                      const struct map_group *g);
+
 /* Chooses the node for a new replica of `g` that replaces `out` (may be NULL).
- * Prefers an even spread over zones, then the lowest load. Returns 0 if no node
- * is eligible. */
+ * Prefers an even spread over zones, then a node that receives no other copy,
+ * then the lowest load. The caller waits until balance_can_take(). Returns 0 if
+ * no healthy node is eligible. */
 uint32_t balance_replacement(const struct balance *p, const struct map_group *g,
                              const struct map_replica *out);
+
+/* Returns `node`, unless moving `out` there makes `g` survive fewer zone
+ * failures and another node avoids that. If `patient`, that may be one that is
+ * drained, or unreachable but not yet due to be replaced. */
+uint32_t balance_safer(const struct balance *p, const struct map_group *g,
+                       const struct map_replica *out, uint32_t node,
+                       bool patient);
 
 /* Returns the number of healthy nodes without a replica of `g`. Sets `*now` to
  * how many of them could accept one immediately. */

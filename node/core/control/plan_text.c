@@ -253,6 +253,10 @@ static void reason(const struct plan *p, uint64_t clock_ms,
     if (p->why == PLAN_SWITCH)
         plan_reply_add(out, &at, "the remaining slots move when this cluster "
                        "is a primary and no switch is under way");
+    if (p->why == PLAN_ZONE_AWAITED)
+        plan_reply_add(out, &at, "%s waits for node %u, because any other node "
+                       "would crowd a zone: start, undrain or remove it",
+                       name, p->node);
     if (p->why == PLAN_NO_ROOM)
         plan_reply_add(out, &at, "%s: no node can take over its replica on "
                        "node %u: add a node or disk space", name, p->node);

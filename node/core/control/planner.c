@@ -28,19 +28,19 @@ static struct plan change(struct map_change c, enum plan_reason why)
                          .replica = c.replica};
 }
 
-static bool is_silence(enum plan_reason why)
+/* Returns true for the reasons to wait that the map does not show. */
+static bool needs_operator(enum plan_reason why)
 {
-    return why == PLAN_SILENT || why == PLAN_TOO_MANY_SILENT;
+    return why == PLAN_NO_ROOM || why == PLAN_ZONE_AWAITED;
 }
 
 /* Records a reason to wait, and returns PLAN_DONE so that planning continues.
- * The first reason wins, except that PLAN_NO_ROOM overrides a silent node: an
- * operator can see silence in the map, but lack of room only here. */
+ * The first reason wins, unless only a later one needs an operator. */
 static struct plan wait_for(struct planner *t, struct plan w)
 {
     w.verdict = PLAN_WAIT;
     if (t->waits.verdict == PLAN_DONE ||
-        (w.why == PLAN_NO_ROOM && is_silence(t->waits.why)))
+        (needs_operator(w.why) && !needs_operator(t->waits.why)))
         t->waits = w;
     return (struct plan){0};
 }
@@ -238,20 +238,58 @@ static enum plan_reason removal_reason(struct planner *t,
     return PLAN_NO_REASON;
 }
 
-/* Returns the node that takes over `r`: the operator's choice if that is
- * eligible, else the best one. Returns 0 if none is available now. */
+/* Returns true if `g` has one voter. Its two new replicas must become voters
+ * together, because two voters are less fault-tolerant than one. */
+static bool votes_alone(const struct map_group *g)
+{
+    unsigned voted = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        voted += g->replicas[i].state != REPLICA_CREATING;
+    return voted == 1;
+}
+
+/* Returns true if `node` (may be 0) may get a replica of `g` now. A third
+ * replica does not wait for a busy node: the second keeps its own node busy
+ * meanwhile, so two groups could wait for each other. */
+static bool may_start(const struct planner *t, const struct map_group *g,
+                      uint32_t node)
+{
+    return balance_can_take(&t->places, node, g) ||
+           (node && g->n_replicas > 1 && votes_alone(g));
+}
+
+/* Returns the node that should take over `r`, now or later: the operator's
+ * choice if that is eligible, else the best one, or 0. Only a replica that
+ * still works waits for an absent node. */
 static uint32_t replacement_of(const struct planner *t,
                                const struct map_group *g,
-                               const struct map_replica *r)
+                               const struct map_replica *r,
+                               enum plan_reason why)
 {
-    uint32_t named = map_node_find(t->map, r->node)->heir;
-    unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, named);
+    const struct map_node *from = map_node_find(t->map, r->node);
+    uint32_t node = from->heir;
+    unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, node);
 
-    if (named && at < t->map->n_nodes && t->map->nodes[at].id == named &&
-        balance_is_healthy(&t->places, at) && balance_fit(&t->places, at, g) &&
-        !map_replica_on(g, named))
-        return t->places.creating[at] ? 0 : named;
-    return balance_replacement(&t->places, g, r);
+    if (!map_node_find(t->map, node) || !balance_is_healthy(&t->places, at) ||
+        !balance_fit(&t->places, at, g) || map_replica_on(g, node))
+        node = balance_replacement(&t->places, g, r);
+    return balance_safer(&t->places, g, r, node,
+                         why == PLAN_LEAVING && !from->silent_since &&
+                             !votes_alone(g));
+}
+
+/* Returns why the replica in `w` cannot move to `node` (may be 0) now. */
+static struct plan awaiting(const struct planner *t, struct plan w,
+                            uint32_t node)
+{
+    unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, node);
+
+    if (node) {
+        w.why = t->places.creating[at] ? PLAN_COPYING : PLAN_ZONE_AWAITED;
+        w.node = node;
+    }
+    return w;
 }
 
 /* Returns true if a node could take a replica of `g` once it has finished
@@ -264,17 +302,6 @@ static bool replacement_is_busy(const struct planner *t,
             !map_replica_on(g, t->map->nodes[i].id))
             return true;
     return false;
-}
-
-/* Returns true if `g` has one voter. Its two new replicas must become voters
- * together, because two voters are less fault-tolerant than one. */
-static bool votes_alone(const struct map_group *g)
-{
-    unsigned voted = 0;
-
-    for (unsigned i = 0; i < g->n_replicas; i++)
-        voted += g->replicas[i].state != REPLICA_CREATING;
-    return voted == 1;
 }
 
 /* Returns the ID of a leaving replica that still votes, preferably on a healthy
@@ -314,7 +341,9 @@ static struct plan change_replacement(struct planner *t,
     if (!(is_last && could_stay(t, g)) &&
         balance_staying(g) <= balance_wanted(t->map, g) &&
         g->n_replicas < REPLICA_ROWS_MAX) {
-        c.node = replacement_of(t, g, r);
+        c.node = replacement_of(t, g, r, why);
+        if (c.node && !may_start(t, g, c.node))
+            return wait_for(t, awaiting(t, w, c.node));
         if (!c.node && (replacement_is_busy(t, g) ||
                         (why == PLAN_DEAD && votes_alone(g))))
             return wait_for(t, w);
@@ -391,9 +420,13 @@ static struct plan replace(struct planner *t, const struct map_group *g,
     if (balance_staying(g) <= balance_wanted(t->map, g)) {
         /* A sole replica is not replaced until replica_counts() has added
          * others. */
-        c.node = balance_staying(g) > 1 ? replacement_of(t, g, r) : 0;
-        if (!c.node && !may_drop(t, g, why))
-            return wait_for(t, w);
+        const uint32_t node =
+            balance_staying(g) > 1 ? replacement_of(t, g, r, why) : 0;
+
+        if (may_start(t, g, node))
+            c.node = node;
+        else if (!may_drop(t, g, why))
+            return wait_for(t, awaiting(t, w, node));
     }
     p = change(c, why);
     p.node = r->node;
@@ -471,7 +504,7 @@ static struct plan add_or_remove(struct planner *t, const struct map_group *g)
         return (struct plan){0};
     c.kind = MAP_REPLICA_ADD;
     c.node = balance_replacement(&t->places, g, NULL);
-    return c.node ? change(c, PLAN_TOO_FEW) : (struct plan){0};
+    return may_start(t, g, c.node) ? change(c, PLAN_TOO_FEW) : (struct plan){0};
 }
 
 static struct plan move(const struct planner *t, const struct map_group *g,

@@ -25,6 +25,8 @@
  * already replaced do not count toward that limit. While paused, it only
  * finishes earlier changes. A group without a leader blocks no other group.
  *
+ * A replica waits for a busy node rather than crowd a zone (balance_safer()).
+ *
  * Pure: the same map and facts give the same result. `coatcheck plan` and
  * --dry-run use this same code. */
 #ifndef NODE_CORE_CONTROL_PLANNER_H
@@ -159,6 +161,7 @@ enum plan_reason {
     PLAN_NODE_FULL,    /* `node` lacks disk space or open files */
     PLAN_SWITCH,       /* slots stay, for a switch or on a standby */
     PLAN_LOAD,         /* `node` has `load_percent` of its share of the load */
+    PLAN_ZONE_AWAITED, /* only the absent `node` keeps the zones of `group` */
 };
 
 enum { PLAN_CHAIN_MAX = 11 };
