@@ -41,6 +41,7 @@ add_library(coat_shell STATIC
   shell/snapshot/rate_limit.c
   shell/store/backups.c shell/store/expiry_scan.c shell/store/fetched.c
   shell/history/image_reader.c shell/history/footprint_meter.c
+  shell/resources/slot_meter.c
   shell/store/inline_reads.c shell/store/move_reader.c
   shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
   shell/store/reopen.c shell/store/scans.c shell/store/stores.c

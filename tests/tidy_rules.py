@@ -248,6 +248,8 @@ UNTESTED |= {name: "see tests/system/history/test_history_space.py"
              for name in ("client/view/history.c",
                           "node/shell/history/footprint_meter.c",
                           "node/shell/history/image_reader.c")}
+UNTESTED["node/shell/resources/slot_meter.c"] = (
+    "see tests/system/membership/test_growth.py")
 UNTESTED["client/json/document.c"] = "see test_http_json.py in tests/system"
 UNTESTED["client/embedded.c"] = "see tests/system/http_api/test_http_keys.py"
 UNTESTED["node/shell/query/script_query.c"] = \

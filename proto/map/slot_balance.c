@@ -7,6 +7,7 @@
 
 #include "proto/base/sorted.h"
 #include "proto/map/map_group.h"
+#include "proto/slot.h"
 
 /* A group or an arc, to be sorted by descending rank and then by position. */
 struct ranked {
@@ -81,6 +82,9 @@ struct slot_balance *slot_balance_new(const struct cluster_map *map)
         b->groups[*at].held += (int)(s - first);
     }
     free(owner);
+    for (unsigned i = 0; i < map->n_keyspaces; i++)
+        if (keyspace_is_together(map->keyspaces[i].id))
+            b->large_mib[slot_in(map->keyspaces[i].id, slice_str(""))]++;
     set_shares(b);
     return b;
 }
@@ -112,18 +116,44 @@ static bool holds(const struct slot_balance *b, unsigned at, unsigned slot)
     return slot < SLOT_COUNT && b->holder[slot] == at;
 }
 
+struct selection {
+    struct slot_set *slots;
+    unsigned missing;
+    int64_t lead_mib; /* the source's large slots less the target's */
+};
+
+/* Selects slots from one end of `arc`. If `any`, none is passed over. */
+static void select_from(const struct slot_balance *b, const struct ranked *arc,
+                        bool upward, bool any, struct selection *x)
+{
+    for (unsigned k = 0; k < arc->length && x->missing; k++) {
+        const unsigned s = arc->at + (upward ? k : arc->length - 1 - k);
+        const int64_t shift = 2 * (int64_t)b->large_mib[s];
+
+        if (slot_set_has(x->slots, s) ||
+            (shift && !any && (b->keeps_large || shift > x->lead_mib)))
+            continue;
+        slot_set_add(x->slots, s);
+        x->lead_mib -= shift;
+        x->missing--;
+    }
+}
+
 /* Selects arcs that adjoin those of `to` first, then short ones. */
 static void select_slots(const struct slot_balance *b, unsigned from,
                          unsigned to, unsigned count, struct slot_set *out)
 {
     struct ranked *arcs = xmalloc(SLOT_COUNT / 2 * sizeof *arcs);
+    struct selection x = {.slots = out, .missing = count};
     unsigned n = 0;
 
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         const unsigned first = s;
 
         while (holds(b, from, s))
-            s++;
+            x.lead_mib += b->large_mib[s++];
+        if (holds(b, to, s))
+            x.lead_mib -= b->large_mib[s];
         if (s > first)
             arcs[n++] = (struct ranked){
                 (holds(b, to, first - 1) + holds(b, to, s)) * SLOT_COUNT -
@@ -132,17 +162,10 @@ static void select_slots(const struct slot_balance *b, unsigned from,
     }
     qsort(arcs, n, sizeof *arcs, compare_ranked);
     *out = (struct slot_set){0};
-    for (unsigned i = 0; i < n && count; i++) {
-        const unsigned taken = MIN_OF(count, (unsigned)arcs[i].length);
-        unsigned first = arcs[i].at;
-
-        if (!holds(b, to, first - 1))
-            first += arcs[i].length - taken;
-        for (unsigned s = first; s < first + taken; s++)
-            slot_set_add(out, s);
-        count -= taken;
-    }
-    assert(!count);
+    for (unsigned any = !b->groups[from].share; any < 2; any++)
+        for (unsigned i = 0; i < n; i++)
+            select_from(b, &arcs[i], holds(b, to, arcs[i].at - 1u), any, &x);
+    assert(!x.missing);
     free(arcs);
 }
 

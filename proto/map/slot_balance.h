@@ -7,7 +7,11 @@
  * too many gives them to the largest deficit. Each move settles one of its two
  * groups and splits at most one arc, so a resize takes fewer moves than there
  * are groups, from any assignment. No log entry depends on this code when it is
- * applied: a move lists its slots. Pure. */
+ * applied: a move lists its slots.
+ *
+ * A large slot cannot be divided, so moving it may only shift the imbalance. It
+ * is passed over, unless its group keeps at least as much in large slots as the
+ * target gets, or has no other slots to give. Pure. */
 #ifndef PROTO_MAP_SLOT_BALANCE_H
 #define PROTO_MAP_SLOT_BALANCE_H
 
@@ -31,6 +35,10 @@ struct slot_balance {
     uint64_t weights;
     struct slot_holder groups[GROUP_COUNT_MAX + 1]; /* in the map's order */
     uint16_t holder[SLOT_COUNT];                    /* indexes into `groups` */
+    /* The sizes of large slots, else 0. Each keyspace that is kept together
+     * counts as 1, until the caller sets what it knows. */
+    uint32_t large_mib[SLOT_COUNT];
+    bool keeps_large; /* pass them over even if moving them would help */
 };
 
 /* The caller frees the result with free(). */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/control/space.h"
 #include "proto/base/sorted.h"
 #include "proto/levels.h"
 #include "proto/map/founding.h"
@@ -19,7 +20,7 @@ struct need {
     unsigned groups;  /* data groups that are not being removed */
     unsigned serving; /* those that have their replicas */
     unsigned wanted;
-    uint64_t bytes;   /* of all replicas */
+    uint64_t bytes;   /* of all replicas, without their large slots */
     uint64_t median;  /* size of a group, if that decides `wanted`; else 0 */
 };
 
@@ -49,6 +50,7 @@ static uint64_t count_groups(const struct balance *p, struct need *n)
             SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
 
         moving |= g->placing;
+        n->bytes += f ? space_spread_bytes(f) * balance_staying(g) : 0;
         n->groups += g->state != GROUP_LEAVING;
         if (g->state == GROUP_SERVING)
             sizes[n->serving++] = f ? f->bytes : 0;
@@ -69,7 +71,6 @@ static struct need need_of(const struct balance *p)
     for (unsigned i = 0; i < p->map->n_nodes; i++) {
         const struct node_facts *f = facts_of(p, i);
 
-        n.bytes += p->bytes[i];
         if (p->map->nodes[i].state == NODE_LEAVING || balance_is_replaced(p, i))
             continue;
         n.nodes++;

@@ -262,6 +262,26 @@ static void reason(const struct plan *p, uint64_t clock_ms,
                        "node %u: add a node or disk space", name, p->node);
 }
 
+/* Describes PLAN_NO_SPACE, with the command that withdraws the change. */
+static void lacks_space(const struct cluster_map *map, const struct plan *p,
+                        struct plan_reply *out)
+{
+    const struct plan_line at = {.kind = PLAN_LINE_WAITING, .node = p->node,
+                                 .group = p->group};
+    char undo[64] = "";
+
+    if (!p->group)
+        snprintf(undo, sizeof undo,
+                 ", or run `coatcheck rebalance --compact --stop`");
+    else if (map_group_find(map, p->group)->state == GROUP_LEAVING)
+        snprintf(undo, sizeof undo, ", or run `coatcheck group keep %u`",
+                 p->group);
+    plan_reply_add(out, &at, "the next slot move needs %lu MiB free on node "
+                   "%u: add disk space, delete keys%s",
+                   (unsigned long)(2 * p->bytes >> 20) + 1, p->node,
+                   undo[0] ? undo : ", or add a node");
+}
+
 static void hidden(const struct cluster_map *map, const struct facts *facts,
                    uint64_t clock_ms, struct plan_reply *out)
 {
@@ -454,6 +474,8 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
     for (unsigned i = 0; i < map->n_groups; i++)
         group_waits(&places, &map->groups[i], out);
     reason(&p, clock_ms, out);
+    if (p.why == PLAN_NO_SPACE)
+        lacks_space(map, &p, out);
     auto_groups_describe(&places, out);
 }
 

@@ -31,7 +31,8 @@ static struct plan change(struct map_change c, enum plan_reason why)
 /* Returns true for the reasons to wait that the map does not show. */
 static bool needs_operator(enum plan_reason why)
 {
-    return why == PLAN_NO_ROOM || why == PLAN_ZONE_AWAITED;
+    return why == PLAN_NO_ROOM || why == PLAN_ZONE_AWAITED ||
+           why == PLAN_NO_SPACE;
 }
 
 /* Records a reason to wait, and returns PLAN_DONE so that planning continues.

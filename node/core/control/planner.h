@@ -33,6 +33,7 @@
 #define NODE_CORE_CONTROL_PLANNER_H
 
 #include "node/core/jobs/members_next.h"
+#include "proto/large_slots.h"
 #include "proto/map/map_change.h"
 
 enum {
@@ -103,6 +104,10 @@ struct group_facts {
     struct move_facts move;
     struct group_load load;
     bool held; /* set by the controller; see leaders/leader_holds.h */
+    /* The rest is reported from feature level 9. */
+    struct large_slots large; /* may list slots that have moved away */
+    /* These change while a slot move advances, and while a replica does. */
+    uint32_t move_progress, copy_progress;
 };
 
 struct facts {
@@ -162,6 +167,7 @@ enum plan_reason {
     PLAN_SWITCH,       /* slots stay, for a switch or on a standby */
     PLAN_LOAD,         /* `node` has `load_percent` of its share of the load */
     PLAN_ZONE_AWAITED, /* only the absent `node` keeps the zones of `group` */
+    PLAN_NO_SPACE,     /* `node` cannot store the next slots of `group` */
 };
 
 enum { PLAN_CHAIN_MAX = 11 };
@@ -177,6 +183,7 @@ struct plan {
     enum plan_reason why;
     uint32_t node, group;
     uint64_t replica, at_ms;
+    uint64_t bytes; /* of PLAN_NO_SPACE: what `node` would receive */
     unsigned load_percent;
     /* Further leader transfers, to be proposed together with `change`. */
     unsigned n_chain;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/control/space.h"
 #include "node/machine/history/cut_log.h"
 #include "proto/base/planted.h"
 #include "proto/base/sorted.h"
@@ -12,6 +13,8 @@
 
 /* The limit on queued slot moves per group. It is enough to keep one busy. */
 enum { MOVES_AHEAD = 3 };
+/* Bounds the time that a step spends on moves that lack space. */
+enum { SHORTAGES_MAX = 8 };
 
 static struct plan wait_for(const struct map_group *g, enum plan_reason why)
 {
@@ -109,13 +112,16 @@ struct placing {
     uint16_t moves[GROUP_COUNT_MAX + 1]; /* per group, in the map's order */
     struct slot_set moving;
     bool blocked; /* no move can begin */
+    unsigned shortages;
 };
 
-static void load_placing(const struct cluster_map *map, struct placing *x)
+static void load_placing(const struct balance *p, struct placing *x)
 {
+    const struct cluster_map *map = p->map;
+
     if (x->slots)
         return;
-    x->slots = slot_balance_new(map);
+    x->slots = space_slots(map, p->facts);
     x->blocked = map->n_moves == MOVE_COUNT_MAX || map_is_recovering(map);
     for (unsigned i = 0; i < map->n_moves; i++) {
         const struct map_move *m = &map->moves[i];
@@ -128,6 +134,35 @@ static void load_placing(const struct cluster_map *map, struct placing *x)
     }
 }
 
+/* Returns `move`, or a wait if it lacks space. A node that reports none may
+ * only be short of open files; otherwise the mover waits for it. */
+static struct plan if_it_fits(const struct balance *p,
+                              const struct map_group *g, struct placing *x,
+                              const struct plan *move)
+{
+    const struct space_shortage lack =
+        space_for_move(&move->change, x->slots, p->map, p->facts, false);
+    struct plan w = wait_for(g, p->map->n_moves ? PLAN_SLOTS : PLAN_NO_SPACE);
+
+    if (!lack.node)
+        return *move;
+    x->blocked |= ++x->shortages == SHORTAGES_MAX;
+    w.node = lack.node;
+    w.bytes = lack.bytes;
+    return w;
+}
+
+/* Like slot_balance_next(), but large slots stay if they would not fit. */
+static bool next_move(const struct balance *p, struct slot_balance *b,
+                      unsigned at, struct map_change *move)
+{
+    b->keeps_large = false;
+    if (!slot_balance_next(b, at, move))
+        return false;
+    b->keeps_large = space_for_move(move, b, p->map, p->facts, true).node;
+    return !b->keeps_large || slot_balance_next(b, at, move);
+}
+
 static struct plan place(const struct balance *p, const struct map_group *g,
                          struct placing *x)
 {
@@ -138,13 +173,13 @@ static struct plan place(const struct balance *p, const struct map_group *g,
     if (p->facts->switching ||
         (role != CLUSTER_PRIMARY && role != CLUSTER_DEPOSED))
         return wait_for(g, PLAN_SWITCH);
-    load_placing(p->map, x);
+    load_placing(p, x);
     if (x->moves[at] >= MOVES_AHEAD || x->blocked)
         return wait_for(g, PLAN_SLOTS);
-    if (slot_balance_next(x->slots, at, &next.change))
+    if (next_move(p, x->slots, at, &next.change))
         return slot_set_overlaps(&next.change.slots, &x->moving)
                    ? wait_for(g, PLAN_SLOTS)
-                   : next;
+                   : if_it_fits(p, g, x, &next);
     if (x->moves[at]) /* an operator or a switch may still cancel them */
         return wait_for(g, PLAN_SLOTS);
     next = change(p, g, MAP_GROUP_PLACED, PLAN_BEGUN);
@@ -193,7 +228,7 @@ static struct plan compact(const struct balance *p, struct placing *x)
 
     if (p->facts->switching || p->map->role.kind != CLUSTER_PRIMARY)
         return wait_for(meta, PLAN_SWITCH);
-    load_placing(p->map, x);
+    load_placing(p, x);
     b = x->slots;
     slot_balance_arcs(b, wanted);
     if (!p->map->n_moves && !memcmp(wanted, b->holder, sizeof wanted))
@@ -209,7 +244,7 @@ static struct plan compact(const struct balance *p, struct placing *x)
             slot_set_add(&next.change.slots, s);
             room--;
         }
-    return next;
+    return if_it_fits(p, meta, x, &next);
 }
 
 void planner_groups_describe(const struct cluster_map *map,
@@ -294,7 +329,7 @@ static struct plan next_of_all(const struct balance *p, struct placing *x)
         next = next_of(p, g, x);
         if (next.verdict == PLAN_CHANGE)
             return next;
-        if (!first.verdict)
+        if (!first.verdict || next.why == PLAN_NO_SPACE)
             first = next;
     }
     return first;

@@ -12,7 +12,8 @@
  *      slot_balance.h selects them. No slots move between two groups without
  *      that flag. Few moves are started in advance, because a group takes part
  *      in one at a time. Serving groups wait for groups that are being
- *      created, so that no slot moves twice.
+ *      created, so that no slot moves twice. No move begins unless its
+ *      target's nodes have room for it (space.h).
  *   4. A leaving group that is empty is removed when its waiting time ends, or
  *      when it has lost its majority.
  *   5. While the map is `compacting`, slots move until each group has one arc.

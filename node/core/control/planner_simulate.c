@@ -17,6 +17,8 @@ static void ideal(struct group_facts *out, const struct cluster_map *map,
         out[i] = (struct group_facts){.group = g->id, .reported_ms = clock_ms,
                                       .epoch = map->epoch,
                                       .bytes = f ? f->bytes : 0};
+        if (f)
+            out[i].large = f->large;
         if (f && f->reported_ms + FACTS_OLD_MS >= clock_ms) {
             out[i].leader = f->leader;
             out[i].load = f->load;

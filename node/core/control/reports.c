@@ -16,7 +16,10 @@ enum {
     BROKEN_BYTES = 12,
     /* flags of a replica */
     LISTED = 1, VOTER = 2, IS_IN_STEP = 4, BROKEN = 8, AWAITED = 16,
-    HAS_MOVE = 1, HAS_LOAD = 2, /* optional parts of a group */
+    /* optional parts of a group */
+    HAS_MOVE = 1, HAS_LOAD = 2, HAS_LARGE = 4, HAS_PROGRESS = 8,
+    /* A store is measured when its size has changed by both of these. */
+    CHANGE_BYTES = 8 << 20, CHANGE_PART = 16,
 };
 
 void node_report_release(struct node_report *t)
@@ -31,6 +34,8 @@ void node_report_release(struct node_report *t)
 
 static void encode_group(const struct group_facts *f, struct buf *out)
 {
+    const bool progress = f->move_progress || f->copy_progress;
+
     buf_u32(out, f->group);
     buf_u64(out, f->term);
     buf_u64(out, f->epoch);
@@ -39,7 +44,9 @@ static void encode_group(const struct group_facts *f, struct buf *out)
     buf_u8(out, (uint8_t)f->n);
     buf_u8(out, (uint8_t)f->why);
     buf_u8(out, (uint8_t)((f->move.id ? HAS_MOVE : 0) |
-                          (f->load.known ? HAS_LOAD : 0)));
+                          (f->load.known ? HAS_LOAD : 0) |
+                          (f->large.n ? HAS_LARGE : 0) |
+                          (progress ? HAS_PROGRESS : 0)));
     for (unsigned i = 0; i < f->n; i++) {
         const struct replica_facts *r = &f->replicas[i];
         buf_u64(out, r->replica);
@@ -58,6 +65,16 @@ static void encode_group(const struct group_facts *f, struct buf *out)
     if (f->load.known) {
         buf_u32(out, f->load.low);
         buf_u32(out, f->load.high);
+    }
+    if (f->large.n)
+        buf_u8(out, (uint8_t)f->large.n);
+    for (unsigned i = 0; i < f->large.n; i++) {
+        buf_u16(out, f->large.v[i].slot);
+        buf_u32(out, f->large.v[i].mib);
+    }
+    if (progress) {
+        buf_u32(out, f->move_progress);
+        buf_u32(out, f->copy_progress);
     }
 }
 
@@ -100,6 +117,17 @@ static void decode_move(struct reader *in, struct move_facts *m)
         m->why = (enum move_reason)why;
 }
 
+static void decode_large(struct reader *in, struct large_slots *large)
+{
+    large->n = reader_u8(in);
+    in->failed |= large->n > LARGE_SLOTS_MAX;
+    for (unsigned i = 0; i < large->n && !in->failed; i++) {
+        large->v[i].slot = reader_u16(in);
+        large->v[i].mib = reader_u32(in);
+        in->failed |= large->v[i].slot >= SLOT_COUNT;
+    }
+}
+
 static void decode_group(struct reader *in, struct group_facts *f)
 {
     uint8_t why, parts;
@@ -132,6 +160,12 @@ static void decode_group(struct reader *in, struct group_facts *f)
         f->load.known = true;
         f->load.low = reader_u32(in);
         f->load.high = reader_u32(in);
+    }
+    if (parts & HAS_LARGE)
+        decode_large(in, &f->large);
+    if (parts & HAS_PROGRESS) {
+        f->move_progress = reader_u32(in);
+        f->copy_progress = reader_u32(in);
     }
     /* Ignore an unknown reason for waiting, which a later release may send. */
     if (f->awaited && why <= MEMBERS_NEXT_REASON_LAST)
@@ -182,6 +216,62 @@ static void collect_nodes(struct shard *s, struct node_report *out)
     }
 }
 
+bool node_report_wants_sizes(const struct shard *s, uint32_t group,
+                             uint64_t bytes)
+{
+    const struct replica *r = shard_find(s, group);
+    uint64_t before;
+
+    if (!group || !r || r->mode != REPLICA_SERVING)
+        return false;
+    before = r->jobs->measured_bytes;
+    return MAX_OF(bytes, before) - MIN_OF(bytes, before) >
+           MAX_OF(before / CHANGE_PART, (uint64_t)CHANGE_BYTES);
+}
+
+void node_report_set_sizes(struct shard *s, uint32_t group, uint64_t bytes,
+                           const struct large_slots *large)
+{
+    struct replica *r = shard_find(s, group);
+
+    if (!r)
+        return;
+    r->jobs->large = *large;
+    /* No flush tells of the space that a compaction has freed. */
+    r->store_bytes = r->jobs->measured_bytes = bytes;
+}
+
+/* Returns a number that changes while a new replica gets closer to voting. */
+static uint32_t copy_progress(const struct shard *s, const struct replica *r,
+                              const struct group_facts *f)
+{
+    uint64_t sum = r->send.pieces;
+
+    if (r->checkpointing && !r->send.unread) /* it reads the whole store */
+        sum += s->now.ms;
+    for (unsigned i = 0; i < f->n; i++) {
+        const struct replica_facts *x = &f->replicas[i];
+
+        if (x->listed && !x->voter && !x->in_step)
+            sum += group_match(r->raft, x->replica);
+    }
+    return (uint32_t)sum;
+}
+
+static void collect_group(struct shard *s, const struct replica *r,
+                          struct group_facts *f)
+{
+    members_facts(s, r, f);
+    mover_facts(s, r, &f->move);
+    if (r->group && s->map->level >= LEVEL_OF_LOAD_REPORTS)
+        f->load = load_meter_read(&r->jobs->load, r->term, s->now.ms);
+    if (s->map->level < LEVEL_OF_SLOT_SIZES)
+        return;
+    f->large = r->jobs->large;
+    f->move_progress = r->jobs->mover.progress;
+    f->copy_progress = copy_progress(s, r, f);
+}
+
 void node_report_collect(struct shard *s, struct node_report *out)
 {
     *out = (struct node_report){.free_bytes = s->free_bytes};
@@ -193,12 +283,7 @@ void node_report_collect(struct shard *s, struct node_report *out)
         if (r->mode == REPLICA_QUARANTINED || r->mode == REPLICA_LOST)
             out->broken[out->n_broken++] =
                 (struct broken_replica){r->group, r->id};
-        if (!r->raft || r->role != GROUP_LEADER)
-            continue;
-        members_facts(s, r, &out->groups[out->n_groups]);
-        if (r->group && s->map->level >= LEVEL_OF_LOAD_REPORTS)
-            out->groups[out->n_groups].load =
-                load_meter_read(&r->jobs->load, r->term, s->now.ms);
-        mover_facts(s, r, &out->groups[out->n_groups++].move);
+        if (r->raft && r->role == GROUP_LEADER)
+            collect_group(s, r, &out->groups[out->n_groups++]);
     }
 }

@@ -12,11 +12,14 @@
  *   u32 n | n x {u32 group | u64 replica} that is damaged or lost
  *   u32 n | n x group:
  *     u32 group | u64 term | u64 epoch | u64 bytes | u8 changing |
- *     u8 replicas | u8 why members wait | u8 parts (1: move, 2: load)
+ *     u8 replicas | u8 why members wait |
+ *     u8 parts (1: move, 2: load, 4: large slots, 8: progress)
  *     for each replica: u64 replica | u8 flags
  *     for a move into the group: u64 id | u32 pass | u64 bytes copied |
  *       u8 why it waits
  *     for a known load, from level 8: u32 lowest rate | u32 highest rate
+ *     for large slots, from level 9: u8 n | n x {u16 slot | u32 MiB}
+ *     for progress, from level 9: u32 of the move | u32 of new replicas
  *
  * It is sent only to nodes that support feature level 2. The earliest such
  * releases ignore "why members wait" and unknown flags. Moves need level 3. */
@@ -47,6 +50,13 @@ void node_report_release(struct node_report *t);
 void node_report_encode(const struct node_report *t, struct buf *out);
 /* Returns false, leaving `out` empty, if `body` is malformed. */
 MUST_CHECK bool node_report_decode(struct slice body, struct node_report *out);
+
+/* Returns true if the shell should measure the large slots of the group's
+ * store, whose files have `bytes`. Followers do, too, as they may soon lead. */
+bool node_report_wants_sizes(const struct shard *s, uint32_t group,
+                             uint64_t bytes);
+void node_report_set_sizes(struct shard *s, uint32_t group, uint64_t bytes,
+                           const struct large_slots *large);
 
 /* Build this shard's report. */
 void node_report_collect(struct shard *s, struct node_report *out);

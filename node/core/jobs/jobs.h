@@ -78,6 +78,8 @@ struct group_jobs {
     } keyless; /* the latest run of entries from propose_own_now() */
     struct group_slowdown slowdown;
     struct load_meter load;
+    struct large_slots large;
+    uint64_t measured_bytes; /* the store's size when `large` was measured */
     struct group_log_pacing pacing;
     instant recover_again; /* earliest retry of OP_RECOVER */
     struct buf restore;    /* the reply to a restore request */

@@ -79,6 +79,7 @@ void move_cleanup_found(struct shard *s, struct replica *r,
         if (!g->discarding)
             return; /* retry the same range */
     }
+    g->progress++;
     buf_clear(&g->from);
     buf_append(&g->from, e->copied.next.data, e->copied.next.size);
     if (g->from.size)

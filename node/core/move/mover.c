@@ -618,6 +618,7 @@ static void page_decided(const struct shard *s, struct group_mover *g,
                          bool taken)
 {
     move_pages_decided(&g->pages, taken);
+    g->progress += taken;
     if (g->pages.kept.size)
         g->until = s->now; /* the log may have room now */
 }

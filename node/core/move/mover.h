@@ -113,6 +113,7 @@ struct group_mover {
     bool looking, discarding;
     bool found;              /* this walk has found leftovers */
     bool clean;              /* a complete walk has found none */
+    uint32_t progress;       /* counts imported pages and cleaned ranges */
 };
 void group_mover_release(struct group_mover *g);
 void mover_release(struct mover *m);

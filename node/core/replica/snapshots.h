@@ -57,6 +57,7 @@ struct snapshot_send {
     struct buf manifest;     /* with identities, ... */
     size_t plain_bytes;      /* ... which are behind these */
     unsigned n_files;
+    uint32_t pieces;         /* number of those served */
     bool unread;             /* it was not to be read through */
     bool verify;             /* false: known damage is sent */
     bool scrub_next;         /* it has a table that only RocksDB can verify */

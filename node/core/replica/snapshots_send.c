@@ -309,6 +309,7 @@ bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,
         snapshot_chunk_encode(peers_out(p, CHANNEL_BULK), &reply);
         return true;
     }
+    r->send.pieces++;
     e = effects_add(fx, EFFECT_SERVE_CHUNK, ask.group);
     e->serve.token = r->send.token;
     e->serve.node = p->node;

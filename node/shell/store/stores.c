@@ -13,6 +13,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/slot_meter.h"
 #include "node/shell/start.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/readahead.h"
@@ -46,6 +47,7 @@ struct stores {
     struct readahead ahead;
     struct read_calls looks;
     struct worker_reads workers;
+    struct slot_meter meter;
 };
 
 struct stores *stores_new(struct loop *l)
@@ -533,6 +535,8 @@ void stores_tick(struct loop *l)
         if (x->restart_wanted && !x->copying)
             restart(l, x);
     }
+    if (s->n_slots)
+        slot_meter_visit(&s->meter, l, s->v[l->ticks % s->n_slots].group);
     if (l->ticks % PRELOAD_TICKS == 0)
         preload(l);
 }
