@@ -60,7 +60,9 @@ enum map_change_kind {
      * (map_move.h). Idempotent. EXISTS if a slot is already moving, INVALID if
      * another group owns it, TOO_LARGE at MOVE_COUNT_MAX. */
     MAP_MOVE_BEGIN,
-    /* Cancels the move `value`. INVALID if the slots have already moved. */
+    /* Cancels the move `value`. INVALID if the slots have already moved. From
+     * feature level 9, it also ends what would plan the move again: the
+     * `placing` or removal of its groups, and a compaction. */
     MAP_MOVE_CANCEL,
     MAP_MOVE_TAKEN,    /* the move's target now owns the slots */
     MAP_MOVE_END,      /* both groups have finished the move, else INVALID */

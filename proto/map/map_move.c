@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/levels.h"
 #include "proto/map/map_recover.h"
 
 const struct map_move *map_move_find(const struct cluster_map *map,
@@ -133,6 +134,36 @@ void map_moves_cancel(struct cluster_map *map, uint32_t from, uint32_t to)
     }
 }
 
+/* Lets the group keep the slots that it has. */
+static void stop_placing(struct cluster_map *map, uint32_t group)
+{
+    struct map_group *g =
+        &map->groups[map_group_find(map, group) - map->groups];
+
+    if (!g->placing)
+        return;
+    g->placing = false;
+    g->state = GROUP_SERVING;
+    g->linger_ms = 0;
+    map_moves_cancel(map, group, 0);
+    map_moves_cancel(map, 0, group);
+}
+
+/* The level is in the same log, so all replicas decide alike. */
+static enum status cancel_for_good(struct cluster_map *map, struct map_move *m,
+                                   bool *same, const char **why)
+{
+    const uint32_t from = m->from, to = m->to;
+    const enum status st = cancel(map, m, same, why);
+
+    if (st || *same || map->level < LEVEL_OF_STOPPED_PLACING)
+        return st;
+    stop_placing(map, from);
+    stop_placing(map, to);
+    map->compacting = false;
+    return STATUS_OK;
+}
+
 static void taken(struct cluster_map *map, struct map_move *m, bool *same)
 {
     *same = m->taken;
@@ -155,7 +186,7 @@ enum status map_move_change(struct cluster_map *map, const struct map_change *c,
         return refuse(STATUS_NOT_FOUND, "there is no such move", why);
     *id = m->id;
     if (c->kind == MAP_MOVE_CANCEL)
-        return cancel(map, m, same, why);
+        return cancel_for_good(map, m, same, why);
     if (c->kind == MAP_MOVE_TAKEN) {
         taken(map, m, same);
         return STATUS_OK;

@@ -11,6 +11,7 @@
 #include "client/view/group_slots.h"
 #include "client/view/history.h"
 #include "proto/map/map_group.h"
+#include "proto/map/slot_balance.h"
 
 struct group_job {
     struct cli *cli;
@@ -25,6 +26,7 @@ struct group_job {
     uint32_t unseen;
     struct change_map *asking;
     json_t *notes;              /* why a removal may take longer */
+    bool stopped;               /* see was_stopped() */
 };
 
 /* ---- planning the change ---- */
@@ -211,6 +213,29 @@ static int show(struct cli *cli, struct group_job *w, struct change_map *m)
 
 /* ---- --wait ---- */
 
+/* Returns true if an affected group will stay far from its share, or is no
+ * longer being removed. */
+static bool was_stopped(const struct cluster_map *map,
+                        const struct group_job *w)
+{
+    struct slot_balance *b = slot_balance_new(map);
+    bool stopped = false;
+
+    slot_balance_settle(b);
+    for (unsigned i = 1; i < b->n; i++) {
+        const struct slot_holder *h = &b->groups[i];
+
+        if (!group_is_chosen(&w->groups, h->group))
+            continue;
+        if (w->kind == MAP_GROUP_LEAVE)
+            stopped |= map->groups[i].state != GROUP_LEAVING;
+        else if (!w->asking->same && !map->compacting)
+            stopped |= abs(h->held - h->share) > 2 * h->share / SLOT_PIECES + 1;
+    }
+    free(b);
+    return stopped;
+}
+
 /* Returns true once each affected group has its final share of the slots. */
 static bool are_placed(const struct waiting_poll *l, void *user, unsigned *left)
 {
@@ -227,6 +252,7 @@ static bool are_placed(const struct waiting_poll *l, void *user, unsigned *left)
     *left = done ? 0 : group_slots_left(map, &w->groups);
     if (w->groups.more)
         track_recreated(w, map);
+    w->stopped = done && was_stopped(map, w);
     return done;
 }
 
@@ -236,8 +262,13 @@ static int wait_for(struct cli *cli, struct group_job *w, uint64_t epoch)
                                  .ms = w->a->how.ms, .done = are_placed,
                                  .by_plan = "replicas and slots will move",
                                  .epoch = epoch, .user = w};
+    const int code = wait_until(cli, &wait);
 
-    return wait_until(cli, &wait);
+    return code || !w->stopped
+               ? code
+               : cli_error(cli, EXIT_REFUSED, "%s: it was cancelled before all "
+                           "slots had moved: see `coatcheck group list`",
+                           w->what);
 }
 
 /* ---- output ---- */

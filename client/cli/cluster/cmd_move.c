@@ -13,6 +13,7 @@
 #include "client/cli/cluster/cmd_group.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
+#include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_move.h"
 #include "proto/map/slot_balance.h"
@@ -33,6 +34,7 @@ struct move_args {
     struct map_move *moves;
     unsigned n_moves;
     unsigned misplaced;       /* slots that ended up in the wrong group */
+    const char *note;         /* what else a cancellation does, or NULL */
 };
 
 /* ---- arguments ---- */
@@ -436,6 +438,27 @@ static int list(struct cli *cli)
     return code;
 }
 
+static const char *cancel_note(const struct cluster_map *map,
+                               const struct map_move *m)
+{
+    const struct map_group *from = map_group_find(map, m->from);
+
+    if (!from->placing && !map_group_find(map, m->to)->placing &&
+        !map->compacting)
+        return NULL;
+    if (map->level < LEVEL_OF_STOPPED_PLACING)
+        return "the cluster plans it again, unless you run `coatcheck pause` "
+               "or `coatcheck upgrade` before you cancel";
+    if (from->state == GROUP_LEAVING)
+        return "its source group is no longer being removed: `coatcheck group "
+               "remove` resumes that";
+    return map->compacting
+               ? "the compaction has stopped: `coatcheck rebalance --compact` "
+                 "resumes it"
+               : "its groups keep the slots that they have: `coatcheck "
+                 "rebalance` gives them their shares";
+}
+
 /* Remembers the move that is to be canceled. If it has since left the map, it
  * has ended, possibly through an attempt whose reply was lost; the owners of
  * its slots then show whether it was canceled. */
@@ -448,6 +471,7 @@ static int note_cancelled(const struct cluster_map *map, struct map_change *c,
     if (m) {
         a->moves[0] = *m;
         a->n_moves = 1;
+        a->note = m->cancelled ? a->note : cancel_note(map, m);
     } else if (a->n_moves && c->value < map->next_move) {
         a->misplaced = slots_elsewhere(map, &a->moves->slots, a->moves->from);
         return CHANGED_ALREADY;
@@ -480,6 +504,9 @@ static int cancel(struct cli *cli, struct move_args *a)
     } else {
         fprintf(cli->out, "move %lu is cancelled\n", (unsigned long)a->id);
     }
+    fflush(cli->out);
+    if (a->note)
+        fprintf(cli->err, "coatcheck: %s: %s\n", a->what, a->note);
     return EXIT_DONE;
 }
 
@@ -497,8 +524,9 @@ static const struct argp move_argp = {
     "slots of group 2.\v"
     "Clients are served throughout. A group takes part in one move at a time; "
     "its other moves wait. You can cancel a move until the target group has "
-    "taken over, and the slots then stay where they are. All of these commands "
-    "are safe to repeat.",
+    "taken over, and the slots then stay where they are. That also stops the "
+    "change of groups or the compaction that needed the move. All of these "
+    "commands are safe to repeat.",
     wait_children, NULL, NULL};
 
 int cmd_move(struct cli *cli, int argc, char **argv)
