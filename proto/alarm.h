@@ -139,6 +139,9 @@
     X(GROUP_LARGE, group_large, warning,                                       \
       "this node leads a group that is too large to be repaired quickly",      \
       "see `coatcheck plan`, and look for a very large database or hash tag")  \
+    X(CHANGE_STALLED, change_stalled, warning,                                 \
+      "a change of nodes, groups or slots has made no progress for a minute",  \
+      "see `coatcheck plan` for the cause and the remedy")                     \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \
       "see `coatcheck plan`; if nothing is planned, add nodes in other zones")

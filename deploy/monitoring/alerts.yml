@@ -194,6 +194,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: this node leads a group that is too large to be repaired quickly"
           description: "see `coatcheck plan`, and look for a very large database or hash tag"
+      - alert: CoatcheckChangeStalled
+        expr: coatcheck_alarm{alarm="change_stalled"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a change of nodes, groups or slots has made no progress for a minute"
+          description: "see `coatcheck plan` for the cause and the remedy"
       - alert: CoatcheckDataDisputed
         expr: coatcheck_alarm{alarm="data_disputed"} == 1
         for: 30s
@@ -301,7 +308,7 @@ groups:
           description: "send applications to the new primary; salvage, then recreate this one"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|group_large|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|group_large|change_stalled|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -35,6 +35,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="coordinator_busy"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="group_large"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="change_stalled"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="data_disputed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="zone_risk"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="archive_misplaced"}', values: '1+0x65 0+0x5'}
@@ -91,6 +92,7 @@ tests:
           - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckCoordinatorBusy", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckGroupLarge", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckChangeStalled", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckDataDisputed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckZoneRisk", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckArchiveMisplaced", instance="bad"}', value: 1}

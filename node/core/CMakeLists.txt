@@ -8,7 +8,7 @@ add_library(coat_core STATIC
   control/leaders/load_meter.c
   control/plan_text.c control/planner.c control/planner_capacity.c
   control/planner_groups.c control/planner_simulate.c control/reports.c
-  control/safety_check.c control/space.c control/succession.c
+  control/safety_check.c control/space.c control/stalls.c control/succession.c
   standby/open_reads.c standby/replay_requests.c standby/fence_keeper.c
   history/footprint.c history/history_vitals.c history/trimmer.c
   history/archive_requests.c history/cut_driver.c history/cut_hold.c

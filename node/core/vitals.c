@@ -302,6 +302,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     if (!s->o.shard)
         sum->leading = why_not_leading(s);
+    controller_describe_stall(s, sum->stall, sizeof sum->stall);
     sum->store_pressure = s->store_pressure;
     history_vitals_add(s, &sum->history);
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);

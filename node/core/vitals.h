@@ -128,6 +128,7 @@ struct shard_vitals {
     struct troubled zone_risk; /* led here; the loss of one zone stops it */
     /* The zone whose loss would stop zone_risk.group. */
     char risky_zone[ZONE_NAME_MAX + 1];
+    char stall[96];           /* see control/stalls.h; empty if none */
     struct troubled ahead;    /* led here; the group clock is ahead */
     uint64_t ahead_ms;        /* most that a group clock is ahead of ours */
     unsigned store_pressure;  /* see node/store/rocks/pressure.h */

@@ -123,6 +123,7 @@ static void check_replicas(const struct shard_vitals *s, struct health *h)
 {
     report_groups(h->alarms[ALARM_NO_LEADER], s->leaderless, "has no leader");
     report_groups(h->alarms[ALARM_GROUP_LARGE], s->large, "is too large");
+    set_text(h->alarms[ALARM_CHANGE_STALLED], "%s", s->stall);
     report_groups(h->alarms[ALARM_LAGGING], s->lagging,
                   "has a replica that is behind");
     report_groups(h->alarms[ALARM_QUARANTINED], s->quarantined,

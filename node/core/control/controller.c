@@ -8,6 +8,7 @@
 #include "node/core/control/leaders/leader_holds.h"
 #include "node/core/control/plan_text.h"
 #include "node/core/control/reports.h"
+#include "node/core/control/stalls.h"
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/request/propose.h"
@@ -62,6 +63,7 @@ struct controller {
     instant balanced_at;         /* PLAN_LOAD has been pending since then */
     instant yields_until;        /* see controller_on_request() */
     struct leader_holds holds;
+    struct stalls stalls;
     struct buf text;
 };
 
@@ -90,6 +92,7 @@ void controller_free(struct controller *c)
     free(c->groups);
     free(c->broken);
     leader_holds_release(&c->holds);
+    stalls_release(&c->stalls);
     buf_release(&c->text);
     free(c);
 }
@@ -423,6 +426,7 @@ static bool leads(struct shard *s, struct replica *r, uint64_t *clock_ms)
     if (now && !c->leads) {
         c->since = c->balanced_at = s->now;
         forget_nodes(c, NULL);
+        stalls_release(&c->stalls);
         c->n_groups = 0;
         c->proposed = false;
     }
@@ -496,6 +500,7 @@ static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
     take_over_silences(s, r->machine.map, clock_ms);
     facts = controller_facts(s, clock_ms);
     p = planner_next(r->machine.map, &facts, clock_ms);
+    stalls_observe(&c->stalls, r->machine.map, &facts, p.why, s->now);
     controller_facts_free(&facts);
     if (p.why == PLAN_LOAD &&
         instant_since(s->now, c->balanced_at).ms < LOAD_NOTICE_MS)
@@ -530,6 +535,12 @@ void controller_decided(struct shard *s, const struct reply *r)
     s->jobs->controller->proposed = false;
     if (r->status && status_retry(r->status) == RETRY_NO)
         log_warn("map_change_refused", "status=%s", status_name(r->status));
+}
+
+void controller_describe_stall(const struct shard *s, char *text, size_t size)
+{
+    if (s->jobs->controller->leads)
+        stalls_describe(&s->jobs->controller->stalls, s->now, text, size);
 }
 
 /* ---- OP_PLAN ---- */

@@ -40,6 +40,9 @@ enum { CONTROLLER_YIELD_MS = 3000 };
 void controller_on_request(struct shard *s, bool may_lose);
 bool controller_yields(const struct shard *s);
 
+/* Calls stalls_describe() if this shard leads the meta group. */
+void controller_describe_stall(const struct shard *s, char *text, size_t size);
+
 /* Answers OP_PLAN with the running, waiting and planned changes
  * (proto/codec/plan_reply.h). If the request holds a map change, the reply
  * lists that change's consequences instead. `r` is the meta group's leader. */

@@ -64,6 +64,8 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
                "keyspace jobs: rounds were full 80% of the time");
     v.shards.large = (struct troubled){1, 4};
     must_raise(ALARM_GROUP_LARGE, "group 4 is too large");
+    strcpy(v.shards.stall, "move 3 has made no progress for 61 s");
+    must_raise(ALARM_CHANGE_STALLED, "move 3 has made no progress for 61 s");
     v.shards.disputed = (struct troubled){1, 4};
     must_raise(ALARM_REPLICAS_DIFFER, "group 4 has no majority that agrees");
     v.shards.zone_risk = (struct troubled){2, 0};
