@@ -99,6 +99,7 @@ planted_tests(
   node/machine/history/replay
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view proto/given_up)
+planted_tests(node/core/control/resizing)
 planted_tests(client/agent/shipper client/agent/follower)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
 planted_tests(

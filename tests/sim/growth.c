@@ -33,6 +33,7 @@ struct course growth_course(uint64_t seed)
     x.o.replicas = FOUNDERS;
     x.o.groups = MIN_OF(x.o.groups, 2u * FOUNDERS);
     x.o.loops = seed % 3 ? 1 : 2; /* so a node should lead two groups */
+    x.o.zones = seed % 4 < 2 ? FOUNDERS : 0;
     x.o.level = FEATURE_LEVEL;
     x.o.grows = x.o.moves = x.o.slots = x.o.regroups = x.o.contiguous = true;
     x.o.padding_bytes = 100;

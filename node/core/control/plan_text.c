@@ -9,6 +9,7 @@
 #include "node/core/control/dry_run.h"
 #include "node/core/control/planner_groups.h"
 #include "node/core/control/safety_check.h"
+#include "node/core/control/space.h"
 #include "proto/base/sorted.h"
 #include "proto/map/map_move.h"
 
@@ -262,24 +263,28 @@ static void reason(const struct plan *p, uint64_t clock_ms,
                        "node %u: add a node or disk space", name, p->node);
 }
 
-/* Describes PLAN_NO_SPACE, with the command that withdraws the change. */
-static void lacks_space(const struct cluster_map *map, const struct plan *p,
+/* Describes PLAN_NO_SPACE, and how to withdraw the change if that fits. */
+static void lacks_space(const struct cluster_map *map,
+                        const struct facts *facts, const struct plan *p,
                         struct plan_reply *out)
 {
     const struct plan_line at = {.kind = PLAN_LINE_WAITING, .node = p->node,
                                  .group = p->group};
-    char undo[64] = "";
+    const bool leaves = map_group_find(map, p->group)->state == GROUP_LEAVING;
+    const struct map_change undo = {
+        .kind = leaves ? MAP_GROUP_KEEP : MAP_GROUP_LEAVE, .group = p->group};
+    char other[64] = "add a node";
 
     if (!p->group)
-        snprintf(undo, sizeof undo,
-                 ", or run `coatcheck rebalance --compact --stop`");
-    else if (map_group_find(map, p->group)->state == GROUP_LEAVING)
-        snprintf(undo, sizeof undo, ", or run `coatcheck group keep %u`",
-                 p->group);
+        snprintf(other, sizeof other,
+                 "run `coatcheck rebalance --compact --stop`");
+    else if ((leaves || !map_slots_of(map, p->group)) &&
+             !space_for(&undo, map, facts).node)
+        snprintf(other, sizeof other, "run `coatcheck group %s %u`",
+                 leaves ? "keep" : "remove", p->group);
     plan_reply_add(out, &at, "the next slot move needs %lu MiB free on node "
-                   "%u: add disk space, delete keys%s",
-                   (unsigned long)(2 * p->bytes >> 20) + 1, p->node,
-                   undo[0] ? undo : ", or add a node");
+                   "%u: add disk space, delete keys, or %s",
+                   (unsigned long)(2 * p->bytes >> 20) + 1, p->node, other);
 }
 
 static void hidden(const struct cluster_map *map, const struct facts *facts,
@@ -475,7 +480,7 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
         group_waits(&places, &map->groups[i], out);
     reason(&p, clock_ms, out);
     if (p.why == PLAN_NO_SPACE)
-        lacks_space(map, &p, out);
+        lacks_space(map, facts, &p, out);
     auto_groups_describe(&places, out);
 }
 

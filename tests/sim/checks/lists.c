@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "node/core/control/balance.h"
 #include "node/core/control/controller.h"
 
 void lists_init(struct lists *l, struct cluster *c)
@@ -124,6 +125,72 @@ static void check_slack(struct lists *l, const struct shard *s,
                      members_voters(to), after);
 }
 
+/* ---- J9: moves preserve the tolerance of zone failures ---- */
+
+/* Returns the fewest zones whose loss stops `g` once `out` is on node `to`. */
+static int fatal_zones(const struct lists *l, const struct map_group *g,
+                       const struct map_replica *out, uint32_t to)
+{
+    int fewest = (int)l->c->o.zones;
+
+    for (unsigned failed = 1; failed < 1u << l->c->o.zones; failed++) {
+        unsigned lost = 0;
+
+        for (unsigned i = 0; i < g->n_replicas; i++) {
+            uint32_t node = &g->replicas[i] == out ? to : g->replicas[i].node;
+            lost += failed >> (map_node_find(l->map, node)->zone[0] - 'a') & 1;
+        }
+        if (2 * lost >= g->n_replicas)
+            fewest = MIN_OF(fewest, __builtin_popcount(failed));
+    }
+    return fewest;
+}
+
+static bool is_fit(const struct lists *l, uint32_t node)
+{
+    const struct sim_node *n = cluster_node(l->c, node);
+
+    return n && l->unfit_until[n->place] <= l->c->now &&
+           !map_node_find(l->map, node)->silent_since;
+}
+
+static void check_move(struct lists *l, const struct map_group *g,
+                       const struct map_replica *out, uint32_t to)
+{
+    const int before = fatal_zones(l, g, NULL, 0);
+
+    if (!is_fit(l, out->node) || fatal_zones(l, g, out, to) >= before)
+        return;
+    for (unsigned i = 0; i < l->map->n_nodes; i++) {
+        const struct map_node *n = &l->map->nodes[i];
+
+        if (n->state != NODE_LEAVING && is_fit(l, n->id) &&
+            (n->id == out->node || !map_replica_on(g, n->id)) &&
+            fatal_zones(l, g, out, n->id) >= before)
+            cluster_fail(l->c, "group %u: the move from node %u to node %u "
+                         "crowds a zone, and node %u would not",
+                         g->id, out->node, to, n->id);
+    }
+}
+
+static void check_zones(struct lists *l, const struct cluster_map *next)
+{
+    if (!l->c->o.zones || !l->map || next->epoch != l->map->epoch + 1)
+        return;
+    for (unsigned i = 0; i < l->map->n_groups; i++) {
+        const struct map_group *g = &l->map->groups[i];
+        const struct map_group *then = map_group_find(next, g->id);
+
+        if (!then || then->n_replicas <= g->n_replicas ||
+            !balance_is_settled(g))
+            continue;
+        for (unsigned k = 0; k < g->n_replicas; k++)
+            if (then->replicas[k].state == REPLICA_LEAVING)
+                check_move(l, g, &g->replicas[k],
+                           then->replicas[g->n_replicas].node);
+    }
+}
+
 /* ---- entry point ---- */
 
 void lists_check(struct lists *l, const struct sim_node *n,
@@ -135,8 +202,11 @@ void lists_check(struct lists *l, const struct sim_node *n,
 
     if (!l->c->o.moves || n->outside)
         return;
+    if (!s->free_bytes || n->damaged)
+        l->unfit_until[n->place] = l->c->now + SILENT_AFTER_MS;
     if (!r->group && r->machine.map &&
         (!l->map || r->machine.map->epoch > l->map->epoch)) {
+        check_zones(l, r->machine.map);
         map_free(l->map);
         l->map = map_copy(r->machine.map);
     }

@@ -7,7 +7,11 @@
  * J4: after a change of voters, the group tolerates at least one failure, or as
  * many as before, or as many as the remaining replicas can at best. This is
  * judged by what the leader knows at the time. A leader never removes
- * itself. */
+ * itself.
+ *
+ * J9: a working replica is not moved so that its group survives fewer zone
+ * failures, while another node would avoid that. Trials with zones have no
+ * manual replica moves. */
 #ifndef TESTS_SIM_CHECKS_LISTS_H
 #define TESTS_SIM_CHECKS_LISTS_H
 
@@ -16,6 +20,8 @@
 struct lists {
     struct cluster *c;
     struct cluster_map *map; /* newest map applied by the meta group */
+    /* Per machine: until when the controller may think it full or damaged. */
+    uint64_t unfit_until[CLUSTER_NODES_MAX];
     struct {
         uint64_t term;       /* term of the latest leader */
         uint64_t epoch;      /* map epoch at the last check */

@@ -368,6 +368,8 @@ void cluster_init(struct cluster *c, const struct cluster_options *o,
         c->o.segment_bytes = SEGMENT_BYTES;
     c->initial = sample_map(o->nodes - o->outside, o->groups, o->replicas);
     assert(c->initial);
+    for (unsigned i = 0; o->zones && i < c->initial->n_nodes; i++)
+        c->initial->nodes[i].zone[0] = (char)('a' + i % o->zones);
     if (o->level)
         c->initial->level = o->level;
     if (o->peer)

@@ -228,6 +228,7 @@ struct cluster_options {
     bool slots;              /* ... and so do slots, between the groups */
     bool regroups;           /* ... which come and go themselves */
     bool grows;              /* ... but only automatically (growth.h) */
+    unsigned zones;          /* machines take them in turn; 0: none */
     size_t copy_bytes;       /* of a page of what moves with them, at most;
                                 0: as many as are asked for */
     bool addresses;          /* nodes change their addresses (addresses.h) */

@@ -102,6 +102,8 @@ static void ask_to_join(struct cluster *c, const struct sim_node *n,
              n->place);
     snprintf(row->peer_address, sizeof row->peer_address, "machine%u:7411",
              n->place);
+    if (c->o.zones)
+        row->zone[0] = (char)('a' + n->place % c->o.zones);
     addresses_advertised(c, n, row);
     steward_ask(c, &change);
 }

@@ -1,5 +1,6 @@
 """test_growth.py - clusters that add their own groups as they grow."""
 import collections
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -125,6 +126,29 @@ def groups_double_once_when_they_outgrow_their_size():
         Day(c, 0).settle()
         expect(list(slots_by_group(c).values()) == [4096] * 4, map_of(c))
         expect(Resp(c.nodes[1].redis_port).ask("DBSIZE") == 4400, "all keys")
+
+
+@test(ci=True)
+def a_large_hash_tag_stays_and_a_cancelled_move_ends():
+    """Breaks if the daemon does not measure its slots, or if `move cancel`
+    starts the move again or lets a waiting command report success."""
+    with Cluster(1, 1) as c:
+        Resp(c.nodes[1].redis_port).pipeline(
+            [("SET", f"{{foo}}{i}", os.urandom(100000)) for i in range(120)])
+        c.nodes[1].stop()  # flushes the store
+        c.nodes[1].start().wait_ready()
+        ask(c, "group", "add", "1", "--wait")
+        ranges = [[int(r[k]) for k in ("first", "last", "group")]
+                  for r in map_of(c)["slots"]]
+        expect([12182, 12182, 1] in ranges, f"the slot of foo: {ranges}")
+        ask(c, "move-rate", "64K")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            removal = pool.submit(c.cli, "group", "remove", "1", "--wait")
+            wait_until(lambda: "move 2" in ask(c, "move", "list"), 60, "a move")
+            done = c.cli("move", "cancel", "2", "--wait")
+            expect("no longer being removed" in done.err, done.err)
+            expect(removal.result().code == 4, removal.result().err)
+        expect(slots_by_group(c) == {1: 8192, 2: 8192}, map_of(c))
 
 
 def grow(c, spare):

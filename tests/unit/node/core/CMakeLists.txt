@@ -4,7 +4,7 @@
 coat_unit_tests(
   backup_barrier calls_cluster loss operations_cluster replica_removal
   scan_cluster scan_moving shard shard_cluster shard_status timekeeper vitals
-  control/admit control/controller control/group_life control/reports
+  control/admit control/controller control/group_life control/resizing control/reports
   jobs/leader_transfer jobs/leaving jobs/members jobs/quota jobs/reaper
   jobs/reclaimer jobs/recover jobs/spread jobs/tenancy jobs/users jobs/verify
   jobs/eviction/evictor
@@ -36,6 +36,7 @@ coat_unit_tests(
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check
   control/auto_groups control/leader_spread control/space control/succession
+  control/stalls
   jobs/eviction/eviction_plan jobs/eviction/hand jobs/eviction/recent_uses
   control/leaders/leader_chain control/leaders/leader_holds
   control/leaders/load_meter

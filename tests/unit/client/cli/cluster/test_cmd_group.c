@@ -187,7 +187,7 @@ static void groups_that_others_add_do_not_count(void **state)
 
 #define HAS(id) "group " #id " has its share of the slots\n"
 
-/* Simulates another client adding a group, then marks all groups as serving. */
+/* Simulates another client adding a group, then gives all their shares. */
 static void all_are_placed(struct fake_node *n,
                            const struct map_change *c UNUSED)
 {
@@ -196,6 +196,9 @@ static void all_are_placed(struct fake_node *n,
     add_group(map);
     for (unsigned i = 1; i < map->n_groups; i++)
         map->groups[i].state = GROUP_SERVING;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        map->owner[s] =
+            map->groups[1 + s * (map->n_groups - 1) / SLOT_COUNT].id;
 }
 
 /* Like all_are_placed(), but recreates group 5 as group 8 once group 7 has been

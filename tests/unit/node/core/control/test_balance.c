@@ -62,6 +62,29 @@ static void a_replacement_needs_a_healthy_node(void **state)
     map_free(s.map);
 }
 
+/* Breaks if a named replacement crowds a zone, or a repair waits for a drained
+ * node. */
+static void a_safer_node_is_preferred(void **state UNUSED)
+{
+    struct context s;
+    const struct map_group *g;
+    const struct map_replica *out;
+
+    begin(&s, 5, 1);
+    for (unsigned i = 0; i < 5; i++)
+        s.map->nodes[i].zone[0] = "abcab"[i];
+    count(&s);
+    g = map_group_find(s.map, 1);
+    out = map_replica_on(g, 1);
+    assert_int_equal(balance_safer(&s.places, g, out, 5, false), 4);
+    s.map->nodes[3].state = NODE_DRAINING;
+    assert_int_equal(balance_safer(&s.places, g, out, 5, false), 5);
+    assert_int_equal(balance_safer(&s.places, g, out, 5, true), 4);
+    s.map->nodes[3].silent_since = NOW - s.map->replace_after_ms;
+    assert_int_equal(balance_safer(&s.places, g, out, 5, true), 5);
+    map_free(s.map);
+}
+
 static void a_heavier_node_gets_more(void **state)
 {
     struct context s;
@@ -139,6 +162,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replacement_needs_a_healthy_node),
+        cmocka_unit_test(a_safer_node_is_preferred),
         cmocka_unit_test(a_heavier_node_gets_more),
         cmocka_unit_test(a_group_with_an_absent_replica_is_not_rebalanced),
         cmocka_unit_test(leaders_move_off_an_overloaded_node),

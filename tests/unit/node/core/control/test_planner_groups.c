@@ -422,9 +422,38 @@ static void a_group_is_created_while_a_switch_holds_moves(void **state UNUSED)
     release(s);
 }
 
+/* Would break: the planner undoes a cancellation, or an entry of level 8
+ * replays differently. */
+static void a_cancelled_move_is_not_planned_again(void **state UNUSED)
+{
+    static const struct map_change causes[] = {
+        {MAP_GROUP_ADD},
+        {MAP_GROUP_LEAVE, .group = 1},
+        {MAP_GROUP_WEIGHT, .group = 1, .value = 10},
+        {MAP_COMPACT, .value = 1},
+    };
+
+    for (unsigned i = 0; i < 2 * ARRAY_LEN(causes); i++) {
+        struct context *s = begin(3, 3);
+
+        s->map->level = 8 + i % 2;
+        map_scatter(s->map);
+        change(s, causes[i / 2]);
+        while (s->map->n_moves < (s->map->compacting ? 1 : 2)) {
+            all_tell(s);
+            change(s, planner_next(s->map, &s->facts, now).change);
+        }
+        change(s, (struct map_change){MAP_MOVE_CANCEL, .value = 1});
+        settle(s, 0);
+        assert_int_equal(moved_slots > 0, s->map->level == 8);
+        release(s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_cancelled_move_is_not_planned_again),
         cmocka_unit_test(a_new_group_gets_only_its_share),
         cmocka_unit_test(adding_several_groups_moves_slots_once),
         cmocka_unit_test(a_leaving_group_hands_over_all_slots),

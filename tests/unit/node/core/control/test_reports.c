@@ -25,7 +25,10 @@ static struct node_report sample(void)
                                        .why = MEMBERS_NEXT_SILENT,
                                        .awaited = 22,
                                        .move = {6, 2, 1234, MOVE_FULL},
-                                       .load = {true, 70, 90}};
+                                       .load = {true, 70, 90},
+                                       .large = {1, {{16383, 260}}},
+                                       .move_progress = 4,
+                                       .copy_progress = 5};
     t.groups[1].replicas[0] = (struct replica_facts){21, true, true, true,
                                                      false};
     t.groups[1].replicas[1] = (struct replica_facts){22, true, false, false,
@@ -45,6 +48,10 @@ static void a_report_round_trips(void **state)
     assert_false(got.groups[0].load.known);
     assert_int_equal(got.groups[1].load.low, 70);
     assert_int_equal(got.groups[1].load.high, 90);
+    assert_int_equal(got.groups[1].large.v[0].slot, 16383);
+    assert_int_equal(got.groups[1].large.v[0].mib, 260);
+    assert_int_equal(got.groups[1].move_progress, 4);
+    assert_int_equal(got.groups[1].copy_progress, 5);
     assert_int_equal(got.n_hears, 2);
     assert_int_equal(got.hears[1], 3);
     assert_int_equal(got.broken[0].group, 4);

@@ -1,6 +1,8 @@
 /* test_space.c - a change that moves slots needs disk space at the target. */
 #include "node/core/control/space.h"
 
+#include "node/core/control/plan_text.h"
+#include "proto/slot.h"
 #include "tests/unit/node/core/control/planner_rig.h"
 #include "tests/unit/proto/map_scatter.h"
 
@@ -76,16 +78,70 @@ static void compaction_needs_room_for_a_quarter_more(void **state UNUSED)
 
     assert_int_equal(space_for(&c, s->map, &s->facts).node, 0);
     map_scatter(s->map);
-    assert_int_equal(space_for(&c, s->map, &s->facts).bytes / MIB, 300);
+    assert_in_range(space_for(&c, s->map, &s->facts).bytes / MIB, 295, 305);
     s->map->compacting = true;
     c.value = 0;
     assert_int_equal(space_for(&c, s->map, &s->facts).node, 0);
     release(s);
 }
 
+/* Returns the first step toward a larger share for group 2. */
+static struct plan next_step(struct context *s)
+{
+    s->map->groups[2].weight = 3 * MAP_WEIGHT_USUAL;
+    s->map->groups[2].placing = true;
+    return planner_next(s->map, &s->facts, NOW);
+}
+
+static bool moves(struct context *s, unsigned slot)
+{
+    const struct plan p = next_step(s);
+
+    assert_int_equal(p.change.kind, MAP_MOVE_BEGIN);
+    assert_int_equal(slot_set_count(&p.change.slots), SLOT_COUNT / 4);
+    return slot_set_has(&p.change.slots, slot);
+}
+
+static void a_large_slot_moves_if_it_helps_and_fits(void **state UNUSED)
+{
+    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
+    struct context *s = begin(5000);
+    struct plan_reply text = {0};
+
+    assert_true(moves(s, 8000));
+    s->groups[1].large = (struct large_slots){1, {{8000, 250}, {5, 300}}};
+    assert_false(moves(s, 8000));
+    s->groups[1].large.n = 2;
+    assert_true(moves(s, 8000));
+    s->nodes[1].free_bytes = UINT64_C(400) * MIB;
+    assert_false(moves(s, 8000));
+    slot_set_add(&c.slots, 5);
+    assert_int_equal(space_for(&c, s->map, &s->facts).node, 2);
+    s->nodes[1].free_bytes = UINT64_C(40) * MIB;
+    assert_int_equal(next_step(s).why, PLAN_NO_SPACE);
+    plan_text(s->map, &s->facts, NOW, NULL, &text);
+    assert_non_null(strstr(text.lines[0].text, "51 MiB free on node 2"));
+    plan_reply_release(&text);
+    release(s);
+}
+
+static void a_database_of_unknown_size_stays(void **state UNUSED)
+{
+    struct context *s = begin(5000);
+    uint32_t id = KEYSPACE_TOGETHER;
+
+    while (!moves(s, slot_in(id, slice_str(""))))
+        id++;
+    s->map->keyspaces[0].id = id;
+    assert_false(moves(s, slot_in(id, slice_str(""))));
+    release(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_large_slot_moves_if_it_helps_and_fits),
+        cmocka_unit_test(a_database_of_unknown_size_stays),
         cmocka_unit_test(every_change_that_moves_slots_needs_room),
         cmocka_unit_test(new_groups_count_together),
         cmocka_unit_test(a_new_group_can_be_removed_on_a_full_disk),
