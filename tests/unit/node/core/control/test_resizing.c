@@ -84,6 +84,7 @@ static void expect_removed(void)
 static void a_removal_keeps_the_zones(void **state UNUSED)
 {
     start(6, 8);
+    t.c.nodes[3].disk.lag_ms = 400; /* a copy outlasts a planner's turn */
     CHANGE(MAP_NODE_STATE, .node = 1, .value = NODE_LEAVING);
     expect_removed();
 }
