@@ -16,12 +16,12 @@ uint64_t script_order_time(const struct shard *s, uint64_t clock_ms,
                : 0;
 }
 
-void script_order_time_used(struct replica *r, uint64_t next_us)
+void script_order_time_used(struct replica *r, instant now, uint64_t next_us)
 {
     if (!next_us)
         return;
     r->handover.time_us = MAX_OF(r->handover.time_us, next_us);
-    clock_saw(&r->clock, (next_us - 1) / 1000);
+    clock_saw(&r->clock, now, (next_us - 1) / 1000);
 }
 
 static bool is_old(struct message_mark mark, uint64_t now_ms)

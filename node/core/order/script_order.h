@@ -10,6 +10,7 @@
 #ifndef NODE_CORE_ORDER_SCRIPT_ORDER_H
 #define NODE_CORE_ORDER_SCRIPT_ORDER_H
 
+#include "proto/base/time.h"
 #include "proto/op/handover.h"
 
 struct effects;
@@ -26,7 +27,7 @@ struct script_order {
 uint64_t script_order_time(const struct shard *s, uint64_t clock_ms,
                            uint64_t earliest_us);
 /* Records that scripts on the keys of `r` have read times below `next_us`. */
-void script_order_time_used(struct replica *r, uint64_t next_us);
+void script_order_time_used(struct replica *r, instant now, uint64_t next_us);
 
 /* Orders this shard's further messages after those up to `mark`. */
 void script_order_follow(struct shard *s, struct message_mark mark);

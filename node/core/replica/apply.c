@@ -155,7 +155,7 @@ static bool execute_entry(struct shard *s, struct replica *r,
             return false;
         }
         assert(st == STATUS_OK); /* machine_needs() has read it all */
-        clock_saw(&r->clock, a->clock_ms);
+        clock_saw(&r->clock, s->now, a->clock_ms);
     }
     if (!b)
         return true;

@@ -71,11 +71,13 @@ uint64_t clock_stamp(struct group_clock *c, instant now, int64_t offset);
 /* What clock_stamp() would give, without giving it. */
 uint64_t clock_peek(const struct group_clock *c, instant now, int64_t offset);
 
-/* An entry with this stamp was seen. */
-static inline void clock_saw(struct group_clock *c, uint64_t stamp_ms)
+/* Raises the clock to a stamp that was given elsewhere. That stamp includes the
+ * time since the last one, which must not count again. */
+static inline void clock_saw(struct group_clock *c, instant now,
+                             uint64_t stamp_ms)
 {
     if (stamp_ms > c->last_ms)
-        c->last_ms = stamp_ms;
+        *c = (struct group_clock){stamp_ms, now};
 }
 
 #endif

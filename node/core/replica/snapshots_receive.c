@@ -331,7 +331,7 @@ static void committed(struct shard *s, struct replica *r,
     replica_reown(r);
     r->applied_clock_ms = e->install.clock_ms;
     r->applied_clock_at = s->now;
-    clock_saw(&r->clock, e->install.clock_ms);
+    clock_saw(&r->clock, s->now, e->install.clock_ms);
     s->events->role(s, r);
     installed(s, r, fx);
 }

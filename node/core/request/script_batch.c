@@ -389,7 +389,7 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
     count_large_replies(s, h);
     note_uses(s, batch);
     if (r)
-        script_order_time_used(r, h->next_us);
+        script_order_time_used(r, s->now, h->next_us);
     if (r && !script_batch_is_spoiled(batch) && h->done < batch->n) {
         struct script_request *next = batch->members[h->done];
         dismiss(s, batch, h->done);

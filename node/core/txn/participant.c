@@ -394,8 +394,8 @@ bool participant_commit(struct shard *s, struct replica *r,
 
     if (s->stopping || commit_decode(q->operation->value, &c) != STATUS_OK)
         return false;
-    clock_saw(&r->clock, c.clock_ms);
-    script_order_time_used(r, handover.time_us);
+    clock_saw(&r->clock, s->now, c.clock_ms);
+    script_order_time_used(r, s->now, handover.time_us);
     script_order_follow(s, handover.published);
     logged.operation = &o;
     propose_write(s, r, &logged, fx);

@@ -116,9 +116,12 @@ uint64_t cluster_wall(const struct cluster *c, const struct sim_node *n)
 
 uint64_t cluster_wall_max(const struct cluster *c, const struct sim_node *n)
 {
-    /* Others advance its last known time by their own monotonic clocks. */
-    uint64_t gain = c->now * (c->o.leases ? 15 : 2) / 100;
+    uint64_t gain = 0;
 
+    /* Others advance its last known time by their own monotonic clocks. */
+    for (unsigned i = 0; i < c->o.nodes; i++)
+        if (c->nodes[i].has_drifted)
+            gain = c->now * (c->o.leases ? 15 : 2) / 100;
     return (uint64_t)((int64_t)(c->now + gain) + WALL_MS +
                       c->o.wall_offset_ms + n->wall_skew_max);
 }
@@ -134,6 +137,7 @@ void cluster_drift(struct cluster *c, struct sim_node *n, int64_t ppm)
     n->clock_own_ms = cluster_clock(c, n).ms;
     n->clock_world_ms = c->now;
     n->drift_ppm = ppm;
+    n->has_drifted = true;
 }
 
 void cluster_stop_clock(struct cluster *c, struct sim_node *n, uint64_t ms)

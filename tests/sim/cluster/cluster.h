@@ -172,6 +172,7 @@ struct sim_node {
     unsigned level;           /* that its program knows; 0: FEATURE_LEVEL */
     bool deaf;               /* what comes to it comes ever later */
     int64_t wall_skew_ms, wall_skew_max;
+    bool has_drifted;
     int64_t drift_ppm;        /* of its clocks; of the wall clock 2% at most */
     uint64_t clock_world_ms, clock_own_ms; /* since when; what it was then */
     unsigned crash_after;     /* dies in front of this effect; 0: does not */

@@ -224,7 +224,7 @@ void rows_applying(struct rows *r, struct sim_node *n, struct sim_replica *x)
 
 void rows_applied(struct rows *r, struct sim_node *n, struct sim_replica *x)
 {
-    enum { TICK_MS = 1000 };
+    enum { AHEAD_MS = 5 }; /* rounding, and the microseconds of TIME */
     uint64_t clock, bound;
 
     if (!r->n)
@@ -237,7 +237,7 @@ void rows_applied(struct rows *r, struct sim_node *n, struct sim_replica *x)
     r->had_few_nodes |= n->map && has_few_nodes(n->map);
     bound = bound_of_clocks(r);
     /* With peers, the clock may have come from another cluster. */
-    if (clock > bound + TICK_MS && r->c->peer == r->c)
+    if (clock > bound + AHEAD_MS && r->c->peer == r->c)
         cluster_fail(r->c, "node %u group %u: its clock is %" PRIu64
                      ", all but one clock were below %" PRIu64,
                      n->id, x->group, clock, bound);

@@ -47,10 +47,10 @@ static void a_new_leader_stamps_behind_what_it_saw(void **state)
     struct group_clock c = {0};
 
     (void)state;
-    clock_saw(&c, 500);
+    clock_saw(&c, AT(10), 500);
     clock_lead(&c, AT(7000));
     assert_int_equal(clock_stamp(&c, AT(7000), -6700), 500);
-    clock_saw(&c, 400);
+    clock_saw(&c, AT(7000), 400);
     assert_int_equal(clock_stamp(&c, AT(7000), -6700), 500);
     assert_int_equal(clock_stamp(&c, AT(7001), -6700), 500);
     assert_int_equal(clock_stamp(&c, AT(7002), -6700), 501);

@@ -20,8 +20,8 @@ static uint64_t now_ms(void)
  * had wrong clocks. */
 static void put_ahead(const char *key, uint64_t ms)
 {
-    clock_saw(&replica_of(key)->clock, now_ms() + ms);
-    clock_lead(&replica_of(key)->clock, cluster_clock(&sim.c, leader_of(key)));
+    clock_saw(&replica_of(key)->clock, cluster_clock(&sim.c, leader_of(key)),
+              now_ms() + ms);
     done(key, on_key(OP_DELETE, key));
 }
 
@@ -95,6 +95,22 @@ static void clocks_that_agree_are_not_refused(void **state UNUSED)
     put_ahead(Z, HOUR_MS);
     assert_string_equal(text_of(increment(1, Y, Z)), "[1 1]");
     assert_false(is_ahead(X));
+}
+
+/* Would break: the time between a round's lock and its commit counts one and a
+ * half times, so that keys expire early. */
+static void a_long_round_puts_no_clock_ahead(void **state UNUSED)
+{
+    struct buf value = {0};
+
+    lock(1, Y);
+    trial_run(&sim, 200);
+    assert_false(is_released(&sim, replica_of(Y)));
+    commit_encode(&(struct commit){{1, 1}, now_ms(), 0, 1, slice_str("")},
+                  &value);
+    text_of(tell_group(Y, OP_COMMIT, &value));
+    assert_true(replica_of(Y)->clock.last_ms <=
+                cluster_wall(&sim.c, leader_of(Y)));
 }
 
 static void check_move(const char *wrong, const char *right)
@@ -193,6 +209,7 @@ int main(void)
         CROSSING_TEST(a_participants_wrong_clock_does_not_spread),
         CROSSING_TEST(a_coordinators_wrong_clock_does_not_spread),
         CROSSING_TEST(clocks_that_agree_are_not_refused),
+        CROSSING_TEST(a_long_round_puts_no_clock_ahead),
         CROSSING_TEST(a_move_waits_while_its_source_is_ahead),
         CROSSING_TEST(a_move_waits_while_its_target_is_ahead),
         CROSSING_TEST(a_kept_time_revives_no_key),
