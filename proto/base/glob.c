@@ -127,3 +127,22 @@ void glob_prefix(struct slice p, struct buf *out)
         buf_u8(out, c);
     }
 }
+
+static bool begins_with(struct slice text, struct slice prefix)
+{
+    text.size = MIN_OF(text.size, prefix.size);
+    return slice_equal(text, prefix);
+}
+
+bool glob_bound_is_outside(struct slice prefix, struct slice pattern,
+                           struct slice bound)
+{
+    struct buf fixed = {0};
+    bool inside;
+
+    glob_prefix(pattern, &fixed);
+    inside =
+        begins_with(bound, prefix) && begins_with(bound, buf_slice(&fixed));
+    buf_release(&fixed);
+    return bound.size && !inside;
+}

@@ -37,4 +37,10 @@ const char *glob_check(struct slice pattern);
  * the first wildcard. */
 void glob_prefix(struct slice pattern, struct buf *out);
 
+/* Returns true if `bound`, a bound of a key range, does not begin with `prefix`
+ * or with the prefix of `pattern`. It then selects all of their keys or none,
+ * which is rarely meant. An empty slice is absent. */
+bool glob_bound_is_outside(struct slice prefix, struct slice pattern,
+                           struct slice bound);
+
 #endif

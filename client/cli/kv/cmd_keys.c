@@ -376,6 +376,7 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
     case ARGP_KEY_INIT:
         state->child_inputs[0] = state->child_inputs[1] = &a->with;
         state->child_inputs[2] = &a->range;
+        a->range.deletes = true;
         return 0;
     case KEY_DRY_RUN:
         a->dry_run = true;
@@ -404,15 +405,30 @@ static const struct argp del_argp = {
     "match a prefix, pattern or range; this is not "
     "atomic.", del_children, NULL, NULL};
 
+static int refuse_bound(struct cli *cli, const struct del_args *a)
+{
+    int code = cli_error(cli, EXIT_USAGE, "del: nothing was deleted: %s. You "
+                         "may mean:", RANGE_BOUND_OUTSIDE);
+
+    fputs("    coatcheck", cli->err);
+    range_print_option("-e", cli->endpoints, cli->err);
+    range_print_option("-k", cli->keyspace, cli->err);
+    fputs(a->dry_run ? " del --dry-run" : " del", cli->err);
+    range_print_corrected(&a->range, cli->err);
+    return code;
+}
+
 static int delete_range(struct keys *k, const struct del_args *a)
 {
     struct coat_scan_options o = range_scan(&a->range);
     struct cli *cli = k->cli;
     uint64_t count = 0;
     char what[64] = "del";
-    enum coat_status rv =
-        coat_delete_range_wait(k->session, &o, a->dry_run, &count);
+    enum coat_status rv;
 
+    if (range_has_bound_outside(&a->range))
+        return refuse_bound(cli, a);
+    rv = coat_delete_range_wait(k->session, &o, a->dry_run, &count);
     if (cli->output == OUTPUT_JSON) {
         json_t *j = json_object();
         json_object_set_new(j, a->dry_run ? "would_delete" : "deleted",

@@ -40,6 +40,65 @@ static void refuse_malformed(const char *pattern, struct argp_state *state)
         argp_error(state, "'%s': %s", pattern, why);
 }
 
+static struct slice slice_or_empty(const char *text)
+{
+    return slice_str(text ? text : "");
+}
+
+static bool is_outside(const struct range_options *r, const char *bound)
+{
+    return glob_bound_is_outside(slice_or_empty(r->prefix),
+                                 slice_or_empty(r->match),
+                                 slice_or_empty(bound));
+}
+
+bool range_has_bound_outside(const struct range_options *r)
+{
+    return is_outside(r, r->from) || is_outside(r, r->to);
+}
+
+void range_print_option(const char *name, const char *value, FILE *f)
+{
+    if (!value)
+        return;
+    fprintf(f, " %s '", name);
+    for (; *value; value++)
+        if (*value == '\'')
+            fputs("'\\''", f);
+        else
+            fputc(*value, f);
+    fputc('\'', f);
+}
+
+static void print_bound(const struct range_options *r, const char *name,
+                        const char *bound, FILE *f)
+{
+    const struct slice prefix = slice_or_empty(r->prefix);
+    struct buf key = {0};
+
+    if (is_outside(r, bound)) {
+        glob_prefix(slice_or_empty(r->match), &key);
+        if (prefix.size > key.size) {
+            buf_clear(&key);
+            buf_append(&key, prefix.data, prefix.size);
+        }
+        buf_append(&key, bound, strlen(bound) + 1);
+        bound = (const char *)key.data;
+    }
+    range_print_option(name, bound, f);
+    buf_release(&key);
+}
+
+void range_print_corrected(const struct range_options *r, FILE *f)
+{
+    range_print_option("--prefix", r->prefix, f);
+    range_print_option("--match", r->match, f);
+    print_bound(r, "--from", r->from, f);
+    print_bound(r, "--to", r->to, f);
+    range_print_option("--tag", r->tag, f);
+    fputs(r->stale ? " --stale\n" : "\n", f);
+}
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct range_options *r = state->input;
@@ -66,6 +125,11 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_END:
         refuse_malformed(r->match, state);
+        if (!r->deletes && range_has_bound_outside(r)) {
+            fprintf(state->err_stream, "%s: warning: %s. You may mean:",
+                    state->name, RANGE_BOUND_OUTSIDE);
+            range_print_corrected(r, state->err_stream);
+        }
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;

@@ -132,6 +132,9 @@ def http_scans_return_any_bytes_in_order():
                   for e in first + second],
                  [(k, k[::-1]) for k in sorted(keys, reverse=reverse)])
         version = ask(h, "GET", "k2", 200).headers["ETag"].strip('"')
+        same(["warning" in scan(h, query)[1] for query in (
+            "prefix=k&end=2", "match=k*&begin=2", "prefix=k&end=k2")],
+            [True, True, False])
         same(scan(h, "begin=k2&end=l&match=??&keys_only=1")[0],
              [{"key": "k2", "version": version, "type": "string",
                "expires_at_ms": None, "size": 2}])

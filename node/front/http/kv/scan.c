@@ -11,6 +11,7 @@
 #include "node/front/http/kv/query.h"
 #include "node/front/http/kv/streams.h"
 #include "node/shell/node.h"
+#include "proto/base/glob.h"
 
 enum {
     PAGES_BYTES = 1 << 20, /* total size of one page from every group */
@@ -24,6 +25,7 @@ struct scan_stream {
     struct kv_client *client;
     struct coat_scan *scan;
     bool keys_only;
+    bool bound_outside; /* of the prefix */
     uint64_t limit, count;
     size_t unpaced; /* bytes since exchange_pace() */
     struct buf last; /* key of the last entry in the response */
@@ -136,6 +138,11 @@ static void finish(struct scan_stream *s, enum coat_status st,
         kv_format_string(&s->lines, ",\"cursor\":", cursor);
     else
         json_text_raw(&s->lines, ",\"cursor\":null");
+    if (s->bound_outside)
+        kv_format_string(&s->lines, ",\"warning\":",
+                         "begin and end take whole keys, and a bound that does "
+                         "not begin with the prefix selects all of its keys or "
+                         "none");
     end_line(s);
     exchange_write(s->x, buf_slice(&s->lines));
     exchange_end(s->x);
@@ -215,6 +222,12 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     return o;
 }
 
+static bool is_outside(const struct kv_query *q, enum kv_parameter bound)
+{
+    return glob_bound_is_outside(q->text[KV_PREFIX], q->text[KV_MATCH],
+                                 q->text[bound]);
+}
+
 static void start(struct exchange *x, const struct http_request *r,
                   struct kv_query *q)
 {
@@ -230,6 +243,7 @@ static void start(struct exchange *x, const struct http_request *r,
     *s = (struct scan_stream){.x = x, .client = client,
                               .keys_only = q->number[KV_KEYS_ONLY],
                               .limit = (uint64_t)q->number[KV_LIMIT]};
+    s->bound_outside = is_outside(q, KV_BEGIN) || is_outside(q, KV_END);
     s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};
     kv_streams_add(x, &s->stream);
     client->scans++;

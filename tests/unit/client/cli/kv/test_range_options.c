@@ -82,11 +82,36 @@ static void a_set_that_is_not_closed_is_refused_by_name(void **state)
     }
 }
 
+/* Broken: pruning a series by time would delete all of it. */
+static void a_bound_outside_the_prefix_deletes_nothing(void **state UNUSED)
+{
+    struct nodes *t = nodes_start(1);
+    struct run *r;
+
+    e = t->f.endpoints;
+    EXPECT(0, "2 written\n", "mset", "/o'/1", "v", "/o'/3", "v");
+    r = RUN("-e", e, "-k", "default", "del", "--prefix", "/o'/", "--to", "2");
+    assert_int_equal(r->code, 2);
+    assert_has(r->err,
+               "-k 'default' del --prefix '/o'\\''/' --to '/o'\\''/2'\n");
+    free(r);
+    EXPECT(2, "", "del", "--match", "/o'/*", "--to", "2");
+    EXPECT(2, "", "del", "--prefix", "/o'/", "--from", "/o", "--dry-run");
+    r = RUN("-e", e, "count", "/o*", "--from", "/o'", "--to", "2");
+    assert_string_equal(r->out, "2\n");
+    assert_has(r->err, "warning");
+    assert_has(r->err, "--to '/o2'\n");
+    free(r);
+    EXPECT(0, "1 deleted\n", "del", "--prefix", "/o'/", "--to", "/o'/2");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_argument_is_a_prefix_or_a_pattern),
         cmocka_unit_test(ranges_of_del_are_exact),
+        cmocka_unit_test(a_bound_outside_the_prefix_deletes_nothing),
         cmocka_unit_test(a_set_that_is_not_closed_is_refused_by_name),
     };
 
