@@ -213,14 +213,16 @@ enum status call_check_logged(const struct operation *o, const char **why)
     return st;
 }
 
-/* Validates a client's Redis command. Rejects internal ones except
- * `allowed`. */
-static enum status check_call(const struct operation *o, unsigned allowed,
+/* Validates a client's Redis command. Rejects internal ones except those that
+ * a list may hold: a MULTI's messages, and what a script logs. */
+static enum status check_call(const struct operation *o, bool in_list,
                               const char **why)
 {
     const struct call_kind *kind = call_kind_of(o);
 
-    if (!kind || !(kind->traits & CALL_INTERNAL) || kind->number == allowed)
+    if (!kind || !(kind->traits & CALL_INTERNAL) ||
+        (in_list &&
+         (kind->number == CALL_MESSAGE || kind->number == CALL_INCRBYFLOAT80)))
         return call_check_logged(o, why);
     *why = "clients cannot request this call";
     return STATUS_INVALID;
@@ -246,8 +248,7 @@ static enum status check_exec(const struct operation *o, const char **why)
     r = reader_of(e.calls);
     while (st == STATUS_OK && operation_decode(&r, &inside) == STATUS_OK) {
         *why = "a flag is not allowed for a call in a list";
-        st = inside.flags ? STATUS_INVALID
-                          : check_call(&inside, CALL_MESSAGE, why);
+        st = inside.flags ? STATUS_INVALID : check_call(&inside, true, why);
     }
     return st;
 }
@@ -264,7 +265,7 @@ static enum status check_flagged(const struct operation *o, uint32_t allowed,
         (o->flags & OPERATION_TTL &&
          (o->flags & OPERATION_PERSIST || !o->expire)))
         return STATUS_INVALID;
-    return check_call(o, 0, why);
+    return check_call(o, false, why);
 }
 
 enum status call_check(const struct operation *o, const char **why)
@@ -284,7 +285,7 @@ enum status call_check(const struct operation *o, const char **why)
         *why = "a read across groups cannot be stale or come in pieces";
         return STATUS_INVALID;
     }
-    return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, 0, why);
+    return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, false, why);
 }
 
 static bool has_absent_name(const struct operation *o)

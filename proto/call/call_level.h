@@ -51,4 +51,15 @@ struct slice call_error_explained(struct slice error);
  * filter, and otherwise NULL. */
 const char *call_restores_module(const struct call_words *w);
 
+/* Returns the call that executes `k` at this feature level. Only the node that
+ * computes the reply may choose. A script or a coordinator logs its choice,
+ * because the entry with its writes may get another level. */
+static inline const struct call_kind *call_at_level(const struct call_kind *k,
+                                                    unsigned level)
+{
+    return k->number == CALL_INCRBYFLOAT && level >= LEVEL_OF_DECIMAL_FLOATS
+               ? call_kind(CALL_INCRBYFLOAT80)
+               : k;
+}
+
 #endif

@@ -25,7 +25,7 @@
  *              A number is written as this makes it: no plus, no leading
  *              zeroes. NOT_A_NUMBER, OVERFLOW; keeps the deadline. With
  *              EXPIRE_NX a TTL or DEADLINE is that of a key without one
- *   INCR_FLOAT the same with `argument` as the bits of a double; shortest text
+ *   INCR_FLOAT the same with `argument` as the bits of a double
  *              that reads back as the same number, with an exponent only below
  *              1e-7 and from 1e21; NOT_A_NUMBER (also when the text is longer
  *              than 64 bytes), OVERFLOW

@@ -214,6 +214,7 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
                          uint32_t chance, struct buf *answer)
 {
     const char *fault = fault_of(c, w);
+    struct call_words run = *w;
     enum status st;
 
     if (fault == script_context_no_right)
@@ -237,7 +238,8 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         return false;
     }
     c->tried_write |= !call_only_reads(w);
-    st = (c->run_call ? c->run_call : run_and_record)(c, w, chance, answer);
+    run.kind = call_at_level(w->kind, c->level ? c->level : FEATURE_LEVEL);
+    st = (c->run_call ? c->run_call : run_and_record)(c, &run, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);
     else if (st == STATUS_WRONG_VERSION && c->eval->kind != EVAL_MULTI)

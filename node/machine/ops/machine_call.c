@@ -16,6 +16,7 @@
 #include "node/machine/ops/machine_assemble.h"
 #include "node/machine/page_prefetch.h"
 #include "proto/call/call_check.h"
+#include "proto/call/call_level.h"
 #include "proto/call/call_flags.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
@@ -283,11 +284,16 @@ static enum status run_words(struct calling *x, const struct call_words *w,
 }
 
 /* Runs one call. After INCOMPLETE, call it again with the same `o` and
- * `out`. */
+ * `out`. If a script or a coordinator has already run the call, `ran_ms` is
+ * the time of that run, else 0. */
 static enum status run(struct calling *x, const struct operation *o,
-                       uint64_t clock_ms, struct buf *out)
+                       uint64_t ran_ms, struct buf *out)
 {
     struct apply_host *h = &x->host;
+    const struct machine_step *s = h->doing->s;
+    const bool replays = ran_ms || h->doing->commit;
+    const uint64_t clock_ms =
+        replays ? MIN_OF(ran_ms, s->clock_ms) : s->clock_ms;
     struct call_words w;
     const uint64_t work = h->sum.work;
     enum status st;
@@ -298,6 +304,8 @@ static enum status run(struct calling *x, const struct operation *o,
         return STATUS_INCOMPLETE;
     }
     st = call_decode(o, &x->words, &w);
+    if (st == STATUS_OK && !replays)
+        w.kind = call_at_level(w.kind, s->entry.level);
     if (st == STATUS_OK && !removal_is_pending(&h->removal)) {
         st = run_words(x, &w, call_seed_of(o), clock_ms, out);
         if (st != STATUS_INCOMPLETE && !h->trial) {
@@ -333,7 +341,7 @@ static void dry_run(struct calling *x, struct doing *d, struct slice route,
     h->sum = (struct apply_host_sum){0};
     h->trial = true;
     buf_clear(&x->discarded);
-    (void)run(x, o, d->s->clock_ms, &x->discarded);
+    (void)run(x, o, d->commit ? d->s->clock_ms : 0, &x->discarded);
     h->trial = false;
     h->sum = sum;
     h->route = own;
@@ -519,7 +527,7 @@ void machine_call(struct doing *d, const struct operation *o, struct result *r)
     st = check_conditions(x, o);
     if (st == STATUS_OK) {
         x->host.expiry = o->flags & CALL_EXPIRY ? o : NULL;
-        st = run(x, o, d->s->clock_ms, &x->answer);
+        st = run(x, o, 0, &x->answer);
         x->host.expiry = NULL;
         st = st == STATUS_NOT_MET ? STATUS_OK : st; /* the answer is an error */
     }
@@ -570,13 +578,10 @@ static enum status check(struct calling *x)
 static enum status run_list(struct calling *x, struct reader *rest)
 {
     struct exec *e = &x->exec;
-    uint64_t now = x->host.doing->s->clock_ms;
     struct operation o;
 
     while (reader_left(rest) && operation_decode(rest, &o) == STATUS_OK) {
-        enum status st =
-            run(x, &o, e->clock_ms ? MIN_OF(e->clock_ms, now) : now,
-                &x->answer);
+        enum status st = run(x, &o, e->clock_ms, &x->answer);
         if (st != STATUS_OK && st != STATUS_NOT_MET)
             return st;
         if (call_kind_of(&o)->number == CALL_MESSAGE)
@@ -651,8 +656,7 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
         if (operation_decode(&rest, &o) != STATUS_OK || o.op != OP_CALL)
             continue;
         page_prefetch_next(&x->prefetch, &d->s->peek);
-        if (run(x, &o, MIN_OF(c->clock_ms, d->s->clock_ms), &x->answer) ==
-            STATUS_INCOMPLETE) {
+        if (run(x, &o, c->clock_ms, &x->answer) == STATUS_INCOMPLETE) {
             wait_for_fetch(d, rest);
             break;
         }

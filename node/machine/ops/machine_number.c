@@ -8,6 +8,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "node/machine/types/float80.h"
 #include "node/machine/types/number.h"
 #include "proto/call/calls.h"
 
@@ -85,12 +86,34 @@ void machine_incr(struct doing *d, const struct operation *o,
         r->argument = (uint64_t)number;
 }
 
+/* Adds like INCRBYFLOAT, taking `delta` as its shortest decimal text. Returns
+ * the size of the sum in `text`, or 0 if the operands need an exponent: 17
+ * decimal places would lose small numbers, and make large ones too long. */
+static unsigned add_decimal(const struct current *c, double number,
+                            double delta, char text[NUMBER_TEXT_MAX])
+{
+    const double magnitude = MAX_OF(fabs(number), fabs(delta));
+    char room[FLOAT80_TEXT_SIZE];
+    struct float80 was = {0}, by;
+    struct slice sum;
+
+    if (magnitude < 1e-7 || magnitude >= 1e21 ||
+        (c->present && !float80_parse(c->v.bytes, &was)) ||
+        !float80_parse(slice_of(text, number_print(delta, text)), &by))
+        return 0;
+    sum = float80_text(float80_sum(was, by), room);
+    assert(sum.size <= NUMBER_TEXT_MAX);
+    memcpy(text, sum.data, sum.size);
+    return (unsigned)sum.size;
+}
+
 void machine_incr_float(struct doing *d, const struct operation *o,
                         struct result *r)
 {
     struct current c;
     double number = 0, delta;
     char text[NUMBER_TEXT_MAX];
+    unsigned size = 0;
 
     if (!machine_begin(d, o, &c, r) || (c.present && !readable(&c, r)))
         return;
@@ -99,10 +122,13 @@ void machine_incr_float(struct doing *d, const struct operation *o,
         r->status = STATUS_NOT_A_NUMBER;
         return;
     }
-    number += delta;
-    if (!isfinite(number)) {
+    if (!isfinite(number + delta)) {
         r->status = STATUS_OVERFLOW;
         return;
     }
-    store_text(d, o, &c, text, number_print(number, text), r);
+    if (d->s->entry.level >= LEVEL_OF_DECIMAL_FLOATS)
+        size = add_decimal(&c, number, delta, text);
+    if (!size)
+        size = number_print(number + delta, text);
+    store_text(d, o, &c, text, size, r);
 }

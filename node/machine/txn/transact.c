@@ -124,6 +124,7 @@ static enum status apply(struct private_machine *a, const struct operation *o,
     entry_writer_write(&writer, r->clock_ms,
                        buf_grow(entry, entry_writer_size(&writer)));
     entry_writer_release(&writer);
+    entry_mark_level(entry->data, r->level ? r->level : FEATURE_LEVEL);
     memset(a->machine.slots, UINT8_MAX, sizeof a->machine.slots);
     /* Turn on usage counting. It makes the machine read every key that it
      * writes, so that final_state() finds them all. */

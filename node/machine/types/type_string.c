@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #include "node/machine/calls/args.h"
+#include "node/machine/types/float80.h"
 #include "node/machine/types/number.h"
 #include "node/machine/types/string/string_value.h"
 #include "node/machine/types/type_key.h"
@@ -290,6 +291,32 @@ void call_string_incr(struct call *c)
     }
 }
 
+void call_string_incrbyfloat80(struct call *c)
+{
+    char room[FLOAT80_TEXT_SIZE];
+    struct float80 by, n = {0};
+    struct slice sum;
+    struct held h;
+
+    /* A prefix of this size is too long to be parsed as a number. */
+    if (!read_string(c, FLOAT80_TEXT_SIZE, &h))
+        return;
+    if (!float80_parse(c->words[2], &by) ||
+        (h.present && !float80_parse(h.body, &n))) {
+        call_error(c, ARGS_NOT_A_FLOAT);
+        return;
+    }
+    n = float80_sum(n, by);
+    if (n.infinite) {
+        call_error(c, ARGS_NOT_FINITE);
+        return;
+    }
+    sum = float80_text(n, room);
+    string_write(c, c->words[1], sum, h.deadline, KEY_EVENT_INCRBYFLOAT);
+    answer_bytes(c->out, sum);
+}
+
+/* Below LEVEL_OF_DECIMAL_FLOATS; see call_at_level(). */
 void call_string_incrbyfloat(struct call *c)
 {
     char text[NUMBER_TEXT_MAX];

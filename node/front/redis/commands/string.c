@@ -277,9 +277,15 @@ static bool answer_infinite(struct redis_cmd *cmd,
 
 void redis_incrbyfloat(struct redis_cmd *cmd, const struct redis_args *a)
 {
+    const struct shard *s = cmd->client->door->l->shard;
     double by;
     uint64_t bits;
 
+    /* The native operation would round the increment to a double. */
+    if (s && shard_map(s)->level >= LEVEL_OF_DECIMAL_FLOATS) {
+        redis_call(cmd, a);
+        return;
+    }
     if (!to_float(redis_arg(a, 2), &by)) {
         fail_if_string(cmd, a, ARGS_NOT_A_FLOAT);
         return;

@@ -144,11 +144,12 @@ static void released_calls_keep_their_level(void **state UNUSED)
                          number <= 143 ? 5 : number <= 189 ? 6 : 7);
 }
 
-/* Breaks if a new call can reach a replica of version 0.2.0. */
-static void later_calls_need_level_8(void **state UNUSED)
+/* Breaks if a new call can reach a replica of an earlier release. */
+static void later_calls_need_later_levels(void **state UNUSED)
 {
     for (unsigned number = CALL_XACKDEL + 1; number < CALL_NEXT; number++)
-        assert_int_equal(call_kind_level(call_kind(number)), 8);
+        assert_int_equal(call_kind_level(call_kind(number)),
+                         number <= CALL_BF_DEBUG ? 8 : 9);
 }
 
 int main(void)
@@ -159,7 +160,7 @@ int main(void)
         cmocka_unit_test(arguments_round_trip),
         cmocka_unit_test(integers_are_strict),
         cmocka_unit_test(released_calls_keep_their_level),
-        cmocka_unit_test(later_calls_need_level_8),
+        cmocka_unit_test(later_calls_need_later_levels),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -352,9 +352,29 @@ static void replicas_agree_whatever_they_have_in_memory(void **state UNUSED)
     free(v);
 }
 
+/* Breaks if an old entry, or a script that ran before the upgrade, gets the new
+ * arithmetic. */
+static void incrbyfloat_adds_as_it_first_did(void **state)
+{
+    struct rig *r = *state;
+    struct buf room = {0};
+
+    says("MSET {k}a 0.1 {k}b 0.1 {k}c 0.1", "+OK");
+    r->level = 8;
+    says("INCRBYFLOAT {k}a 0.2", "'0.30000000000000004'");
+    r->level = 9;
+    says("INCRBYFLOAT {k}b 0.2", "'0.3'");
+    says("INCRBYFLOAT {k}b x", "-ERR value is not a valid float");
+    rig_do(r, 1, typed_exec((struct exec){.clock_ms = 1},
+                            "INCRBYFLOAT {k}c 0.2", &room));
+    says("GET {k}c", "'0.30000000000000004'");
+    buf_release(&room);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        RIG_TEST(incrbyfloat_adds_as_it_first_did),
         RIG_TEST(cached_records_need_no_fetch),
         RIG_TEST(calls_of_an_entry_share_their_rounds),
         RIG_TEST(a_step_ends_when_its_calls_have_done_enough),

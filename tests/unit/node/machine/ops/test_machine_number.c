@@ -252,6 +252,20 @@ static void the_first_hit_sets_the_deadline(void **state)
     assert_true(rig_holds(&r, "n", "9"));
 }
 
+/* Broken: money would drift, or very small and large numbers be mangled. */
+static void level_9_adds_like_redis(void **state UNUSED)
+{
+    r.level = 8;
+    assert_float("0.3", -0.1, "0.19999999999999998");
+    r.level = 9;
+    assert_float("0.3", -0.1, "0.2");
+    assert_float("0.1", -0.1, "0");
+    assert_float("0.3", 1e-8, "0.30000001");
+    assert_float("9007199254740992", 1, "9007199254740993");
+    assert_float("0", 1e-20, "1e-20");
+    assert_float("1", 1e300, "1e+300");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -271,6 +285,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(the_first_hit_sets_the_deadline,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(level_9_adds_like_redis, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(the_deadline_stays, setup, teardown),
     };
 

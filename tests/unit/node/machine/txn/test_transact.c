@@ -131,11 +131,36 @@ static void it_deletes_on_a_full_disk(void **state UNUSED)
     assert_int_equal(reply_of(0).status, STATUS_DISK_FULL);
 }
 
+/* Breaks if a reply differs from the stored sum while the level is raised. */
+static void floats_are_added_at_the_coordinators_level(void **state UNUSED)
+{
+    static const char *const sums[] = {"0.30000000000000004", "0.3"};
+    struct operation v[] = {OP(SET, "a", "0.1"), OP(INCR_FLOAT, "a", "")};
+    struct buf room = {0};
+    struct layout_value a, b;
+
+    memcpy(&v[1].argument, &(double){0.2}, sizeof v[1].argument);
+    for (unsigned i = 0; i < 2; i++) {
+        w.run.level = 8 + i;
+        rig_of("a")->level = rig_of("b")->level = 9 - i;
+        add(transaction(NULL, 0, v, 2));
+        add(typed_exec((struct exec){0}, "set b 0.1; incrbyfloat b 0.2",
+                       &room));
+        round_run();
+        assert_true(rig_record(rig_of("a"), "a", &a));
+        assert_true(slice_equal(a.bytes, slice_str(sums[i])));
+        assert_true(rig_record(rig_of("b"), "b", &b));
+        assert_true(slice_equal(b.bytes, slice_str(sums[i])));
+    }
+    buf_release(&room);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ROUNDS_TEST(it_deletes_on_a_full_disk),
         ROUNDS_TEST(results_match_those_of_one_group),
+        ROUNDS_TEST(floats_are_added_at_the_coordinators_level),
         ROUNDS_TEST(replies_omit_versions_not_yet_known),
         ROUNDS_TEST(its_fence_holds_within_and_after_the_round),
     };

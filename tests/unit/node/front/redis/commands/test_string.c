@@ -79,6 +79,10 @@ static void numbers_are_added_to(void **state)
          "-ERR value is not a valid float\r\n"
          "-ERR value is not a valid float\r\n"
          "-ERR increment would produce NaN or Infinity\r\n");
+    talk(fd, "set n4 0.4\r\nincrbyfloat n4 -0.1\r\n"
+             "eval \"return redis.call('incrbyfloat',KEYS[1],'-0.1')\" 1 n4\r\n"
+             "get n4\r\n",
+         "+OK\r\n$3\r\n0.3\r\n$3\r\n0.2\r\n$3\r\n0.2\r\n");
     talk(fd, "set n5 1 ex 1000\r\nincr n5\r\n", "+OK\r\n:2\r\n");
     talk_ttl(fd, "ttl n5\r\n", 1000);
     talk_close(fd);
