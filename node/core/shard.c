@@ -275,12 +275,15 @@ static void hedge_and_retry(struct shard *s, struct effects *fx)
         apply_retry(s, s->replicas[i], fx);
 }
 
+/* Also waits for the results of its own entries, because only this shard can
+ * publish their scripts' messages. */
 static void hand_over(struct shard *s, struct effects *fx)
 {
-    bool leads = false;
+    bool leads = false, applies = false;
 
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
+        applies |= r->raft && (r->proposals.count || r->apply.n_settled);
         if (!r->raft || r->role != GROUP_LEADER)
             continue;
         if (group_transfer(r->raft, s->now, 0, &s->raft_fx) !=
@@ -288,7 +291,7 @@ static void hand_over(struct shard *s, struct effects *fx)
             leads = true;
         replica_carry(s, r, fx);
     }
-    if (leads && !instant_reached(s->now, s->stop_at_most))
+    if ((leads || applies) && !instant_reached(s->now, s->stop_at_most))
         return;
     s->stopped = true;
     effects_add(fx, EFFECT_STOPPED, 0);

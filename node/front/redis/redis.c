@@ -539,7 +539,7 @@ static void tick(struct loop *l)
     redis_notify_tick(d);
     redis_notify_set_tick(d);
     redis_broadcast_tick(d);
-    redis_broadcast_holdback_tick(d);
+    redis_broadcast_steady_tick(d);
     redis_reporter_tick(d);
     redis_stats_tick(d);
     redis_role_tick(d);
@@ -563,7 +563,7 @@ static bool owes(const struct loop *l)
              d->clients[i]->pipeline.batch) &&
             !conn_closing(d->clients[i]->conn))
             return true;
-    return redis_lingers(d);
+    return redis_lingers(d) || redis_publish_is_pending(d);
 }
 
 static void release(struct loop *l)

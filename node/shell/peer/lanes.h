@@ -34,6 +34,7 @@ struct lane {
     struct send_limit crowding; /* of the bulk channel */
     uint64_t told;          /* statuses logged since it was up, a bit each */
     unsigned shards;        /* of that node, as it said */
+    uint64_t map_epoch;     /* likewise */
     uint64_t number;        /* of conn */
     instant since;          /* of the last change: up or down */
     instant dialed_at;      /* a dialed connection that said no hello yet */
@@ -47,6 +48,8 @@ struct lane {
 struct mail_state {
     uint64_t number;        /* of the bulk connection; 0: it takes no mail */
     size_t backlog;         /* bytes */
+    uint64_t map_epoch;     /* the peer's, when it connected */
+    bool provisional;       /* the higher ID's dial will replace it */
 };
 
 struct link {
@@ -57,6 +60,8 @@ struct link {
     bool knows_parts;       /* HELLO_KNOWS_PARTS */
     uint32_t knows;         /* as its hello said */
     instant asked_at;       /* does it live? INSTANT_NEVER: nobody doubts it */
+    bool leaving;           /* it is being removed by plan */
+    instant removed_at;     /* 0: it is a member. Afterward, only mail passes */
     struct lane lanes[2];
     struct mail_state mail; /* as last published to loop 0 */
     size_t mail_queued;     /* bytes on their way from loop 0 */

@@ -31,6 +31,7 @@
 enum {
     HELLO_MS = 5000,
     DIAL_TOO_MS = 2000,        /* down for so long: the lower id dials, too */
+    LAST_MAIL_MS = 5000,       /* for a removed node to notice, and to stop */
     STRANGER_PAYLOAD_MAX = 4096, /* of who has said no hello yet */
 };
 
@@ -115,6 +116,7 @@ static bool lane_up(struct lane *lane, struct conn *c, const struct hello *h,
     }
     lane->conn = c;
     lane->shards = h->shards;
+    lane->map_epoch = h->map_epoch;
     lane->dialed = dialed;
     lane->via = via;
     lane->told = 0;
@@ -170,6 +172,8 @@ static void hear(struct lane *lane, const struct frame_header *h,
     uint32_t node = lane->link->node;
     bool valid = true;
 
+    if (lane->link->removed_at.ms && h->type != MESSAGE_MAIL)
+        return;
     if (h->type == MESSAGE_HELLO)
         greet_again(lane, payload);
     else if (h->type == MESSAGE_DISCOVERY)
@@ -595,6 +599,7 @@ void links_follow_map(struct node *n)
             l->v[l->count++] = link;
             uv_mutex_unlock(&l->lock);
         }
+        link->leaving = m->state == NODE_LEAVING && !m->lost;
         greet_outgrown(link, map);
         check_names(link);
         for (unsigned c = 0; c < 2; c++)
@@ -630,12 +635,27 @@ static void drop(struct links *l, unsigned at)
     free(link);
 }
 
+/* A node accepts pub/sub messages until it learns of its removal, at the latest
+ * when it redials its control channel. Its bulk channel stays open for them. */
+static bool awaits_last_mail(struct link *link)
+{
+    struct lane *control = &link->lanes[CHANNEL_CONTROL];
+
+    if (!link->leaving || !link->lanes[CHANNEL_BULK].conn)
+        return false;
+    if (!link->removed_at.ms)
+        link->removed_at = node_now();
+    if (control->conn)
+        conn_close(control->conn, STATUS_WRONG_NODE, "the node was removed");
+    return instant_since(node_now(), link->removed_at).ms < LAST_MAIL_MS;
+}
+
 static void drop_removed(struct links *l)
 {
     const struct cluster_map *map = greet_map(l);
 
     for (unsigned i = l->count; map && i-- > 0;)
-        if (!map_node_find(map, l->v[i]->node))
+        if (!map_node_find(map, l->v[i]->node) && !awaits_last_mail(l->v[i]))
             drop(l, i);
 }
 

@@ -26,8 +26,11 @@ MUST_CHECK bool links_listen(struct node *n, char *error);
 void links_send(struct loop *l, uint32_t node, unsigned shard,
                 enum channel channel, uint64_t number, struct slice items);
 /* Returns true if `node` is connected and supports links_send_message(). Call
- * this and the next three on loop 0. */
+ * this and the next four on loop 0. */
 bool links_can_send_message(const struct node *n, uint32_t node);
+/* Returns true if that holds for all other nodes of `map`, on connections that
+ * are not about to be replaced, and no node connected with a newer map. */
+bool links_reach_all(const struct node *n, const struct cluster_map *map);
 /* Queues a message for the same frontend on `node`. Messages are sent in order,
  * at the end of the loop iteration. Returns false if sending is impossible, or
  * if more than `pending_max` bytes are already queued for the node. */

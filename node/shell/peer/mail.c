@@ -47,7 +47,9 @@ static struct mail_state current(const struct link *link)
 
     if (!lane->conn || !(link->knows & HELLO_KNOWS_CALLS))
         return (struct mail_state){0};
-    return (struct mail_state){lane->number, conn_pending(lane->conn)};
+    return (struct mail_state){
+        lane->number, conn_pending(lane->conn), lane->map_epoch,
+        .provisional = lane->dialed != (link->links->n->id > link->node)};
 }
 
 void mail_update(struct link *link, size_t dequeued)
@@ -130,6 +132,18 @@ static struct mail_state reserve(const struct node *n, uint32_t node,
 bool links_can_send_message(const struct node *n, uint32_t node)
 {
     return reserve(n, node, 0, 0).number;
+}
+
+bool links_reach_all(const struct node *n, const struct cluster_map *map)
+{
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *m = &map->nodes[i];
+        const struct mail_state s = reserve(n, m->id, 0, 0);
+        if (m->id != n->id && !m->lost &&
+            (!s.number || s.provisional || s.map_epoch > map->epoch))
+            return false;
+    }
+    return true;
 }
 
 size_t links_message_backlog(const struct node *n, uint32_t node)

@@ -13,10 +13,14 @@
  * The data in flight is limited to what the links have room for. A client that
  * publishes faster than the slowest node receives has to wait, and nothing is
  * lost. The exception is a late node (slow_peers.h): it is not waited for, and
- * messages that it cannot keep are lost. */
+ * messages that it cannot keep are lost.
+ *
+ * After a start or join, pub/sub waits until the node is CONNECTED: it reaches
+ * all other nodes, or has tried for CONNECT_TICKS. */
 #include "node/front/redis/pubsub/pubsub_private.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "node/core/budget.h"
@@ -39,6 +43,7 @@ enum {
     /* Limit on all queries in flight; a single one may exceed it. */
     OUT_BYTES = 8 << 20,
     LINK_LATE_BYTES = 16 << 20,
+    CONNECT_TICKS = 30, /* of 100 ms; enough for both ends to redial */
 };
 
 struct broadcast_job {
@@ -78,6 +83,8 @@ struct broadcasts {
     /* Memory held for other nodes' queries. */
     size_t kept_bytes;
     bool starting;
+    unsigned connect_ticks;
+    atomic_bool connected; /* all loops read this */
     uint64_t last_id;
     struct slow_peers lateness;
     struct holdback holdback;
@@ -394,17 +401,37 @@ static void tour_in_order(struct loop *l, struct broadcast_job *x)
     tour_released(l);
 }
 
-void redis_broadcast_holdback_tick(struct redis *d)
+/* ---- sending ---- */
+
+bool redis_broadcast_is_connected(struct redis *d)
+{
+    struct loop *l = d->l;
+    struct broadcasts *e = redis_of(&l->node->loops[0])->everywhere;
+
+    if (atomic_load(&e->connected))
+        return true;
+    if (l->index || !l->shard ||
+        (e->connect_ticks < CONNECT_TICKS &&
+         !links_reach_all(l->node, shard_map(l->shard))))
+        return false;
+    interest_connected(redis_reporter_interest(d), node_now());
+    atomic_store(&e->connected, true);
+    return true;
+}
+
+void redis_broadcast_steady_tick(struct redis *d)
 {
     holdback_tick(&d->everywhere->holdback);
     tour_released(d->l);
+    if (d->l->shard && !redis_broadcast_is_connected(d))
+        d->everywhere->connect_ticks++;
+    start_waiting(d);
 }
-
-/* ---- sending ---- */
 
 /* Returns true if the query must wait for this node's reply. No query waits for
  * a node whose replies are long overdue (slow_peers.h). PUBLISH and INFO may
- * also skip a node that the failure detector suspects. */
+ * also skip a node that the failure detector suspects, unless this node is
+ * about to close its connections. */
 static bool awaits(struct redis *d, const struct broadcast_job *x,
                    uint32_t node, instant now)
 {
@@ -416,7 +443,8 @@ static bool awaits(struct redis *d, const struct broadcast_job *x,
         return false;
     return (x->question.kind != BROADCAST_MESSAGE_PUBLISH &&
             x->question.kind != BROADCAST_MESSAGE_KEY_COUNTS) ||
-           !d->l->shard || !detector_suspects_node(d->l->shard, node) ||
+           !d->l->shard || d->l->closing ||
+           !detector_suspects_node(d->l->shard, node) ||
            !slow_peers_excuse(l, node, cost_of(x->bytes.size), x->asked);
 }
 
@@ -498,6 +526,9 @@ static void start_waiting(struct redis *d)
     e->starting = true;
     while ((x = TAILQ_FIRST(&e->waiting)) &&
            (!e->out_bytes || e->out_bytes + x->bytes.size <= OUT_BYTES)) {
+        if (x->bytes.data[0] < BROADCAST_MESSAGE_KILL && d->l->shard &&
+            !redis_broadcast_is_connected(d))
+            break;
         TAILQ_REMOVE(&e->waiting, x, in_open);
         start(d, x);
     }

@@ -28,6 +28,7 @@ struct interest {
     struct interest_options o;
     struct leases held, granted;
     instant renew_at, wanted_until;
+    instant connected;
     struct last_report loops[];
 };
 
@@ -36,7 +37,13 @@ struct interest *interest_new(const struct interest_options *o)
     struct interest *x = xcalloc(1, sizeof *x + o->n_loops * sizeof *x->loops);
 
     x->o = *o;
+    x->connected = o->started;
     return x;
+}
+
+void interest_connected(struct interest *x, instant now)
+{
+    x->connected = now;
 }
 
 void interest_free(struct interest *x)
@@ -104,7 +111,7 @@ static void confirm_if_due(struct interest *x, unsigned loop, instant now)
 void interest_report(struct interest *x, const struct cluster_map *map,
                      const struct interest_report *r, instant now)
 {
-    const instant inherited = instant_add(x->o.started, MS(INTEREST_GRANT_MS));
+    const instant inherited = instant_add(x->connected, MS(INTEREST_GRANT_MS));
     struct last_report *last = &x->loops[r->loop];
 
     assert(!last->pending);

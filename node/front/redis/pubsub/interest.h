@@ -54,6 +54,9 @@ struct interest_report {
 
 struct interest *interest_new(const struct interest_options *o);
 void interest_free(struct interest *x);
+/* Call when the node has its links. The next reports await every node, whose
+ * end of the link may come up a little later. */
+void interest_connected(struct interest *x, instant now);
 
 /* Sends a report to all nodes. The loop's previous one must be confirmed. No
  * lease is granted until every loop has reported. */

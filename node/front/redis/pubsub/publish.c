@@ -200,3 +200,8 @@ void redis_publish_turn(struct redis *d)
         free(b);
     }
 }
+
+bool redis_publish_is_pending(const struct redis *d)
+{
+    return d->publishing->bytes > 0;
+}

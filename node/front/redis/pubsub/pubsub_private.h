@@ -57,6 +57,8 @@ void redis_publish(struct redis *d, unsigned database, bool sharded,
 void redis_publish_begin(struct redis *d, const struct effect *e);
 void redis_publish_end(struct redis *d, const struct effect *e);
 void redis_publish_turn(struct redis *d);
+/* Returns true while other nodes may still lack a message of this loop. */
+bool redis_publish_is_pending(const struct redis *d);
 
 /* ---- reporter.c ---- */
 
@@ -106,11 +108,13 @@ void redis_broadcast_text(struct redis_cmd *cmd,
 /* True if this loop has so many unanswered queries, including those of
  * disconnected clients, that no large one should follow. */
 bool redis_broadcast_is_full(const struct redis *d);
+/* Returns false while a node that has started or joined waits for its links. */
+bool redis_broadcast_is_connected(struct redis *d);
 /* Handles a query or reply from another node; a `struct frontend` callback. */
 bool redis_on_peer_message(struct loop *l, uint32_t node, struct slice bytes);
 void redis_broadcast_tick(struct redis *d);
 /* Call every 100 ms, and at no other time. */
-void redis_broadcast_holdback_tick(struct redis *d);
+void redis_broadcast_steady_tick(struct redis *d);
 
 /* ---- push.c ---- */
 

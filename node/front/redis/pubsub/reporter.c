@@ -149,7 +149,8 @@ bool redis_reporter_hold(struct redis_client *c)
 {
     const struct redis_cmd *cmd;
 
-    if (!is_enabled(c->door))
+    if (!c->door->l->shard ||
+        (!is_enabled(c->door) && redis_broadcast_is_connected(c->door)))
         return true;
     cmd = redis_cmd_new(c, &barrier);
     if (!cmd) {
@@ -244,6 +245,8 @@ void redis_reporter_turn(struct redis *d)
     }
     if (!r->rows.size && !r->barriers.size && !r->is_due &&
         (r->snapshot_pause || !atomic_load(&r->snapshot_wanted)))
+        return;
+    if (d->l->shard && !redis_broadcast_is_connected(d))
         return;
     if (is_enabled(d)) {
         send_report(d);

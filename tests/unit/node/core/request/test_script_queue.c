@@ -186,6 +186,28 @@ static void retries_get_the_cached_reply(void **state UNUSED)
     assert_int_equal(t.c.count.published, 1);
 }
 
+static bool has_left(struct trial *trial UNUSED, void *node)
+{
+    return !((struct sim_node *)node)->up;
+}
+
+/* Would break: a leader stops before it has applied a script's entry, which the
+ * next leader commits without the messages. */
+static void a_stopping_leader_publishes_what_it_logged(void **state UNUSED)
+{
+    const struct replica *r = trial_replica(leader, 1);
+
+    t.c.store_max = 500;
+    script(follower, 0, "rwp");
+    while (!r->proposals.count)
+        trial_run(&t, 1);
+    start_stop(&t.c, leader);
+    trial_wait(&t, 5000, has_left, leader, "the stop");
+    assert_int_equal(t.c.count.published, 1);
+    t.c.store_max = 1;
+    start_node(&t.c, leader);
+}
+
 /* Would break: the refusal of an abandoned script is mistaken for a conflict,
  * so the script reruns forever. */
 static void an_abandoned_script_is_not_executed(void **state UNUSED)
@@ -325,6 +347,7 @@ int main(void)
         SCRIPTING_TEST(a_script_that_fields_outrun_goes_to_the_coordinator),
         SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
         SCRIPTING_TEST(retries_get_the_cached_reply),
+        SCRIPTING_TEST(a_stopping_leader_publishes_what_it_logged),
         SCRIPTING_TEST(an_abandoned_script_is_not_executed),
         SCRIPTING_TEST(a_read_only_script_needs_no_entry),
         SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script),

@@ -37,6 +37,8 @@ void ask_shard(struct loop *l, const struct request *q, instant now)
     IN_PLACE_OF(authorize_internal);
 bool mail(struct node *n, uint32_t node, unsigned door, struct slice bytes,
           size_t pending_max) IN_PLACE_OF(links_send_message);
+bool reach_all(const struct node *n, const struct cluster_map *map)
+    IN_PLACE_OF(links_reach_all);
 
 struct buf *begin_bytes(struct conn *c)
 {
@@ -118,6 +120,12 @@ bool mail(struct node *n UNUSED, uint32_t node UNUSED, unsigned door UNUSED,
 {
     staged.mailed++;
     return true;
+}
+
+bool reach_all(const struct node *n UNUSED,
+               const struct cluster_map *map UNUSED)
+{
+    return !staged.lacks_links;
 }
 
 /* ---- test helpers ---- */

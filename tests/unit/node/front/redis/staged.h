@@ -32,6 +32,7 @@ extern struct staged {
     unsigned asked;
     struct origin asker;
     unsigned mailed;     /* number of messages sent to other nodes */
+    bool lacks_links;
 } staged;
 
 /* Setup and teardown of a test. */

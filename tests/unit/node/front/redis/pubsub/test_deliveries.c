@@ -339,16 +339,22 @@ static unsigned commit(struct message_mark mark, struct message_mark after)
     return staged.mailed;
 }
 
-/* Breaks if a skipped node never gets a mark that a later message waits for. */
-static void a_skipped_mark_is_sent_when_it_is_needed(void **state UNUSED)
+static void add_peer_without_subscribers(void)
 {
-    const uint64_t n = (node_wall_ms() + 3600000) * 1000;
-    const struct message_mark none = {0}, first = {1, 0, n};
     uint8_t lease[10] = {INTEREST_KIND, 3};
 
     add_peer();
     put_u64(lease + 2, staged.now.ms);
     assert_true(redis_on_peer_message(&staged.loop, 2, slice_of(lease, 10)));
+}
+
+/* Breaks if a skipped node never gets a mark that a later message waits for. */
+static void a_skipped_mark_is_sent_when_it_is_needed(void **state UNUSED)
+{
+    const uint64_t n = (node_wall_ms() + 3600000) * 1000;
+    const struct message_mark none = {0}, first = {1, 0, n};
+
+    add_peer_without_subscribers();
     assert_int_equal(commit(first, none), 1); /* renews the lease */
     assert_int_equal(commit((struct message_mark){1, 1, n + 1}, none), 0);
     /* Its own earlier mark, its marks, and the awaited one. */
@@ -356,11 +362,46 @@ static void a_skipped_mark_is_sent_when_it_is_needed(void **state UNUSED)
     assert_int_equal(commit((struct message_mark){1, 1, n + 3}, first), 1);
 }
 
+/* Breaks if a node that starts or stops drops a message. */
+static void messages_wait_for_the_links(void **state UNUSED)
+{
+    add_peer_without_subscribers();
+    staged.lacks_links = true;
+    assert_int_equal(commit((struct message_mark){0}, (struct message_mark){0}),
+                     0);
+    assert_true(redis_frontend.owes(&staged.loop));
+    staged.lacks_links = false;
+    redis_broadcast_steady_tick(staged.door);
+    assert_int_equal(staged.mailed, 1); /* renews the lease */
+    assert_false(redis_frontend.owes(&staged.loop));
+}
+
+/* Breaks if SUBSCRIBE returns before publishers can reach the node, or if a
+ * dead node blocks it forever. */
+static void subscribe_waits_for_the_links_for_a_while(void **state UNUSED)
+{
+    struct redis_client *c = staged_client();
+    unsigned ms = 0;
+
+    add_peer();
+    staged.lacks_links = true;
+    assert_true(staged_says(c, "subscribe a\r\n"));
+    for (; !c->conn->out.size && ms < 9000; ms += 100) {
+        staged.now.ms += 100;
+        redis_broadcast_steady_tick(staged.door);
+        redis_reporter_tick(staged.door);
+        staged_turn();
+    }
+    assert_in_range(ms, 3000, 4200);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STAGED(subscribe_waits_for_a_silent_publisher),
         STAGED(a_skipped_mark_is_sent_when_it_is_needed),
+        STAGED(messages_wait_for_the_links),
+        STAGED(subscribe_waits_for_the_links_for_a_while),
         STAGED(matching_many_patterns_yields),
         STAGED(one_slow_match_yields),
         STAGED(listing_channels_yields),
