@@ -10,7 +10,7 @@ from paths import SYSTEM_TESTS
 from upgrades.test_mixed_releases import release_path
 
 RELEASES = os.path.join(SYSTEM_TESTS, "releases")
-VERSIONS = {3: "0.1.0", 4: "0.2.0"}
+VERSIONS = {3: "0.1.0", 4: "0.2.0", 5: "0.3.0"}
 
 
 def released_abi(number):
@@ -56,3 +56,9 @@ def a_binary_of_release_3_runs_with_the_new_library():
 def a_binary_of_release_4_runs_with_the_new_library():
     """Breaks as for release 3, with the struct sizes of release 4."""
     binary_runs_with_the_new_library(4)
+
+
+@test(full=True, plain="the program has no options for TLS")
+def a_binary_of_release_5_runs_with_the_new_library():
+    """Breaks as for release 3, with the struct sizes of release 5."""
+    binary_runs_with_the_new_library(5)

@@ -21,8 +21,8 @@ from scrape import metric
 BUILD = os.path.join(SYSTEM_TESTS, "releases", "build")
 NO_HISTORY = 3  # BUILD's exit code if git lacks the release's commit
 MANY = 10**9  # never reached: the test interrupts the load
-FIRST, SECOND, THIRD, FOURTH = (f"coatcheckd of release {n}"
-                                for n in (1, 2, 3, 4))
+FIRST, SECOND, THIRD, FOURTH, FIFTH = (f"coatcheckd of release {n}"
+                                       for n in range(1, 6))
 LIBRARY = "#!lua name=a\nredis.register_function('f', function() return 7 end)"
 # A command of each family that level 6 adds, and its reply after the upgrade.
 CALLS = [
@@ -61,8 +61,7 @@ def release_path(number, part):
 
 
 def build_release(number):
-    """Builds a release's daemon, and registers it as FIRST, SECOND, THIRD or
-    FOURTH."""
+    """Builds a release's daemon, and registers it as FIRST, SECOND etc."""
     cluster.add_daemon(f"coatcheckd of release {number}",
                        release_path(number, "daemon"), ("--segment-mib", "32"))
 
@@ -408,12 +407,13 @@ def level_8_works(c):
         got = r.pipeline([
             ("RESTORE", key, 0, DOCUMENT), ("JSON.ARRAPPEND", key, "$", 7),
             ("EVAL", "return redis.call(unpack(ARGV))", 1, key,
-             "RESTORE", key, 0, FILTER, "REPLACE"), ("BF.ADD", key, 1)])
-        expect(got == ["OK", [1], "OK", 1], f"{key}: {got}")
+             "RESTORE", key, 0, FILTER, "REPLACE"), ("BF.ADD", key, 1),
+            ("DEL", key)])
+        expect(got == ["OK", [1], "OK", 1, 1], f"{key}: {got}")
     r.close()
 
 
-@test(ci=True)
+@test(full=True)
 def a_cluster_of_the_fourth_release_is_upgraded_under_load():
     """Breaks if release 4 and this one cannot serve level 7 together, if a
     downgrade fails before `upgrade`, or if release 4 can rejoin after it."""
@@ -446,6 +446,62 @@ def a_cluster_of_the_fourth_release_is_upgraded_under_load():
         transfer_through_each(c, count)
         level_7_through_each(c, len(steps))
         level_8_works(c)
+        expect(hammer.acknowledged(), "there was no load")
+        hammer.verify()
+
+
+def float_sums(c):
+    """Adds 0.2 to 0.1 by each way, through each node and in each group. Returns
+    the set of the replies and the stored values."""
+    script = "return redis.call('incrbyfloat', KEYS[1], '0.2')"
+    keys, sums = [key + "sum" for key in LEVEL_8_KEYS], set()
+    for node, key in itertools.product(c.nodes.values(), keys):
+        r, add = Resp(node.redis_port), ("INCRBYFLOAT", key, "0.2")
+        for way in ([add], [("EVAL", script, 1, key)],
+                    [("EVAL", script, 4, key, *keys)],
+                    [("MULTI",), add, ("EXEC",)],
+                    [("MULTI",), add, ("MGET", *keys), ("EXEC",)]):
+            r.ask("SET", key, "0.1")
+            got = r.pipeline(way)[-1]
+            sums |= {got[0] if way[1:] else got, r.ask("GET", key)}
+        r.ask("SET", key, "0.1")
+        sums.add(ask(c, "incr", key, "0.2").strip().encode())
+        r.close()
+    return sums
+
+
+@test(ci=True)
+def a_cluster_of_the_fifth_release_is_upgraded_under_load():
+    """Breaks if release 5 and this one cannot serve level 8 together, if a
+    downgrade fails before `upgrade`, or if release 5 can rejoin after it."""
+    build_release(5)
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = FIFTH
+        c.start()
+        ask(c, "keyspace", "alter", "default", "--stream", "1h")
+        ask(c, "archive", "start")
+        hammer, count = Hammer(c, keys=MANY, concurrency=1), 0
+        for step, (number, daemon) in enumerate((
+                (1, "coatcheckd"), (2, "coatcheckd"), (1, FIFTH),
+                (3, "coatcheckd"), (1, "coatcheckd"))):
+            change(c, number, daemon)
+            c.wait_homes()  # so that both releases lead groups
+            count = transfer_through_each(c, count)
+            level_7_through_each(c, step)
+            level_8_works(c)
+            if number == 2:
+                check_mixed(c, "0.3.0", "copy")
+                sums = float_sums(c)
+                expect(sums == {b"0.30000000000000004"}, f"level 8: {sums}")
+        done = json.loads(ask(c, "-o", "json", "upgrade"))
+        expect(done["changed"] and done["level"] > 8, f"upgrade: {done}")
+        c.wait_healthy()
+        hammer.interrupt()
+        old_daemon_stays_out(c, FIFTH)
+        transfer_through_each(c, count)
+        sums = float_sums(c)
+        expect(sums == {b"0.3"}, f"level 9: {sums}")
         expect(hammer.acknowledged(), "there was no load")
         hammer.verify()
 

@@ -210,18 +210,15 @@ def data_of_release_3_opens_whole():
 
 
 def stream_is_whole(c):
-    """Checks release 4's change stream. Groups deliver in any order."""
+    """Checks the sample's change stream. Groups deliver in any order."""
     with open(os.path.join(c.release, "cursor")) as cursor:
         events, _ = by_cli(c, cursor.read().strip(), 40, "-k", "orders")
     got = {event["key"]: event["value"] for event in events}
     expect(got == {f"order:{i}": str(i) for i in range(1, 41)}, events)
 
 
-@test
-def data_of_release_4_opens_whole():
-    """Breaks as for release 3, also for long members, paged strings, command
-    rules, limits, and a change stream with a cursor of that release."""
-    with Released("4", ADMIN, groups=7) as c:
+def opens_with_its_stream(release):
+    with Released(release, ADMIN, groups=7) as c:
         c.check("at the first start")
         stream_is_whole(c)
         ask(c, "upgrade")
@@ -229,6 +226,20 @@ def data_of_release_4_opens_whole():
         c.wait_healthy()
         c.check("after upgrade, when all were killed")
         stream_is_whole(c)
+
+
+@test(ci=True)
+def data_of_release_4_opens_whole():
+    """Breaks as for release 3, also for long members, paged strings, command
+    rules, limits, and a change stream with a cursor of that release."""
+    opens_with_its_stream("4")
+
+
+@test
+def data_of_release_5_opens_whole():
+    """Breaks as for release 4, also for documents, filters and channel rules;
+    or if a logged INCRBYFLOAT is replayed with another arithmetic."""
+    opens_with_its_stream("5")
 
 
 def copy_is_whole(number, command, name, **how):
@@ -241,8 +252,8 @@ def copy_is_whole(number, command, name, **how):
         c.prefix = ["env", *map("=".join, clock.items())]
         ask(c, command, os.path.join(c.folder, name))
         c.prefix = []
-        run_script(c, release, "check.sh", "" if name == "archive" else "copy",
-                   when=f"after {command}")
+        source = "copy" if name != "archive" else name if number > 4 else ""
+        run_script(c, release, "check.sh", source, when=f"after {command}")
         if number == 2:
             none_is_atomic(c)
 
@@ -259,25 +270,25 @@ def a_dump_of_release_2_is_loaded_whole():
     copy_is_whole(2, "load", "dump.jsonl")
 
 
-@test(ci=True)
+@test(full=True)
 def a_backup_of_release_3_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
     copy_is_whole(3, "restore", "backup", init=("--for-restore",))
 
 
-@test(ci=True)
+@test(full=True)
 def a_dump_of_release_3_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(3, "load", "dump.jsonl")
 
 
-@test(ci=True)
+@test(full=True)
 def a_backup_of_release_4_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
     copy_is_whole(4, "restore", "backup", init=("--for-restore",))
 
 
-@test(ci=True)
+@test(full=True)
 def a_dump_of_release_4_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(4, "load", "dump.jsonl")
@@ -288,6 +299,25 @@ def an_archive_of_release_4_is_restored_whole():
     """Breaks if archives that users keep can no longer be restored, with their
     users, scripts and settings."""
     copy_is_whole(4, "restore", "archive", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_backup_of_release_5_is_restored_whole():
+    """Breaks if backups that users keep can no longer be restored."""
+    copy_is_whole(5, "restore", "backup", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_dump_of_release_5_is_loaded_whole():
+    """Breaks if dumps that users keep can no longer be loaded."""
+    copy_is_whole(5, "load", "dump.jsonl")
+
+
+@test(ci=True)
+def an_archive_of_release_5_is_restored_whole():
+    """Breaks if archives that users keep can no longer be restored, with their
+    users, scripts and settings."""
+    copy_is_whole(5, "restore", "archive", init=("--for-restore",))
 
 
 @test(full=True)

@@ -12,7 +12,8 @@ from history.test_streams import cursor_now, set_stream
 from history.writers import writing
 from http_api.event_stream import EventStream
 from http_client import API
-from upgrades.test_mixed_releases import FOURTH, THIRD, build_release, change
+from upgrades.test_mixed_releases import (FIFTH, FOURTH, THIRD, build_release,
+                                          change)
 
 
 def roll(c, daemon, writers):
@@ -88,3 +89,10 @@ def transactions_and_streams_survive_an_upgrade_from_the_fourth_release():
     4 began does not continue through the upgrade."""
     build_release(4)
     upgrade_from(FOURTH)
+
+
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_fifth_release():
+    """Breaks as for release 4."""
+    build_release(5)
+    upgrade_from(FIFTH)
