@@ -21,10 +21,10 @@
       "restart no other node; if it lasts, check the lagging node's disk")     \
     X(QUARANTINED, quarantined, critical,                                      \
       "a replica on this node is damaged, has failed or is refused",           \
-      "keep the other nodes up, check this disk, and see `coatcheck plan`")    \
+      "check this disk; see `coatcheck plan`, then `coatcheck recover`")       \
     X(LOST, lost, critical,                                                    \
       "the data of a replica on this node is missing",                         \
-      "keep the other nodes up while it is rebuilt: see `coatcheck plan`")     \
+      "keep all nodes up; see `coatcheck plan`, then `coatcheck recover`")     \
     X(NODE_DOWN, node_down, warning,                                           \
       "this node cannot reach another node of the cluster",                    \
       "start that node, check the network, or run `coatcheck node replace`")   \

@@ -86,8 +86,8 @@ json_t *status_notes(const struct survey *s)
         note(notes, "the cluster serves no clients: it is waiting for "
                     "`coatcheck restore`");
     if (map_is_recovering(s->map))
-        note(notes, "a recovery is not finished: run `coatcheck recover` "
-                    "again");
+        note(notes, "a recovery is not finished: run `coatcheck recover "
+                    "--force` again");
     if (s->map->paused)
         note(notes, "the cluster is paused: no replica is moved or replaced "
                     "until `coatcheck resume`");

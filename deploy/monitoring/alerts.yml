@@ -22,14 +22,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: a replica on this node is damaged, has failed or is refused"
-          description: "keep the other nodes up, check this disk, and see `coatcheck plan`"
+          description: "check this disk; see `coatcheck plan`, then `coatcheck recover`"
       - alert: CoatcheckLost
         expr: coatcheck_alarm{alarm="lost"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the data of a replica on this node is missing"
-          description: "keep the other nodes up while it is rebuilt: see `coatcheck plan`"
+          description: "keep all nodes up; see `coatcheck plan`, then `coatcheck recover`"
       - alert: CoatcheckNodeDown
         expr: coatcheck_alarm{alarm="node_down"} == 1
         for: 3m

@@ -82,6 +82,17 @@ bool placement_lacks(const struct cluster_map *map, uint32_t group)
     return active < MIN_OF(balance_wanted(map, g), nodes);
 }
 
+bool placement_was_discarded(const struct cluster_map *map,
+                             const struct placed *have)
+{
+    const struct map_group *g = map_group_find(map, have->group);
+
+    for (unsigned i = 0; g && i < g->n_replicas; i++)
+        if (g->replicas[i].was && g->replicas[i].id > have->replica)
+            return true;
+    return !g && map->recovered > have->epoch;
+}
+
 void placement_restore(struct replica_restore *out, uint32_t group,
                        uint64_t replica, uint64_t term, uint64_t vote)
 {

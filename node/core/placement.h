@@ -69,6 +69,11 @@ enum placement placement_of(const struct cluster_map *map, uint32_t node,
  * have. An old replica's data may then be useful to an operator. */
 bool placement_lacks(const struct cluster_map *map, uint32_t group);
 
+/* Returns true if a recovery removed `have` from the map, by selecting another
+ * replica or by dropping the group. Its data may then exist nowhere else. */
+bool placement_was_discarded(const struct cluster_map *map,
+                             const struct placed *have);
+
 /* Builds the initial state for PLACEMENT_EMPTY from the log's term and vote. */
 void placement_restore(struct replica_restore *out, uint32_t group,
                        uint64_t replica, uint64_t term, uint64_t vote);

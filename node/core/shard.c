@@ -225,6 +225,8 @@ void shard_replica_add(struct shard *s, instant now,
     s->replicas[at] = s->near[r->group % NEAR_GROUPS] = r;
     inspect_recall_damage(s, r, restore->damage);
     replica_start(s, r, restore, fx);
+    if (restore->salvage) /* the map may have selected it before a crash */
+        recover_map(s, fx);
     s->next_deadline = (instant){0};
 }
 

@@ -85,6 +85,10 @@ struct replica_restore {
                                  again */
     const char *broken;       /* NULL, or why it must not take part */
     bool lost;                /* with `broken`: missing, not damaged */
+    bool store_damaged;       /* with `broken`: its store is wrong or missing */
+    /* With `broken`: the store's records below are valid, and a recovery can
+     * continue with this log (raft/wal/salvage.h). May be NULL. */
+    const struct wal_salvage *salvage;
     bool refused;             /* instead: it is of an older copy of the node's
                                  data directory (lineage.h) */
     bool empty;               /* it joins its group, and has no store yet: of

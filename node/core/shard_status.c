@@ -102,6 +102,16 @@ static void add_install(const struct snapshot_receive *in,
             s->install_bytes -= in->pieces[i].size;
 }
 
+static void add_stopped(const struct replica *r, struct replica_status *s)
+{
+    s->last_index = r->remains.last_index;
+    s->last_term = r->remains.last_term;
+    s->applied_index = r->remains.applied;
+    s->clock_ms = r->applied_clock_ms;
+    s->last_clock_ms = r->remains.last_clock_ms;
+    s->entries_lost = r->remains.entries_lost;
+}
+
 unsigned shard_replicas(const struct shard *s, struct replica_status *out,
                         unsigned max)
 {
@@ -120,6 +130,8 @@ unsigned shard_replicas(const struct shard *s, struct replica_status *out,
             .flushed_index = r->flushed,
             .inspection = inspect_state(r),
         };
+        if (r->remains.last_term)
+            add_stopped(r, &out[n]);
         if (!r->raft)
             continue;
         out[n].last_index = group_last(r->raft);

@@ -233,7 +233,7 @@ static bool is_thin(const struct cluster_map *map, const struct map_group *g)
     for (unsigned i = 0; i < g->n_replicas; i++)
         has += g->replicas[i].state != REPLICA_CREATING;
     return g->state == GROUP_SERVING && has < wanted &&
-           (map->n_nodes >= 3 || map->recovered);
+           (map->n_nodes >= 3 || (map->recovered && map->next_node > 3));
 }
 
 static void add_leader(const struct shard *s, const struct map_group *g,

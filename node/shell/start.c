@@ -18,6 +18,7 @@
 #include "node/shell/datadir/orphan_stores.h"
 #include "node/shell/datadir/replica_id.h"
 #include "node/shell/datadir/replicas.h"
+#include "node/shell/datadir/salvage_files.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/links.h"
@@ -45,6 +46,7 @@ struct found {
     struct placed placed; /* as the disk has it */
     enum placement what;
     bool alone;           /* it goes on alone: proto/map/map_recover.h */
+    uint64_t was;         /* with `alone`: its ID before that recovery */
     const char *broken;
     bool lost;
     bool later;           /* its store cannot be read just now */
@@ -54,6 +56,7 @@ struct found {
     uint64_t flushed;
     struct store_value slots, map;
     struct write_set kept;
+    bool readable;        /* its store's records are intact */
 
     bool in_log;
     bool finish_install;  /* the log still lacks the RESET of the store */
@@ -61,6 +64,7 @@ struct found {
     struct group_entry *entries;
     uint32_t *sizes;
     size_t n_entries;
+    struct wal_salvage *salvage; /* if `broken`, but `readable` */
 };
 
 struct starting {
@@ -68,6 +72,7 @@ struct starting {
     uint32_t node;
     struct found *v;
     unsigned count;
+    char *error;
 };
 
 /* ---- the stores ---- */
@@ -76,6 +81,7 @@ static enum status read_records(struct loop *l, struct found *f)
 {
     struct store *s = stores_find(l, f->group);
     struct group_record flushed;
+    struct members members;
     enum status st =
         store_group_record(s, NULL, &f->record_bytes, &f->record);
 
@@ -93,6 +99,7 @@ static enum status read_records(struct loop *l, struct found *f)
         f->flushed = flushed.applied_index;
     else
         f->broken = "its store's records are missing or damaged";
+    f->readable = !st && !members_decode(f->record.members, &members);
     return st;
 }
 
@@ -164,9 +171,9 @@ static void take_entries(const struct wal_recovered *log, struct found *f)
     }
 }
 
-static void each_group(void *arg, const struct wal_recovered *log, unsigned i)
+static void each_group(struct starting *s, const struct wal_recovered *log,
+                       unsigned i)
 {
-    struct starting *s = arg;
     struct found *f = found_of(s, log->groups[i].group);
 
     if (!f) {
@@ -196,6 +203,12 @@ static void each_group(void *arg, const struct wal_recovered *log, unsigned i)
         f->broken = "there is a gap between its store and its log";
         return;
     }
+    if (f->log.first <= f->record.applied_index &&
+        wal_recovered_entry(log, f->group, f->record.applied_index).term !=
+            f->record.applied_term) {
+        f->broken = "log and store contradict each other";
+        return;
+    }
     take_entries(log, f);
 }
 
@@ -209,6 +222,8 @@ static void add_replica(struct loop *l, struct found *f, bool again)
         .later = f->later,
         .broken = f->broken,
         .lost = f->lost,
+        .store_damaged = !f->readable || f->placed.differs,
+        .salvage = f->salvage,
         .damage = f->placed.damage,
         .refused = l->refused,
         .record = f->record,
@@ -261,6 +276,7 @@ static void release_found(struct found *f)
         blob_unref(f->entries[i].payload);
     free(f->entries);
     free(f->sizes);
+    wal_salvage_free(f->salvage);
     store_value_release(&f->slots);
     store_value_release(&f->map);
     write_set_release(&f->kept);
@@ -355,7 +371,7 @@ static void add_found(void *arg, uint32_t group)
     s->v = xrealloc(s->v, (s->count + 1) * sizeof *s->v);
     f = &s->v[s->count++];
     *f = (struct found){.group = group, .replica = r ? r->id : 0,
-                        .alone = r && r->was};
+                        .alone = r && r->was, .was = r ? r->was : 0};
 }
 
 /* All that the map has for this node, and all that is there. */
@@ -421,6 +437,75 @@ static void judge(struct starting *s, struct found *f, bool log_lost)
         f->broken = "its log is missing";
         f->lost = true;
     }
+}
+
+/* Returns true if a recovery has selected it, and its ID is still the old one.
+ * Any salvage may then be only partly in the log. */
+static bool is_selected(const struct found *f)
+{
+    return f->was && f->was == f->placed.replica;
+}
+
+/* Preserves what a recovery needs to continue from the broken replicas. */
+static enum status salvage(struct starting *s, const struct wal_recovered *log)
+{
+    struct wal_salvage **v = xcalloc(s->count + 1, sizeof(void *));
+    enum status st = STATUS_OK;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < s->count; i++) {
+        struct found *f = &s->v[i];
+        if (f->what != PLACEMENT_READY || !f->readable)
+            continue;
+        if (!f->broken && salvage_files_exist(s->n, f->group)) {
+            if (is_selected(f))
+                f->broken = "its recovery was interrupted";
+            else
+                salvage_files_keep(s->n, f->group, false);
+        }
+        if (!f->broken)
+            continue;
+        if (is_selected(f))
+            f->replica = f->was; /* replicas_rename() continues from here */
+        v[n++] = f->salvage =
+            wal_salvage_new(f->group, f->record.applied_index,
+                            f->record.applied_term, f->install_id);
+    }
+    wal_salvage_collect(log, v, n);
+    for (unsigned i = 0; i < n && !st; i++) {
+        uint32_t group = v[i]->group;
+        st = salvage_files_save(s->n, log, found_of(s, group)->replica, v[i]);
+        if (st)
+            snprintf(s->error, DATADIR_ERROR_SIZE,
+                     "cannot read %s/groups/%u/salvage/entries: %s",
+                     s->n->dir.path, group, file_status_text(st));
+    }
+    free(v);
+    return st;
+}
+
+static enum status take_log(void *arg, const struct wal_recovered *log)
+{
+    struct starting *s = arg;
+
+    for (unsigned i = 0; i < log->n_groups; i++) {
+        const struct wal_recovered_group *g = &log->groups[i];
+        struct found *f = found_of(s, g->group);
+        enum status st = STATUS_OK;
+        if (f && f->broken == unopened && !g->quarantined &&
+            stores_rebuild_current(s->n, g->group, g->install_id)) {
+            f->broken = NULL;
+            st = read_store(loop_of(s->n, f->group), f, s->error);
+        }
+        if (st != STATUS_OK)
+            return st;
+        each_group(s, log, i);
+    }
+    if (log->lost_unnamed)
+        replicas_log_lost(s->n);
+    for (unsigned i = 0; i < s->count; i++)
+        judge(s, &s->v[i], log->lost_unnamed);
+    return salvage(s, log);
 }
 
 /* Who runs from now on? One that has not got as far as the log comes when all
@@ -499,9 +584,15 @@ static enum status make_shards(struct starting *s, char *error)
         make_shard(&n->loops[i]);
     shard_access_restore(n->loops[0].prepared,
                          rights_bytes(n->loops[0].rights));
-    for (unsigned i = 0; i < s->count; i++)
-        if (runs(&s->v[i]))
-            add_replica(loop_of(n, s->v[i].group), &s->v[i], false);
+    for (unsigned i = 0; i < s->count; i++) {
+        struct found *f = &s->v[i];
+        if (!runs(f))
+            continue;
+        add_replica(loop_of(n, f->group), f, false);
+        replicas_salvaged(n, f->group, f->salvage);
+        f->salvage = NULL;
+    }
+    replicas_rename(n);
     return STATUS_OK;
 }
 
@@ -510,8 +601,7 @@ enum status start_replicas(struct node *n, char *error)
     const struct cluster_map *map = n->dir.map;
     const struct map_node *self =
         map_node_of_directory(map, n->dir.directory);
-    struct starting s = {.n = n, .node = self ? self->id : 0};
-    bool lost_unnamed = false;
+    struct starting s = {.n = n, .node = self ? self->id : 0, .error = error};
     enum status st;
 
     if (!self) {
@@ -536,13 +626,9 @@ enum status start_replicas(struct node *n, char *error)
         if (is_ours(&s, &s.v[i]))
             st = read_store(loop_of(n, s.v[i].group), &s.v[i], error);
     if (st == STATUS_OK)
-        st = walfiles_open(n, each_group, &s, &lost_unnamed, error);
+        st = walfiles_open(n, take_log, &s, error);
     if (st != STATUS_OK)
         goto out;
-    if (lost_unnamed)
-        replicas_log_lost(n);
-    for (unsigned i = 0; i < s.count; i++)
-        judge(&s, &s.v[i], lost_unnamed);
     FAILPOINT_PASS(START_LOG_OPENED);
     st = finish_installs(&s);
     FAILPOINT_PASS(START_LEFTOVERS);
@@ -624,7 +710,8 @@ bool start_again(struct loop *l, const struct log_copy *log)
 void start_unopened(struct loop *l, uint32_t group, enum status why)
 {
     const struct replica_restore r = {
-        .group = group, .later = is_no_damage(why), .broken = unopened};
+        .group = group, .later = is_no_damage(why), .broken = unopened,
+        .store_damaged = true};
 
     shard_replica_restart(l->shard, node_now(), &r, &l->fx);
     loop_drain(l);

@@ -12,12 +12,10 @@
 #include "node/shell/wal/disk.h"
 #include "node/shell/wal/walfiles.h"
 
-static void ignore_group(void *arg, const struct wal_recovered *log,
-                         unsigned i)
+static enum status ignore_log(void *arg UNUSED,
+                              const struct wal_recovered *log UNUSED)
 {
-    (void)arg;
-    (void)log;
-    (void)i;
+    return STATUS_OK;
 }
 
 void start_first_records(const struct cluster_map *map,
@@ -67,8 +65,7 @@ static enum status make_log(struct node *n, const struct cluster_map *map,
                             uint32_t node, char *error)
 {
     static const uint8_t none[WAL_INSTALL_ID_BYTES];
-    bool unnamed;
-    enum status st = walfiles_open(n, ignore_group, NULL, &unnamed, error);
+    enum status st = walfiles_open(n, ignore_log, NULL, error);
 
     if (st != STATUS_OK)
         return st;

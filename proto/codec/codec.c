@@ -123,6 +123,8 @@ static void replica_fill(struct arena *a, const struct replica_status *from,
     to->claim = binary(from->claim);
     to->has_inspection = from->inspection != INSPECTION_NONE;
     to->inspection = from->inspection;
+    to->has_last_clock = (to->last_clock = from->last_clock_ms) != 0;
+    to->has_entries_lost = (to->entries_lost = from->entries_lost) != 0;
     to->has_last_term = to->has_clock = from->last_term != 0;
     to->last_term = from->last_term;
     to->clock = from->clock_ms;
@@ -320,6 +322,8 @@ static void replica_read(const Coat__Wire__ReplicaStatus *from,
         .install_of = from->install_of,
         .last_term = from->last_term,
         .clock_ms = from->clock,
+        .last_clock_ms = from->last_clock,
+        .entries_lost = from->entries_lost,
         .claim = of_binary(from->claim),
         .inspection = from->inspection <= INSPECTION_FAILED
                           ? (enum inspection)from->inspection

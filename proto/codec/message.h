@@ -163,6 +163,7 @@ struct replica_status {
     unsigned n_voters;
     struct slice claim; /* if it was asked for: claims.h */
     enum inspection inspection;
+    uint64_t last_clock_ms, entries_lost; /* of a salvaged log; 0: unknown */
 };
 
 /* Bytes of a node's memory, by what holds them; client.proto, NodeMemory. */

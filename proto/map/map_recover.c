@@ -139,6 +139,16 @@ enum status map_recover_change(struct cluster_map *map,
     return rv;
 }
 
+uint64_t map_recover_floor(const struct cluster_map *map)
+{
+    uint64_t floor = 0;
+
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].settle && map->groups[i].settle != UINT64_MAX)
+            floor = MAX_OF(floor, map->groups[i].floor + VERSION_LEAP);
+    return floor;
+}
+
 void map_recover_leap(struct cluster_map *map)
 {
     map->epoch += MAP_LEAP;

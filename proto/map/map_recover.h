@@ -29,6 +29,7 @@
 #include "proto/map/map_change.h"
 
 #define MAP_LEAP (UINT64_C(1) << 32) /* epochs skipped by a recovery */
+#define VERSION_LEAP (UINT64_C(1) << 40) /* versions skipped by one */
 
 /* The part of map_change_apply() for MAP_NODE_LOST to MAP_RECOVER_LAST. Sets
  * `*same` if nothing changed. */
@@ -39,6 +40,10 @@ MUST_CHECK enum status map_recover_change(struct cluster_map *map,
 
 /* Returns true while the slot ownership of any data group is unresolved. */
 bool map_is_recovering(const struct cluster_map *map);
+
+/* Returns the highest version to which a finished recovery has made a group
+ * jump, or 0. A survivor may have lost the entry with that jump. */
+uint64_t map_recover_floor(const struct cluster_map *map);
 
 /* Advances the epoch and id counters past those of any map that was lost. */
 void map_recover_leap(struct cluster_map *map);

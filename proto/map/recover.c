@@ -127,6 +127,13 @@ static bool votes(const struct replica_status *r)
     return is_one_of(r->role, roles, ARRAY_LEN(roles));
 }
 
+static bool is_damaged(const struct replica_status *r)
+{
+    static const char *const roles[] = {"quarantined", "lost"};
+
+    return is_one_of(r->role, roles, ARRAY_LEN(roles));
+}
+
 /* Returns true if the replica has valid, though possibly outdated, data. */
 static bool has_data(const struct replica_status *r)
 {
@@ -134,7 +141,8 @@ static bool has_data(const struct replica_status *r)
                                         "starting", "learner", "rebuilding",
                                         "sealed", "recovering"};
 
-    return r->last_term && is_one_of(r->role, roles, ARRAY_LEN(roles));
+    return r->last_term &&
+           (is_damaged(r) || is_one_of(r->role, roles, ARRAY_LEN(roles)));
 }
 
 static const struct replica_status *replica_of(const struct recover_input *q,
@@ -202,14 +210,49 @@ static bool may_have_data(const struct recover_input *q,
              : row->state == REPLICA_ACTIVE;
 }
 
-static const struct replica_status *furthest(const struct recover_input *q,
-                                             const struct map_group *g)
+/* Returns true for a damaged replica whose store may be intact, but whose log
+ * its node has not salvaged. That happens when the node starts. */
+static bool needs_restart(const struct recover_input *q,
+                          const struct map_group *g,
+                          const struct map_replica *row)
+{
+    const struct replica_status *r = replica_of(q, g, row);
+
+    return r && is_damaged(r) && !r->last_term &&
+           row->state != REPLICA_CREATING &&
+           r->inspection != INSPECTION_DAMAGED;
+}
+
+/* Finds a replica that may have more data than those that report some. Once
+ * nodes are lost, a `running` survivor does not wait for it. */
+static void find_awaited(const struct recover_input *q,
+                         const struct map_group *g, bool running,
+                         struct recover_group *out)
+{
+    for (unsigned i = 0; i < g->n_replicas && !(running && q->n_lost); i++) {
+        const struct map_replica *row = &g->replicas[i];
+        if (needs_restart(q, g, row))
+            out->not_yet = "a damaged replica may have its data: restart that "
+                           "node with this release";
+        else if (may_have_data(q, g, row))
+            out->not_yet = "a replica that is not running may have its data: "
+                           "see `coatcheck status`";
+        else
+            continue;
+        out->awaited = row->node;
+    }
+}
+
+/* With `running`, ignores the damaged replicas. */
+static const struct replica_status *
+furthest(const struct recover_input *q, const struct map_group *g, bool running)
 {
     const struct replica_status *most = NULL;
 
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
-        if (r && has_data(r) && (!most || is_further(r, most)))
+        if (r && has_data(r) && !(running && is_damaged(r)) &&
+            (!most || is_further(r, most)))
             most = r;
     }
     return most;
@@ -260,6 +303,8 @@ static bool is_better(const struct recover_input *q,
         return risk_of(x) < risk_of(y);
     if (x != y && same_log_end(a, b))
         return x == INSPECTION_SOUND;
+    if (is_damaged(a) != is_damaged(b) && same_log_end(a, b))
+        return is_damaged(b);
     return is_further(a, b);
 }
 
@@ -267,7 +312,7 @@ static bool is_better(const struct recover_input *q,
 static const struct replica_status *
 replacement_of(const struct recover_input *q, const struct map_group *g)
 {
-    const struct replica_status *best = furthest(q, g);
+    const struct replica_status *best = furthest(q, g, false);
 
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
@@ -275,6 +320,43 @@ replacement_of(const struct recover_input *q, const struct map_group *g)
             best = r;
     }
     return best;
+}
+
+/* Returns true if the logs of a majority contain all of `r`'s. */
+static bool is_on_majority(const struct recover_input *q,
+                           const struct map_group *g,
+                           const struct replica_status *r)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *x = replica_of(q, g, &g->replicas[i]);
+        n += x && has_data(x) && g->replicas[i].state == REPLICA_ACTIVE &&
+             x->last_term == r->last_term && x->last_index >= r->last_index;
+    }
+    return n > g->n_replicas / 2;
+}
+
+/* Adds what the salvaged logs show. None of their entries is applied, but no
+ * write was acknowledged elsewhere before one that reached a majority. */
+static void describe_salvage(const struct recover_input *q,
+                             const struct map_group *g,
+                             struct recover_group *out)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        uint64_t end = r ? r->last_index + r->entries_lost : 0;
+        if (!r || !has_data(r))
+            continue;
+        if (r->entries_lost && end > out->last_index + out->entries_lost)
+            out->entries_lost = end - out->last_index;
+        if (r->last_clock_ms && r->last_term == out->last_term &&
+            r->last_index <= out->last_index && r->last_index > out->certain &&
+            is_on_majority(q, g, r)) {
+            out->certain = r->last_index;
+            out->since_ms = r->last_clock_ms;
+        }
+    }
 }
 
 static void describe_replacement(const struct recover_input *q,
@@ -289,6 +371,7 @@ static void describe_replacement(const struct recover_input *q,
     out->last_term = heir->last_term;
     out->last_index = heir->last_index;
     out->store = store_of(q, heir);
+    out->quarantined = is_damaged(heir);
     if (!same_log_end(heir, most)) {
         out->ahead.node = map_replica_find(g, most->replica)->node;
         out->ahead.last_term = most->last_term;
@@ -313,24 +396,26 @@ struct recover_group recover_group(const struct recover_input *q,
                                    const struct map_group *g)
 {
     struct recover_group out = {.group = g->id, .state = RECOVER_GONE};
-    const struct replica_status *most = furthest(q, g);
+    const struct replica_status *most = furthest(q, g, false);
+    const struct replica_status *running = furthest(q, g, true);
 
-    count(q, g, most, &out);
-    if (most)
-        out.state = out.left > out.voters / 2 ? RECOVER_FINE : RECOVER_LOST;
-    if (out.state != RECOVER_LOST) {
-        for (unsigned i = 0; !most && i < g->n_replicas; i++) {
-            if (!may_have_data(q, g, &g->replicas[i]))
-                continue;
-            out.awaited = g->replicas[i].node;
-            out.not_yet = "a replica that is not running may have its data: "
-                          "see `coatcheck status`";
-        }
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        out.damaged += r && is_damaged(r);
+    }
+    count(q, g, running, &out);
+    if (running && out.left > out.voters / 2) {
+        out.state = RECOVER_FINE;
         return out;
     }
-    if (most->leader && !g->sealed)
+    find_awaited(q, g, running, &out);
+    if (!most)
+        return out;
+    out.state = RECOVER_LOST;
+    if (running && running->leader && !g->sealed && !out.not_yet)
         out.not_yet = "it may still have a leader: try again in a few seconds";
     describe_replacement(q, g, most, &out);
+    describe_salvage(q, g, &out);
     return out;
 }
 
@@ -373,7 +458,7 @@ static bool claim_of(const struct recover_input *q, const struct map_group *g,
                      enum recover_state state, struct claim *out)
 {
     const struct replica_status *r =
-        state == RECOVER_LOST ? replacement_of(q, g) : furthest(q, g);
+        state == RECOVER_LOST ? replacement_of(q, g) : furthest(q, g, true);
 
     return !claim_decode(r->claim, out) && out->group == g->id;
 }

@@ -1,7 +1,7 @@
 /* recover.h - assesses what survives of groups after nodes are permanently
- * lost.
+ * lost, or replicas are damaged.
  *
- * An operator names the lost nodes. The status reports of all other nodes then
+ * An operator names any lost nodes. The status reports of all other nodes then
  * show whether each group still has a majority. If not, they show which
  * surviving replica is most up to date, and since when acknowledged writes may
  * be missing from it. Pure; the reports are untrusted input.
@@ -10,7 +10,7 @@
  * 3.6.1: of two logs that end in the same term, the longer contains the
  * shorter). A replica with a damaged or unreadable store is chosen only if
  * there is no better one, or if its log is ahead and the operator prefers
- * that. */
+ * that. A quarantined replica counts with the readable start of its log. */
 #ifndef PROTO_MAP_RECOVER_H
 #define PROTO_MAP_RECOVER_H
 
@@ -58,12 +58,16 @@ struct recover_group {
     uint32_t group;
     enum recover_state state;
     unsigned voters, left; /* number of voters: total and surviving */
-    /* RECOVER_GONE: a node that may still have data (see `not_yet`), or 0 */
+    unsigned damaged;      /* replicas that are quarantined or lost */
+    /* A node that may have more data than it reports (see `not_yet`), or 0 */
     uint32_t awaited;
     /* RECOVER_LOST: the replica chosen to continue. */
     uint32_t node;
     uint64_t replica;
     uint64_t last_term, last_index;
+    bool quarantined;      /* the chosen replica is quarantined or lost */
+    /* At least this many entries followed `last_index` in a damaged log. */
+    uint64_t entries_lost;
     enum inspection store;
     struct {
         uint32_t node; /* 0: none */

@@ -1,16 +1,18 @@
 /* cmd_recover.c - the `recover` command, for a cluster that has lost most of
- * its machines (proto/map/recover.h). */
+ * its machines, or of a group's replicas (proto/map/recover.h). */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "client/cli/admin/meta_request.h"
 #include "client/cli/admin/slot_locks.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/cluster/recover_force.h"
 #include "client/cli/cluster/recover_read.h"
 #include "client/cli/report.h"
+#include "proto/map/map_recover.h"
 #include "proto/map/recover.h"
 #include "proto/op/round.h"
 
@@ -74,11 +76,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
                    "unexpected argument '%s': list the lost nodes with --lost",
                    arg);
         return 0;
-    case ARGP_KEY_END:
-        if (!a->n_lost)
-            argp_error(state,
-                       "missing --lost: list the lost nodes, as in --lost 2,3");
-        return 0;
     default:
         return ARGP_ERR_UNKNOWN;
     }
@@ -86,7 +83,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"lost", KEY_LOST, "NODE,...", 0,
-     "The numbers of the nodes that are permanently lost", 0},
+     "The numbers of the nodes that are permanently lost, if any", 0},
     {"force", KEY_FORCE, 0, 0,
      "Restart the affected groups from their surviving replicas; writes that "
      "those replicas lack are lost", 0},
@@ -101,7 +98,8 @@ static const struct argp_option options[] = {
 
 static const struct argp argp = {
     options, take, "",
-    "Use this after machines are lost permanently. It shows which groups have "
+    "Use this after machines are lost permanently, or if so many replicas are "
+    "damaged that the cluster cannot rebuild them. It shows which groups have "
     "lost the majority of their replicas, which replicas survive, and the time "
     "after which acknowledged writes may be missing. It changes nothing "
     "without --force.\v"
@@ -162,8 +160,19 @@ static void print_store(const struct cli *cli, const struct recover_group *g)
     fprintf(cli->out, "  the store of node %" PRIu32 " %s: %s\n", g->node,
             flaw_of(g->store),
             g->store == INSPECTION_DAMAGED
-                ? "records of any age are missing, and the group may stop"
+                ? "records of any age are missing or wrong, and the group may "
+                  "stop"
                 : "it may be damaged");
+}
+
+static void print_damage(const struct cli *cli, const struct recover_group *g)
+{
+    if (g->damaged)
+        fprintf(cli->out, "  %u of its replicas %s damaged; --force keeps the "
+                "damaged files\n", g->damaged, g->damaged == 1 ? "is" : "are");
+    if (g->awaited)
+        fprintf(cli->out, "  but check node %" PRIu32 ": %s\n", g->awaited,
+                g->not_yet);
 }
 
 static void print_lost(const struct cli *cli, const struct recover_group *g,
@@ -179,7 +188,15 @@ static void print_lost(const struct cli *cli, const struct recover_group *g,
     fprintf(cli->out,
             "%s has lost its majority: %u of %u voters %s left\n", name,
             g->left, g->voters, g->left == 1 ? "is" : "are");
+    print_damage(cli, g);
     print_survivor(cli, g);
+    if (g->quarantined)
+        fputs("  that replica is quarantined: it continues from its store and "
+              "the readable start of its log\n", cli->out);
+    if (g->entries_lost)
+        fprintf(cli->out, "  at least %" PRIu64 " later %s lost\n",
+                g->entries_lost,
+                g->entries_lost == 1 ? "entry is" : "entries are");
     fprintf(cli->out, "  %s acknowledged %s may be missing\n",
             g->group ? "writes" : "cluster map changes", since);
     if (open == 1)
@@ -198,10 +215,8 @@ static void print_gone(const struct cli *cli, const struct recover_group *g,
 {
     fprintf(cli->out, "%s is gone: no surviving node has its data (%u of %d "
             "slots)\n", name, slots, SLOT_COUNT);
-    if (g->not_yet)
-        fprintf(cli->out, "  but check node %" PRIu32 ": %s\n", g->awaited,
-                g->not_yet);
-    else if (g->group)
+    print_damage(cli, g);
+    if (!g->not_yet && g->group)
         fprintf(cli->out, "  --force removes it from the cluster and gives its "
                 "slots, without their keys, to the other groups\n");
 }
@@ -291,6 +306,10 @@ static void print_report(const struct cli *cli, const struct survey *s,
                 "that have moved, any key may be missing, however old\n");
     if (map->level >= LEVEL_OF_ROUNDS && touches_data(map, all))
         print_transactions(cli, s);
+    if (map->archive_interval_ms && fine < map->n_groups)
+        fputs("the archive or a standby may have the missing writes; after "
+              "--force, the archive starts a new timeline, and standbys must "
+              "be created again\n", cli->out);
     fprintf(cli->out, "%u of %u groups have their majority, %u have lost it, "
             "%u are gone%s\n", fine, map->n_groups, lost,
             map->n_groups - fine - lost,
@@ -318,6 +337,7 @@ static json_t *group_json(const struct cluster_map *map,
     json_object_set_new(j, "slots", json_integer(map_slots_of(map, g->group)));
     json_object_set_new(j, "voters", json_integer(g->voters));
     json_object_set_new(j, "voters_left", json_integer(g->left));
+    json_object_set_new(j, "damaged", json_integer(g->damaged));
     if (g->state != RECOVER_LOST)
         return j;
     json_object_set_new(j, "node", json_integer(g->node));
@@ -326,6 +346,8 @@ static json_t *group_json(const struct cluster_map *map,
     json_object_set_new(j, "last_index", json_u64(g->last_index));
     json_object_set_new(j, "certain_index", json_u64(g->certain));
     json_object_set_new(j, "missing_after_ms", json_u64(g->since_ms));
+    json_object_set_new(j, "quarantined", json_boolean(g->quarantined));
+    json_object_set_new(j, "entries_lost", json_u64(g->entries_lost));
     json_object_set_new(j, "store", json_string(store_word(g->store)));
     if (g->ahead.node)
         json_object_set_new(
@@ -392,9 +414,15 @@ static int check(struct cli *cli, const struct recover_input *q,
         heirs += i && all[i].state != RECOVER_GONE &&
                  q->map->groups[i].state == GROUP_SERVING;
         name_group(all[i].group, name, sizeof name);
+        if (all[i].awaited)
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
+                             "be recovered yet: on node %" PRIu32 ", %s", name,
+                             all[i].awaited, all[i].not_yet);
         if (all[i].state == RECOVER_GONE && !all[i].group)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: no "
-                             "surviving node has the meta group's data");
+                             "surviving node has the meta group's data: save "
+                             "the keys with `coatcheck dump`, or restore a "
+                             "backup, into a new cluster");
         if (all[i].not_yet)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
                              "be recovered yet: %s", name, all[i].not_yet);
@@ -419,7 +447,7 @@ static int force(struct cli *cli, const struct survey *s,
 {
     struct claims_summary said = {0};
     int code = check(cli, q, all, a);
-    bool affected;
+    bool affected, damaged = false;
 
     if (code)
         return code;
@@ -442,10 +470,16 @@ static int force(struct cli *cli, const struct survey *s,
     fprintf(cli->out,
             "All slots are served again. Each group that lost its majority has "
             "one replica until nodes are available for more (see `coatcheck "
-            "plan`).\n"
-            "Keep the lost nodes off. A lost node that returns is refused and "
-            "keeps its data. But if several return and cannot reach the other "
-            "nodes, they could serve their old data.\n");
+            "plan`).\n");
+    for (unsigned i = 0; i < q->map->n_groups; i++)
+        damaged |= all[i].state != RECOVER_FINE && all[i].damaged;
+    if (damaged)
+        fputs("The damaged files stay in groups/*.damaged-* of the data "
+              "directories until you delete them.\n", cli->out);
+    if (q->n_lost)
+        fputs("Keep the lost nodes off. A lost node that returns is refused "
+              "and keeps its data. But if several return and cannot reach the "
+              "other nodes, they could serve their old data.\n", cli->out);
     return 0;
 }
 
@@ -495,10 +529,11 @@ static int judge(struct cli *cli, const struct survey *s,
                          "new cluster and restore again");
     else if (needed && a->force)
         code = force(cli, s, q, all, foreseen, a);
-    else if (fine == map->n_groups)
+    else if (fine == map->n_groups && !map_is_recovering(map))
         code = cli_error(cli, EXIT_REFUSED,
                          "recover: refused: there is nothing to do: every "
-                         "group has its majority; use `coatcheck node replace` "
+                         "group has its majority, and rebuilds damaged "
+                         "replicas itself; use `coatcheck node replace` "
                          "or `node remove` for lost nodes");
     else if (cli->output == OUTPUT_JSON)
         print_json(cli, s, all, foreseen, false);
@@ -558,6 +593,34 @@ static int refresh(struct cli *cli, struct found *f)
     return code;
 }
 
+/* Returns true if the replica that an earlier run chose is not running yet. */
+static bool survivor_is_starting(const struct recover_input *q)
+{
+    struct buf why = {0};
+    bool possible = recover_possible(q, &why);
+
+    buf_release(&why);
+    for (unsigned i = 0; possible && i < q->map->n_groups; i++) {
+        const struct map_group *g = &q->map->groups[i];
+        if (g->n_replicas == 1 && g->replicas[0].was &&
+            recover_group(q, g).awaited)
+            return true;
+    }
+    return false;
+}
+
+static int await_survivors(struct cli *cli, struct found *f)
+{
+    enum { POLL_MS = 200 };
+    uint64_t end = meta_request_now() + cli->timeout;
+    int code;
+
+    while (!(code = refresh(cli, f)) && survivor_is_starting(&f->q) &&
+           meta_request_now() < end)
+        meta_request_pause(POLL_MS);
+    return code;
+}
+
 /* Verifies the surviving stores, unless recovery would be refused anyway. That
  * can take long, so the cluster is surveyed again afterward. */
 static int read_stores(struct cli *cli, struct found *f)
@@ -592,7 +655,7 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     f.q = (struct recover_input){.lost = a.lost, .n_lost = a.n_lost,
                                  .prefer_latest = a.prefer == PREFER_LATEST};
-    code = refresh(cli, &f);
+    code = await_survivors(cli, &f);
     /* Verify twice, to cover replicas that were not yet running the first
      * time. */
     for (unsigned i = 0; i < 2 && !code && !a.no_read; i++)

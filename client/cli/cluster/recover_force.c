@@ -24,6 +24,7 @@ struct forcing {
     bool edits_locally;      /* the meta group is down: edit `map` locally */
     struct cluster_map *map; /* the edited map, sent to the nodes */
     uint64_t epoch;          /* map epoch that all survivors must reach */
+    uint64_t floor;          /* map_recover_floor() before any change */
 };
 
 struct recover_status *recover_answers(const struct survey *s)
@@ -172,6 +173,8 @@ static int begin(struct forcing *f, const struct recover_input *q)
 
     if (f->edits_locally && !map_group_find(f->map, 0)->sealed)
         map_recover_leap(f->map);
+    if (!f->n_lost) /* no absent node can have assigned a node number */
+        f->map->next_node = q->map->next_node;
     for (unsigned i = 0; i < f->n_lost && !code; i++)
         if (map_node_find(q->map, f->lost[i])) /* skip nodes already removed */
             code = change(f, (struct map_change){.kind = (int)MAP_NODE_LOST,
@@ -385,11 +388,12 @@ static int settle(struct forcing *f, struct claims_summary *said)
         forget(&c);
         if (meta_request_now() >= end)
             return cli_error(f->cli, EXIT_UNAVAILABLE,
-                             "recover: some groups have no leader yet: run the "
-                             "command again");
+                             "recover: some groups have no leader yet: see "
+                             "`coatcheck status`, then run the command again");
         meta_request_pause(POLL_MS);
     }
     highest = claims_settle(c.s.map, c.v, c.n, c.owner, said);
+    highest = MAX_OF(highest, f->floor);
     code = assign_slots(f, &c);
     memcpy(c.s.map->owner, c.owner, sizeof c.owner);
     if (!code)
@@ -414,6 +418,7 @@ int recover_force(struct cli *cli, const struct survey *found,
     int code;
 
     f.map = map_copy(q->map);
+    f.floor = map_recover_floor(q->map);
     f.edits_locally = recover_group(q, meta).state == RECOVER_LOST;
     code = begin(&f, q);
     if (!code)

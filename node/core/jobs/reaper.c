@@ -37,6 +37,7 @@ enum {
     LOOK_AHEAD_MS = 5000, /* clocks may change their mind meanwhile */
     PURGE_EVERY_MS = 500,
     STALLED_MS = 200,     /* after a look that the store could not serve */
+    DAMAGED_MS = 10000,   /* after one that reached a damaged block */
     SWEEP_FIELDS = 2048,  /* of hashes, shared among the lines of one sweep */
 };
 
@@ -449,6 +450,9 @@ void reaper_on_due(struct shard *s, const struct event *e, struct effects *fx)
         expiry_looked(x, 1, slice_of("", 0)); /* as if nothing was learned */
         if (e->due.status == STATUS_STALLED) {
             g->look_at = instant_add(s->now, MS(STALLED_MS));
+            look_by(s, g->look_at);
+        } else if (replica_tolerates(s, r, e->due.status)) {
+            g->look_at = instant_add(s->now, MS(DAMAGED_MS));
             look_by(s, g->look_at);
         } else if (r->raft) {
             replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read",

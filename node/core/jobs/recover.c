@@ -17,9 +17,16 @@ enum {
 static void restart_as_survivor(struct shard *s, struct replica *r,
                                 struct effects *fx)
 {
-    if (r->raft)
+    bool damaged = r->remains.last_term &&
+                   (r->mode == REPLICA_QUARANTINED || r->mode == REPLICA_LOST);
+
+    if (r->raft || damaged)
         replica_stop(s, r, REPLICA_FAILED, "it restarts from its disk as the "
                                            "only replica, for recovery", fx);
+    if (damaged) {
+        r->reopen = r->remains.store_damaged; /* clears a compaction's error */
+        r->remains = (struct remains){0};
+    }
     if (r->mode != REPLICA_FAILED)
         return;
     r->restarts = 0;
@@ -95,24 +102,25 @@ static void add_slots(const struct cluster_map *map, uint32_t group,
 static uint64_t claim_index(const struct shard *s, const struct replica *r)
 {
     const struct map_group *g = map_group_find(s->map, r->group);
+    uint64_t applied = r->raft ? r->applied : r->remains.applied;
 
-    return g && g->settle == UINT64_MAX && g->floor
-               ? MIN_OF(g->floor, r->applied)
-               : r->applied;
+    return g && g->settle == UINT64_MAX && g->floor ? MIN_OF(g->floor, applied)
+                                                    : applied;
 }
 
 bool recover_claim(const struct shard *s, const struct replica *r,
                    struct claim *out)
 {
     const struct move *m = &r->machine.move;
-    bool leads = !r->sealed && mover_leads(r);
+    bool leads = r->raft && !r->sealed && mover_leads(r);
 
-    if (!r->group || !r->raft)
+    if (!r->group || !(r->raft || r->remains.last_term))
         return false;
     *out = (struct claim){
         .group = r->group,
         .final = leads && !r->jobs->mover.proposed,
-        .open = !leads && group_last(r->raft) > r->applied,
+        .open = r->raft ? !leads && group_last(r->raft) > r->applied
+                        : r->remains.last_index > r->remains.applied,
         .version = (claim_index(s, r) + r->machine.version_offset) << 10,
         .move = m->phase == MOVE_NONE ? 0 : m->id,
         .other = m->phase == MOVE_NONE ? 0 : m->other,

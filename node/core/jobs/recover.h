@@ -6,7 +6,10 @@
  * disk under a new ID (`alone` in raft/group.h), and commits its whole log. It
  * serves clients once it has applied an OP_RECOVER. For the meta group, that
  * entry installs the map that was built while the group had no leader. For
- * other groups, it raises the versions and sets the owned slots. */
+ * other groups, it raises the versions and sets the owned slots.
+ *
+ * A quarantined replica can be the survivor too (struct remains). The shell
+ * replaces a damaged log by its salvage before it answers EFFECT_RESTART. */
 #ifndef NODE_CORE_JOBS_RECOVER_H
 #define NODE_CORE_JOBS_RECOVER_H
 
@@ -30,7 +33,7 @@ bool recover_waits(const struct shard *s, const struct replica *r);
 void recover_turn(struct shard *s, struct replica *r, struct effects *fx);
 
 /* Reports the slots that the group owns according to this replica's applied
- * state. Returns false for the meta group or a replica that is not running. */
+ * state. Returns false for the meta group or a replica without usable data. */
 MUST_CHECK bool recover_claim(const struct shard *s, const struct replica *r,
                               struct claim *out);
 

@@ -247,6 +247,13 @@ static uint64_t apply_limit(const struct replica *r)
                : r->committed;
 }
 
+/* Returns true if the group's only store has a damaged block. Each step then
+ * takes one entry, so that the one that needs the block can be skipped. */
+static bool is_last_and_damaged(const struct replica *r)
+{
+    return replica_has_bad_block(r) && group_members(r->raft)->n == 1;
+}
+
 /* Choose the step's entries and name what they need. False: the replica had to
  * stop. */
 static bool collect(struct shard *s, struct replica *r, struct effects *fx)
@@ -264,7 +271,7 @@ static bool collect(struct shard *s, struct replica *r, struct effects *fx)
 
         assert(e);
         if (i > r->applied + 1 &&
-            (a->bytes >= STEP_BYTES ||
+            (a->bytes >= STEP_BYTES || is_last_and_damaged(r) ||
              i - r->applied > entries_max(a) ||
              step->view.n >= STEP_KEYS || step->view.n_wishes >= STEP_WISHES ||
              step->needs_calls >= STEP_CALLS ||
@@ -274,7 +281,9 @@ static bool collect(struct shard *s, struct replica *r, struct effects *fx)
             st = e->payload ? machine_needs(&r->machine, step, i,
                                             blob_slice(e->payload))
                             : STATUS_CORRUPT;
-        if (st != STATUS_OK && is_given_up(s, r->group, i)) {
+        if ((st != STATUS_OK ||
+             (e->type == ENTRY_COMMAND && is_last_and_damaged(r))) &&
+            is_given_up(s, r->group, i)) {
             if (i > r->applied + 1)
                 break; /* its step is its own */
             log_warn("entry_skipped", "group=%u index=%lu", r->group,
@@ -447,6 +456,26 @@ static void stall(struct shard *s, struct applying *a)
     shard_wake_by(&s->next_stall, a->retry_at);
 }
 
+/* Without another replica, only skipping the entry gets past the damage. */
+static void stop_unreadable(struct shard *s, struct replica *r,
+                            struct effects *fx)
+{
+    char reason[sizeof r->reason] = "the store cannot be read";
+
+    if (group_members(r->raft)->n == 1) {
+        snapshots_found_damage(s, r);
+        inspect_note_damage(r, fx);
+        snprintf(reason, sizeof reason,
+                 "the store cannot be read for entry %lu %s",
+                 (unsigned long)r->applied + 1,
+                 r->apply.last == r->applied + 1
+                     ? "(see --skip-entry)"
+                     : "or a later one: restart the node");
+    }
+    r->apply.state = APPLY_IDLE;
+    replica_stop(s, r, REPLICA_QUARANTINED, reason, fx);
+}
+
 void apply_on_fetched(struct shard *s, const struct event *e,
                       struct effects *fx)
 {
@@ -471,9 +500,7 @@ void apply_on_fetched(struct shard *s, const struct event *e,
     else if (st == STATUS_OK)
         st = machine_fetched(applying_step(a), e->fetched.records, &whole);
     if (st != STATUS_OK) {
-        a->state = APPLY_IDLE;
-        replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read",
-                     fx);
+        stop_unreadable(s, r, fx);
         return;
     }
     if (whole || applying_step(a)->waits || a->last == r->applied + 1) {
@@ -509,6 +536,17 @@ static void charge_cost(struct shard *s, struct replica *r)
         s->apply_left -= MIN_OF(s->apply_left, cost * COST_UNIT_BYTES);
 }
 
+/* Makes a flush due once versions have jumped, as in a recovery. If the jump
+ * were lost with a damaged log, the next recovery could issue them again. */
+static void flush_version_jump(const struct shard *s, struct replica *r)
+{
+    enum { JUMP_ENTRIES = 1 << 28 };
+
+    if (r->machine.version_offset >= r->version_offset + JUMP_ENTRIES)
+        r->unflushed_bytes += s->o.group_flush_bytes;
+    r->version_offset = r->machine.version_offset;
+}
+
 static void applied(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct applying *a = &r->apply;
@@ -537,6 +575,7 @@ static void applied(struct shard *s, struct replica *r, struct effects *fx)
         r->applied_clock_at = s->now;
     r->applied_clock_ms = a->clock_ms;
     r->unflushed_bytes += a->bytes;
+    flush_version_jump(s, r);
     charge_cost(s, r);
     write_set_done(&applying_step(a)->set); /* it may stay for long */
     r->restarts = 0;

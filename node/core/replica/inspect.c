@@ -8,11 +8,14 @@
  * its first snapshot. */
 static bool has_store(const struct replica *r)
 {
-    return r->raft && r->mode == REPLICA_SERVING && r->applied;
+    return r->raft ? r->mode == REPLICA_SERVING && r->applied
+                   : r->remains.last_term && r->mode != REPLICA_DROPPED;
 }
 
 enum inspection inspect_state(const struct replica *r)
 {
+    if (r->remains.store_damaged)
+        return INSPECTION_DAMAGED;
     if (!has_store(r) || r->inspect.era != r->era)
         return INSPECTION_NONE;
     if (r->inspect.state != INSPECTION_PENDING && replica_has_bad_block(r))

@@ -10,6 +10,7 @@
 #include "node/core/peer/lease.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
+#include "raft/wal/salvage.h"
 
 enum {
     FLUSH_AGAIN_MS = 1000, /* after a refused flush */
@@ -67,6 +68,17 @@ void replica_free(struct shard *s, struct replica *r)
     free(r);
 }
 
+/* A running replica is quarantined only for its store, so its log is intact. */
+static struct remains remains_of(const struct replica *r)
+{
+    uint64_t index = group_last(r->raft);
+    const struct group_entry *last = group_entry_at(r->raft, index);
+
+    return (struct remains){.last_index = index,
+                            .last_term = last ? last->term : r->applied_term,
+                            .applied = r->applied, .store_damaged = true};
+}
+
 void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
                   const char *reason, struct effects *fx)
 {
@@ -75,6 +87,8 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
     log_write(mode == REPLICA_DROPPED ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
               "replica_stopped", "group=%u replica=%lu mode=%d reason=\"%s\"",
               r->group, (unsigned long)r->id, (int)mode, reason);
+    if (mode == REPLICA_QUARANTINED && r->raft && r->mode == REPLICA_SERVING)
+        r->remains = remains_of(r);
     r->mode = mode;
     r->rest.heartbeat = (instant){0};
     r->rest.rests = false;
@@ -101,6 +115,16 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
     s->dead[s->n_dead++] = r->raft;
     r->raft = NULL;
     replica_publish_term(s, r);
+}
+
+bool replica_tolerates(const struct shard *s, struct replica *r, enum status st)
+{
+    if (st != STATUS_CORRUPT || !r->raft ||
+        !members_sole_voter(group_members(r->raft), r->id))
+        return false;
+    if (!replica_has_bad_block(r))
+        snapshots_found_damage(s, r);
+    return true;
 }
 
 static void restart_in(struct shard *s, struct replica *r, unsigned ms)
@@ -162,9 +186,35 @@ static bool load(struct shard *s, struct replica *r,
     buf_clear(&r->members);
     buf_append(&r->members, g->members.data, g->members.size);
     r->applied_clock_ms = r->clock.last_ms = g->clock_ms;
+    r->version_offset = r->machine.version_offset;
     r->flushed = o->flushed;
     s->events->reset(r);
     return true;
+}
+
+/* Leaves `applied` and `flushed` at 0, because the node's log does not match
+ * them. A data group's state is loaded for recover_claim(). */
+static void load_remains(struct replica *r, const struct replica_restore *o)
+{
+    struct reader entries = reader_of(buf_slice(&o->salvage->entries));
+    struct remains *x = &r->remains;
+    struct wal_entry e;
+
+    if (r->group && (machine_load(&r->machine, o->slots, o->map) ||
+                     machine_load_kept(&r->machine, o->kept))) {
+        x->store_damaged = true;
+        return;
+    }
+    replica_reown(r);
+    x->applied = o->record.applied_index;
+    x->last_index = o->salvage->last_index;
+    x->last_term = o->salvage->last_term;
+    x->entries_lost = o->salvage->lost;
+    x->last_clock_ms = r->applied_clock_ms = o->record.clock_ms;
+    while (wal_salvage_next(&entries, &e))
+        if (e.type == ENTRY_COMMAND)
+            x->last_clock_ms =
+                MAX_OF(x->last_clock_ms, entry_reader_of(e.data).clock_ms);
 }
 
 void replica_follow_map(struct shard *s, struct replica *r)
@@ -197,6 +247,7 @@ void replica_start(struct shard *s, struct replica *r,
 
     r->restarting = false;
     r->reopen = o->later;
+    r->remains = (struct remains){0};
     r->store_bytes = o->store_bytes;
     replica_follow_map(s, r);
     if (o->refused) {
@@ -212,11 +263,15 @@ void replica_start(struct shard *s, struct replica *r,
         return;
     }
     if (o->broken) {
+        r->remains.store_damaged = o->store_damaged;
+        if (o->salvage)
+            load_remains(r, o);
         replica_stop(s, r, o->lost ? REPLICA_LOST : REPLICA_QUARANTINED,
                      o->broken, fx);
         return;
     }
     if (!load(s, r, o)) {
+        r->remains.store_damaged = true;
         replica_stop(s, r, REPLICA_QUARANTINED,
                      "the store's records are damaged", fx);
         return;
@@ -234,6 +289,7 @@ void replica_start(struct shard *s, struct replica *r,
         group_effects_clear(&s->raft_fx);
         replica_stop(s, r, REPLICA_QUARANTINED,
                      "log and store contradict each other", fx);
+        r->remains = (struct remains){.store_damaged = true};
         return;
     }
     r->role = group_role(r->raft);
@@ -551,6 +607,8 @@ static void give_log_up(struct replica *r, uint64_t index, struct effects *fx)
     log_error("log_given_up", "group=%u index=%lu why=\"it cannot be read\"",
               r->group, (unsigned long)index);
     effects_add(fx, EFFECT_RELEASE, r->group)->release.index = index;
+    if (r->applied) /* it has run, so its log was not salvaged */
+        r->remains = (struct remains){0};
     if (r->mode != REPLICA_FAILED)
         return;
     r->mode = REPLICA_QUARANTINED;

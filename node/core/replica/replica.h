@@ -42,6 +42,14 @@ struct participant {
     unsigned wide;     /* reads that wait and have several keys, at most */
 };
 
+/* The data of a quarantined or lost replica, for jobs/recover.h. */
+struct remains {
+    uint64_t last_index, last_term; /* 0: a recovery cannot continue from it */
+    uint64_t applied;               /* the store's last entry */
+    uint64_t last_clock_ms, entries_lost; /* as in struct replica_status */
+    bool store_damaged;
+};
+
 struct replica {
     uint32_t group;
     uint64_t id;               /* the Raft server id */
@@ -139,6 +147,8 @@ struct replica {
     struct snapshot_damage damage;
     struct snapshot_receive receive;
     struct inspect inspect;
+    struct remains remains;
+    uint64_t version_offset;   /* the machine's, as of `applied` */
     struct binding {           /* lease.h: as leader, by place in the members */
         uint64_t replica, term, number;
         uint32_t node;
@@ -204,6 +214,11 @@ void replica_follow_map(struct shard *s, struct replica *r);
 /* It must not go on: say why, answer everybody, keep nothing running. */
 void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
                   const char *reason, struct effects *fx);
+/* Returns true, and notes the damage, if the replica should serve on after a
+ * read failed with `st`. Quarantining a group's only voter would take its
+ * intact keys away too. */
+bool replica_tolerates(const struct shard *s, struct replica *r,
+                       enum status st);
 /* Its store takes no more: it stops, and begins again from the store opened
  * anew, a few times. */
 void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx);

@@ -463,6 +463,10 @@ static void store_failed(struct shard *s, const struct read *x, enum status st,
 {
     struct replica *r = shard_find(s, x->group);
 
+    if (r && r->id == x->replica && replica_tolerates(s, r, st)) {
+        replies_refuse(s, x->from, x->op, x->group, st, fx);
+        return;
+    }
     replies_refuse(s, x->from, x->op, x->group, STATUS_UNAVAILABLE, fx);
     if (!r || !r->raft || r->id != x->replica)
         return;

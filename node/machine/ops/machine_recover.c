@@ -8,9 +8,11 @@
 
 #include <assert.h>
 
+#include "proto/map/map_recover.h"
+
 /* A recovery skips the versions of this many log entries. Each entry spans 2^10
- * versions, so that is 2^40 versions. */
-#define ENTRIES_BEYOND (UINT64_C(1) << 30)
+ * versions. */
+#define ENTRIES_BEYOND (VERSION_LEAP >> 10)
 
 enum status machine_recover_known(const struct machine *m,
                                   const struct operation *o)

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/shell/datadir/salvage_files.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
 #include "node/shell/store/stores.h"
@@ -109,6 +110,7 @@ enum status replica_id_rename(const struct node *n, uint32_t group,
 
     p.replica = replica;
     p.epoch = epoch;
+    p.differs = false;
     return end_change(n, &p, st);
 }
 
@@ -204,6 +206,7 @@ static enum status remove_group(const char *dir)
 
     if (access(dir, F_OK) && errno == ENOENT)
         return STATUS_OK;
+    salvage_files_remove(dir);
     st = remove_stores(dir);
     if (st == STATUS_OK)
         st = remove_file(dir, "CURRENT");

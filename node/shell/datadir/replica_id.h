@@ -35,8 +35,8 @@ MUST_CHECK enum status replica_id_read(const struct node *n, uint32_t group,
 /* Writes the file durably, creating the directory if needed. */
 MUST_CHECK enum status replica_id_write(const struct node *n, uint32_t group,
                                         uint64_t replica, uint64_t epoch);
-/* Durably assigns existing data to a new ID. Preserves `differs` and
- * `damage`. */
+/* Durably assigns existing data to a recovery's survivor. Preserves `damage`,
+ * and clears `differs`: the data is now the group's. */
 MUST_CHECK enum status replica_id_rename(const struct node *n, uint32_t group,
                                          uint64_t replica, uint64_t epoch);
 

@@ -9,6 +9,7 @@
 #include "node/shell/datadir/damaged_data.h"
 #include "node/shell/datadir/replica_create.h"
 #include "node/shell/datadir/replica_id.h"
+#include "node/shell/datadir/salvage_files.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
@@ -40,6 +41,8 @@ struct held {
     uint64_t ticket;     /* the log write that the current step waits for */
     struct store *store; /* taken from the shard; a worker closes it */
     bool closed;         /* `store` is closed, but still has readers */
+    bool sound;          /* it ran without trouble until it was dropped */
+    struct wal_salvage *salvage; /* its log after a recovery; may be NULL */
 };
 
 struct replicas {
@@ -91,6 +94,17 @@ void replicas_found(struct node *n, uint32_t group, uint64_t replica,
     add(n, group, replica, epoch)->runs = runs;
 }
 
+void replicas_salvaged(struct node *n, uint32_t group, struct wal_salvage *s)
+{
+    held_of(n, group)->salvage = s;
+}
+
+static void drop_salvage(struct held *h)
+{
+    wal_salvage_free(h->salvage);
+    h->salvage = NULL;
+}
+
 void replicas_log_lost(struct node *n)
 {
     struct replicas *r = replicas_of(n);
@@ -106,6 +120,7 @@ void replicas_free(struct node *n)
     for (unsigned i = 0; i < n->replicas->n; i++) {
         struct held *h = &n->replicas->v[i];
         h->closed ? store_unref(h->store) : store_close(h->store);
+        drop_salvage(h);
     }
     free(n->replicas->v);
     free(n->replicas);
@@ -144,6 +159,7 @@ struct remove_job {
     struct store *store;
     bool closed;
     bool keep; /* keep the data, because the group lacks a replica */
+    bool discarded; /* keep it for good: a recovery gave up damaged data */
     uint64_t bytes;
     enum status status;
 };
@@ -155,6 +171,11 @@ static void remove_work(uv_work_t *w)
     j->status = STATUS_BUSY;
     if (!store_close_last(&j->store, &j->closed))
         return;
+    if (j->discarded) {
+        if (salvage_files_keep(j->n, j->group, true))
+            j->status = STATUS_OK;
+        return;
+    }
     if (j->keep)
         j->status = replica_id_keep(j->n, j->group);
     j->keep &= j->status == STATUS_OK;
@@ -189,6 +210,8 @@ static void remove_done(uv_work_t *w, int canceled)
 
 static void remove_files(struct node *n, struct held *h)
 {
+    const struct placed p = {.group = h->group, .replica = h->replica,
+                             .epoch = h->epoch};
     struct remove_job *j = xcalloc(1, sizeof *j);
 
     j->work.data = j;
@@ -196,7 +219,8 @@ static void remove_files(struct node *n, struct held *h)
     j->group = h->group;
     j->store = h->store;
     j->closed = h->closed;
-    j->keep = placement_lacks(n->dir.map, h->group);
+    j->discarded = !h->sound && placement_was_discarded(n->dir.map, &p);
+    j->keep = !j->discarded && placement_lacks(n->dir.map, h->group);
     h->store = NULL;
     h->step = STEP_REMOVING;
     if (uv_queue_work(main_loop(n)->uv, &j->work, remove_work, remove_done))
@@ -236,10 +260,21 @@ void replicas_dropped(struct loop *l, uint32_t group)
     post_about(l, main_loop(l->node), run_dropped, about);
 }
 
+static void run_sound(struct loop *to, struct post *p)
+{
+    struct replica_post *x = CONTAINER_OF(p, struct replica_post, post);
+
+    held_of(to->node, x->group)->sound = true;
+    free(x);
+}
+
 static void run_drop(struct loop *to, struct post *p)
 {
     struct replica_post *x = CONTAINER_OF(p, struct replica_post, post);
 
+    if (!shard_replica_reason(to->shard, x->group))
+        post_about(to, main_loop(to->node), run_sound,
+                   (struct replica_post){.group = x->group});
     shard_replica_drop(to->shard, node_now(), x->group, &to->fx);
     loop_drain(to);
     free(x);
@@ -251,6 +286,7 @@ static void remove_replica(struct node *n, struct held *h)
              h->group, h->replica, n->dir.map->epoch);
     h->step = STEP_DROPPING;
     h->renamed = false;
+    drop_salvage(h);
     if (h->runs)
         post_about(main_loop(n), loop_of(n, h->group), run_drop,
                    (struct replica_post){.group = h->group});
@@ -268,7 +304,7 @@ static void run_begin(struct loop *to, struct post *p)
     FAILPOINT_PASS(REPLICA_BEGINS);
     placement_restore(&r, x->group, x->replica, x->term, x->vote);
     r.broken = x->broken;
-    r.lost = x->lost;
+    r.lost = r.store_damaged = x->lost;
     r.refused = to->refused;
     r.raft.doubtful = to->doubtful;
     stores_replace(to, x->group, NULL);
@@ -370,11 +406,22 @@ void replicas_rename(struct node *n)
 
 static void write_new_id(struct node *n, struct held *h)
 {
-    enum status st = replica_id_rename(n, h->group, h->replica, h->epoch);
+    enum status st;
 
-    h->renamed = st != STATUS_OK;
-    if (!h->renamed)
+    if (h->salvage)
+        h->ticket =
+            wal_salvage_restore(n->journal.wal, h->salvage, node_now_us());
+    drop_salvage(h);
+    if (h->ticket > wal_durable(n->journal.wal)) {
+        n->replicas->retry = true;
         return;
+    }
+    st = replica_id_rename(n, h->group, h->replica, h->epoch);
+    h->renamed = st != STATUS_OK;
+    if (!h->renamed) {
+        salvage_files_keep(n, h->group, false);
+        return;
+    }
     log_error("replica_id_not_kept", "group=%u why=\"%s\"", h->group,
               status_text(st));
     n->replicas->retry = true;

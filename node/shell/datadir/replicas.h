@@ -10,7 +10,9 @@
  *
  * The surviving replica of a recovery (proto/map/map_recover.h) keeps its data
  * under a new ID. The ID is written before the replica restarts, so any ID that
- * a later map can name survives a crash.
+ * a later map can name survives a crash. A damaged log is replaced by its
+ * salvage before that. The map thus permits this only once: later damage, under
+ * the new ID, is quarantined again.
  *
  * Runs on the main loop unless stated otherwise. */
 #ifndef NODE_SHELL_DATADIR_REPLICAS_H
@@ -21,11 +23,14 @@
 
 struct loop;
 struct node;
+struct wal_salvage;
 
 /* Registers a replica found on disk at startup. `runs` is true if a shard runs
  * it. */
 void replicas_found(struct node *n, uint32_t group, uint64_t replica,
                     uint64_t epoch, bool runs);
+/* Takes the log with which a recovery would continue that replica, or NULL. */
+void replicas_salvaged(struct node *n, uint32_t group, struct wal_salvage *s);
 /* Reports the loss of log records that may have belonged to any group. Replicas
  * in the current map or the next one count as lost and must not start empty.
  * Later replicas cannot have been in that log. */

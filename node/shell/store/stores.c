@@ -6,6 +6,7 @@
 #include "node/shell/store/stores.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -169,6 +170,23 @@ enum status stores_current(const struct node *n, uint32_t group,
 out:
     buf_release(&b);
     return st;
+}
+
+bool stores_rebuild_current(const struct node *n, uint32_t group,
+                            const uint8_t *install_id)
+{
+    char path[STORES_PATH_SIZE], name[32] = "store-0";
+    uint8_t unused[WAL_INSTALL_ID_BYTES];
+
+    if (stores_current(n, group, path, unused) != STATUS_CORRUPT)
+        return false;
+    if (get_u64(install_id))
+        snprintf(name, sizeof name, "store-%016" PRIx64, get_u64(install_id));
+    snprintf(path, sizeof path, "%s/groups/%u/%s", n->dir.path, group, name);
+    if (store_present(path) || stores_write_current(n, group, name, install_id))
+        return false;
+    log_warn("store_name_restored", "path=%s", path);
+    return true;
 }
 
 enum status stores_open_apart(struct node *n, uint32_t group,

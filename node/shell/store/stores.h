@@ -85,6 +85,11 @@ enum { STORES_PATH_SIZE = 4600 };
 MUST_CHECK enum status stores_current(const struct node *n, uint32_t group,
                                       char path[STORES_PATH_SIZE],
                                       uint8_t *install_id);
+/* Rewrites a damaged CURRENT to name the store that an intact log continues.
+ * That may undo an install, but only one that was never acknowledged. Returns
+ * true if it wrote the file. */
+bool stores_rebuild_current(const struct node *n, uint32_t group,
+                            const uint8_t *install_id);
 MUST_CHECK enum status stores_write_current(const struct node *n,
                                             uint32_t group, const char *name,
                                             const uint8_t *install_id);

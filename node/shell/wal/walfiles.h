@@ -13,13 +13,11 @@
 struct node;
 struct wal_recovered;
 
-/* Recover the log in DATA/wal into n->journal; calls `each` for every group
- * before its entries leave memory. */
-typedef void walfiles_each(void *arg, const struct wal_recovered *found,
-                           unsigned i);
-MUST_CHECK enum status walfiles_open(struct node *n, walfiles_each *each,
-                                     void *arg, bool *lost_unnamed,
-                                     char *error);
+/* Recover the log in DATA/wal into n->journal; calls `take` before its entries
+ * leave memory, and fails if that does. */
+typedef enum status walfiles_take(void *arg, const struct wal_recovered *found);
+MUST_CHECK enum status walfiles_open(struct node *n, walfiles_take *take,
+                                     void *arg, char *error);
 /* The size of a segment. The first `fill` bytes of a new one (0: all) are
  * written with zeros, so that syncs there change no metadata; the rest is only
  * allocated, and reads as zeros. */

@@ -165,6 +165,7 @@ static enum status log_id(struct opening *o, uint8_t *id)
     bool good = st == STATUS_OK && b.size == WAL_LOG_ID_BYTES + 4 &&
                 crc32c(0, b.data, WAL_LOG_ID_BYTES) ==
                     get_u32(b.data + WAL_LOG_ID_BYTES);
+    bool given_up = st == STATUS_OK && !b.size && !o->n_ids;
 
     if (good)
         memcpy(id, b.data, WAL_LOG_ID_BYTES);
@@ -178,7 +179,8 @@ static enum status log_id(struct opening *o, uint8_t *id)
                  st == STATUS_OK ? "damaged" : status_text(st));
         return write_id(o, id);
     }
-    if (st == STATUS_NOT_FOUND && o->n->dir.init < INIT_STATE_CREATED)
+    if (given_up ||
+        (st == STATUS_NOT_FOUND && o->n->dir.init < INIT_STATE_CREATED))
         return getrandom(id, WAL_LOG_ID_BYTES, 0) == WAL_LOG_ID_BYTES
                    ? write_id(o, id)
                    : STATUS_IO_ERROR;
@@ -186,7 +188,9 @@ static enum status log_id(struct opening *o, uint8_t *id)
              "%s/ID is damaged or missing, and cannot be rebuilt from any "
              "segment: the log cannot be read without it. Restore that file "
              "from a copy. The replicas on other nodes keep running; keep this "
-             "directory until all of them are healthy",
+             "directory until all of them are healthy. To go on without the "
+             "log, leave only an empty file ID in its folder, start the node, "
+             "and see `coatcheck recover`",
              o->dir);
     return STATUS_CORRUPT;
 }
@@ -437,8 +441,22 @@ static enum status recover(struct opening *o, const struct wal_options *options,
     return o->late;
 }
 
-enum status walfiles_open(struct node *n, walfiles_each *each, void *arg,
-                          bool *lost_unnamed, char *error)
+/* Recycling a segment would overwrite the file that salvage_files.h keeps. */
+static void protect_linked(const struct opening *o)
+{
+    char path[PATH_SIZE];
+    struct stat info;
+
+    for (unsigned i = 0; i < o->n_ids; i++) {
+        snprintf(path, sizeof path, "%.4200s/%016" PRIx64 ".seg", o->dir,
+                 o->ids[i]);
+        if (!stat(path, &info) && info.st_nlink > 1)
+            wal_mark_damaged(o->n->journal.wal, o->ids[i]);
+    }
+}
+
+enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
+                          char *error)
 {
     struct opening o = {.n = n, .error = error};
     struct wal_recovered *found = NULL;
@@ -462,13 +480,13 @@ enum status walfiles_open(struct node *n, walfiles_each *each, void *arg,
     st = recover(&o, &options, &found);
     if (st != STATUS_OK)
         goto out;
-    *lost_unnamed = found->lost_unnamed;
-    for (unsigned i = 0; i < found->n_groups; i++)
-        each(arg, found, i);
+    st = take(arg, found);
     for (unsigned i = 0; i < found->n_remove && st == STATUS_OK; i++)
         st = walfiles_remove(o.dir, found->remove[i], error);
-    if (st == STATUS_OK)
-        journal_init(&n->journal, wal_new(&options, found));
+    if (st != STATUS_OK)
+        goto out;
+    journal_init(&n->journal, wal_new(&options, found));
+    protect_linked(&o);
 out:
     if (st != STATUS_OK && !error[0])
         snprintf(error, DATADIR_ERROR_SIZE, "cannot open the log in %s: %s",

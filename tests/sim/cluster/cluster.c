@@ -416,6 +416,7 @@ void cluster_release(struct cluster *c)
         for (unsigned k = 0; k < n->n_replicas; k++) {
             mem_store_free(n->replicas[k].current);
             snapshot_wipe(&n->replicas[k]);
+            wal_salvage_free(n->replicas[k].salvage);
         }
         disk_release(&n->disk);
         boots_release(&n->boots);

@@ -38,6 +38,7 @@
 #include "node/core/shard_state.h"
 #include "proto/base/rng.h"
 #include "raft/wal/recovery.h"
+#include "raft/wal/salvage.h"
 #include "tests/sim/cluster/disk.h"
 #include "tests/sim/cluster/mem_store.h"
 
@@ -118,9 +119,10 @@ struct sim_replica {
     struct mem_store *current;
     uint8_t install_id[WAL_INSTALL_ID_BYTES];
     struct install *left; /* of an install that was cut short */
+    struct wal_salvage *salvage; /* disk: as in salvage_files.h, or NULL */
     /* process */
     enum replica_step step;
-    uint64_t ticket;   /* of COMING, FORGETTING */
+    uint64_t ticket;   /* of COMING, FORGETTING, or of restoring `salvage` */
     bool born;         /* of COMING: it begins a new group */
     bool rests;        /* no shard has it: it is an earlier one's */
     struct mem_store *open; /* `current`, unless an install is under way */

@@ -15,6 +15,7 @@ void node_wipe(struct sim_node *n)
     for (unsigned i = 0; i < n->n_replicas; i++) {
         mem_store_free(n->replicas[i].current);
         snapshot_wipe(&n->replicas[i]);
+        wal_salvage_free(n->replicas[i].salvage);
         n->replicas[i] = (struct sim_replica){0};
     }
     n->n_replicas = 0;

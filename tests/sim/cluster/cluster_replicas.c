@@ -75,6 +75,7 @@ static void finish_removal(struct cluster *c, struct sim_loop *l, void *arg,
         return;
     mem_store_free(r->current);
     snapshot_wipe(r);
+    wal_salvage_free(r->salvage);
     memmove(r, r + 1,
             (size_t)(n->replicas + n->n_replicas - r - 1) * sizeof *r);
     n->n_replicas--;

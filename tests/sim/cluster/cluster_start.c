@@ -140,6 +140,34 @@ static void take_entries(const struct wal_recovered *log,
     }
 }
 
+/* As salvage() in node/shell/start.c. */
+static void salvage(const struct wal_recovered *log, struct sim_replica *r,
+                    bool broken)
+{
+    struct group_record record = mem_table_record(&r->open->live);
+    struct buf saved = {0};
+
+    if (r->salvage)
+        wal_salvage_encode(r->salvage, &saved);
+    wal_salvage_free(r->salvage);
+    r->salvage = NULL;
+    if (broken && record.applied_index && !r->unreadable) {
+        r->salvage = wal_salvage_new(r->group, record.applied_index,
+                                     record.applied_term, r->install_id);
+        wal_salvage_collect(log, &r->salvage, 1);
+        wal_salvage_merge(r->salvage, buf_slice(&saved));
+    }
+    buf_release(&saved);
+}
+
+static bool is_selected(const struct sim_node *n, const struct sim_replica *r)
+{
+    const struct map_group *g = map_group_find(n->map, r->group);
+    const struct map_replica *row = g ? map_replica_on(g, n->id) : NULL;
+
+    return row && row->was == r->id;
+}
+
 /* As each_group() in node/shell/start.c. */
 static void take_log(struct cluster *c, struct sim_node *n,
                      const struct wal_recovered *log, struct sim_replica *r,
@@ -153,6 +181,8 @@ static void take_log(struct cluster *c, struct sim_node *n,
         f->lost = true;
     } else if (g->quarantined) {
         f->broken = g->reason;
+    } else if (r->salvage && is_selected(n, r)) {
+        f->broken = "its recovery was interrupted";
     } else if (r->aside) {
         f->broken = "its data differs from the other replicas'";
     } else if (r->unreadable && cluster_odds(c, STREAM_START, 500)) {
@@ -166,6 +196,7 @@ static void take_log(struct cluster *c, struct sim_node *n,
     }
     if (g)
         f->log = *g;
+    salvage(log, r, f->broken);
     if (f->broken && !n->damaged)
         cluster_fail(c,
                      "node %u group %u: %s; log %" PRIu64 "..%" PRIu64
@@ -245,8 +276,10 @@ static bool take_over(const struct sim_node *n, struct sim_replica *r)
     const struct map_group *g = map_group_find(n->map, r->group);
     const struct map_replica *row = g ? map_replica_on(g, n->id) : NULL;
 
-    if (row && row->was == r->id)
+    if (row && row->was == r->id && !r->salvage) {
         r->id = row->id;
+        r->aside = false;
+    }
     return row && row->was;
 }
 
@@ -262,6 +295,8 @@ static struct replica_restore restore_of(const struct sim_node *n,
         .broken = f->broken,
         .damage = r->damage,
         .lost = f->lost,
+        .store_damaged = r->aside || r->unreadable,
+        .salvage = r->salvage,
         .record = record,
         .flushed = mem_table_record(&r->open->flushed).applied_index,
         .slots = mem_table_single(&r->open->live, LAYOUT_SLOTS),
@@ -454,6 +489,7 @@ void start_node(struct cluster *c, struct sim_node *n)
         r->failures = 0;
         r->rests = false;
         r->step = STEP_NONE;
+        r->ticket = 0;
         take_found(c, n, log, r, &f[i]);
     }
     for (unsigned i = 0; i < log->n_remove; i++)
@@ -573,8 +609,13 @@ void start_again(struct cluster *c, struct sim_node *n, struct sim_replica *r)
     struct wal_group_info info;
     bool ok = true;
 
+    if (r->salvage && !r->ticket)
+        r->ticket =
+            wal_salvage_restore(n->journal.wal, r->salvage, cluster_us(c, n));
     if (wal_pending_bytes(n->journal.wal))
         return;
+    wal_salvage_free(r->salvage);
+    r->salvage = NULL;
     assert(wal_group(n->journal.wal, r->group, &info));
     a = xcalloc(1, sizeof *a);
     a->group = r->group;

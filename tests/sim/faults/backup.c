@@ -65,6 +65,7 @@ void backup_restore(struct cluster *c, struct sim_node *n, struct backup *b)
     for (unsigned i = 0; i < n->n_replicas; i++) {
         mem_store_free(n->replicas[i].current);
         snapshot_wipe(&n->replicas[i]);
+        wal_salvage_free(n->replicas[i].salvage);
     }
     memcpy(n->replicas, b->replicas, sizeof n->replicas);
     n->n_replicas = b->n_replicas;

@@ -185,7 +185,7 @@ def a_backup_does_not_end_well_at_a_damaged_block():
         done = c.cli("--timeout", "2000", "backup",
                      os.path.join(c.folder, "backup"))
         expect(done.code != 0, f"the backup fails: {done.text}")
-        expect("the store cannot be read" in node.said(), "the node says why")
+        expect("store_damaged" in node.said(), "the node says why")
 
 
 @test

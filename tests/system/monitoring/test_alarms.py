@@ -89,7 +89,7 @@ def alarms_tell_of_damaged_and_lost_replicas_until_they_are_made_anew():
         expect(node.stop() == 0, "stops with 0")
         groups = os.path.join(node.data, "groups")
         shutil.rmtree(os.path.join(groups, "1"))
-        with open(os.path.join(groups, "2", "CURRENT"), "wb") as f:
+        with open(os.path.join(groups, "2/store-0/CURRENT"), "wb") as f:
             f.write(b"damaged")
         node.start().wait_ready()
         wait_on(c, node, "lost", "group 1")

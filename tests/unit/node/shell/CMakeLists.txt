@@ -38,7 +38,7 @@ coat_unit_tests(
   WITH scratch.c
   LIBS coat_shell)
 coat_unit_tests(
-  datadir/orphan_stores datadir/replica_id
+  datadir/orphan_stores datadir/salvage_files datadir/replica_id
   snapshot/installs
   store/string_pages
   store/fetched store/inline_reads store/readahead store/reopen store/stores

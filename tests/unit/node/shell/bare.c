@@ -85,10 +85,20 @@ static void each(void *arg, const struct wal_recovered *found, unsigned i)
     }
 }
 
+static enum status take(void *arg, const struct wal_recovered *found)
+{
+    struct bare *b = arg;
+
+    b->lost_unnamed = found->lost_unnamed;
+    for (unsigned i = 0; i < found->n_groups; i++)
+        each(b, found, i);
+    return STATUS_OK;
+}
+
 enum status bare_open_log(struct bare *b)
 {
     forget_groups(b);
-    return walfiles_open(&b->n, each, b, &b->lost_unnamed, b->error);
+    return walfiles_open(&b->n, take, b, b->error);
 }
 
 void bare_must_open_log(struct bare *b)

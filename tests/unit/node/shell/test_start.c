@@ -105,17 +105,20 @@ static void missing_store_is_lost_and_never_made_again(void **state)
     }
 }
 
-/* Would break: a damaged CURRENT would be taken for a replica that never was;
- * the other replicas would not start. */
-static void damaged_current_quarantines_one_replica(void **state)
+/* Would break: a damaged CURRENT would cost an intact store; a missing store
+ * would be taken for a replica that never was, or keep the others out. */
+static void current_is_rebuilt_only_for_a_store(void **state)
 {
     struct daemon *d = *state;
 
     make_and_stop(d);
     file_flip(path_of(d->data, "groups/2/CURRENT"), 14);
+    daemon_start(d);
+    daemon_wait_said(d, "store_name_restored");
+    daemon_stop(d);
+    scratch_remove(path_of(d->data, "groups/2/store-0"));
     must_serve_without(d, 2, "quarantined", "its store cannot be opened");
     file_flip(path_of(d->data, "groups/2/CURRENT"), 14);
-    scratch_remove(path_of(d->data, "groups/2/store-0"));
     must_serve_without(d, 2, "quarantined", "its store cannot be opened");
 }
 
@@ -279,7 +282,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(missing_store_is_lost_and_never_made_again),
-        T(damaged_current_quarantines_one_replica),
+        T(current_is_rebuilt_only_for_a_store),
         T(store_that_cannot_be_had_now_ends_the_start),
         T(missing_log_stops_every_replica),
         T(older_log_than_its_stores_stops_every_replica),

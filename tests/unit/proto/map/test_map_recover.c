@@ -192,9 +192,23 @@ static void no_slot_moves_during_recovery(void **state)
     map_free(m);
 }
 
+/* Breaks if a group that has lost a recovery's entry repeats its versions. */
+static void a_recovery_starts_above_the_previous_one(void **state UNUSED)
+{
+    struct cluster_map *map = sample_map(3, 2, 3);
+    const struct map_change c = {.kind = (int)MAP_GROUP_SETTLE, .group = 2,
+                                 .value = 5000};
+
+    assert_int_equal(map_recover_floor(map), 0);
+    assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
+    assert_int_equal(map_recover_floor(map), 5000 + VERSION_LEAP);
+    map_free(map);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_recovery_starts_above_the_previous_one),
         cmocka_unit_test(each_step_may_be_repeated),
         cmocka_unit_test(slots_are_assigned_before_serving),
         cmocka_unit_test(a_new_group_may_have_slots),

@@ -102,6 +102,7 @@ static void a_majority_is_left_or_not(void **state)
     replica(2, 1)->role = slice_str("quarantined");
     assert_int_equal(look(1).state, RECOVER_LOST);
     assert_int_equal(look(1).node, 1);
+    replica(1, 1)->last_term = replica(2, 1)->last_term = 0;
     replica(1, 1)->role = slice_str("lost");
     assert_int_equal(look(1).state, RECOVER_GONE);
     assert_int_equal(look(2).state, RECOVER_FINE);
@@ -115,6 +116,44 @@ static void a_majority_is_left_or_not(void **state)
     replica(1, 0)->n_voters = 1;
     replica(1, 0)->voters[0] = replica(1, 0)->replica;
     assert_int_equal(look(0).state, RECOVER_FINE);
+    end();
+}
+
+static void salvaged(uint32_t node, uint64_t last)
+{
+    struct replica_status *r = replica(node, 1);
+
+    *r = (struct replica_status){
+        .group = 1, .replica = r->replica, .role = slice_str("quarantined"),
+        .last_term = 4, .last_index = last, .entries_lost = 100 - last,
+        .applied_index = 10, .clock_ms = 10, .last_clock_ms = last};
+}
+
+/* Breaks if a quarantined replica's data is ignored, or its loss is
+ * understated. */
+static void the_best_damaged_replica_continues(void **state)
+{
+    (void)state;
+    begin(3, 0);
+    map_activate(c.map);
+    salvaged(1, 100);
+    assert_int_equal(look(1).state, RECOVER_FINE);
+    salvaged(2, 90);
+    assert_int_equal(look(1).node, 3);
+    assert_int_equal(look(1).entries_lost, 0);
+    salvaged(1, 70);
+    salvaged(3, 80);
+    assert_null(look(1).not_yet);
+    assert_int_equal(look(1).node, 2);
+    assert_int_equal(look(1).entries_lost, 10);
+    assert_int_equal(look(1).since_ms, 80); /* the last entry on a majority */
+    replica(2, 1)->inspection = INSPECTION_DAMAGED;
+    assert_int_equal(look(1).node, 3);
+    assert_int_equal(look(1).ahead.node, 2);
+    replica(1, 1)->last_term = 0; /* as an earlier release reports it */
+    assert_int_equal(look(1).awaited, 1);
+    replica(1, 1)->inspection = INSPECTION_DAMAGED;
+    assert_null(look(1).not_yet);
     end();
 }
 
@@ -329,6 +368,7 @@ static void loss_from_a_move_is_predicted(void **state)
     said = foresee(v);
     assert_true(said.unsure == 1 && !said.sent);
     replica(1, 1)->role = slice_str("lost");
+    replica(1, 1)->last_term = 0;
     assert_int_equal(foresee(v).empty, map_slots_of(c.map, 1));
     end();
 }
@@ -375,6 +415,7 @@ static void only_candidate_stores_are_inspected(void **state UNUSED)
 
     begin(3, 1);
     replica(1, 2)->role = slice_str("quarantined");
+    replica(1, 2)->last_term = 0; /* it has no usable store */
     v = recover_stores(&c.q, &n);
     assert_int_equal(n, 1);
     assert_true(v->node == 2 && v->group == 2);
@@ -452,6 +493,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_majority_is_left_or_not),
+        cmocka_unit_test(the_best_damaged_replica_continues),
         cmocka_unit_test(a_recovered_replica_is_a_majority),
         cmocka_unit_test(the_latest_log_is_chosen),
         cmocka_unit_test(only_known_commits_are_guaranteed),

@@ -201,7 +201,6 @@ static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
     e = closed_port();
-    EXPECT(2, "", "recover");
     EXPECT(2, "", "recover", "2");
     EXPECT(2, "", "recover", "--lost", "");
     EXPECT(2, "", "recover", "--lost", "2,");

@@ -220,6 +220,12 @@ struct replica *shard_find(const struct shard *x UNUSED, uint32_t group)
     return group == r.group ? &r : NULL;
 }
 
+bool replica_tolerates(const struct shard *x UNUSED, struct replica *its UNUSED,
+                       enum status st UNUSED)
+{
+    return false;
+}
+
 void replica_stop(struct shard *x UNUSED, struct replica *its UNUSED,
                   enum replica_mode mode UNUSED, const char *reason UNUSED,
                   struct effects *out UNUSED)

@@ -122,6 +122,98 @@ static void survivors_serve_after_a_recovery(void **state)
     }
 }
 
+/* Restarts `n` with a damaged log. A missing end affects every group. */
+static void damage_log(struct sim_node *n)
+{
+    struct disk *d = &n->disk;
+    const struct disk_batch *last =
+        &d->batch[(d->n_batches - 1) % DISK_BATCHES];
+    struct disk_file *f;
+
+    start_crash(&t.c, n);
+    n->damaged = true;
+    for (uint64_t i = cluster_random(&t.c, 3); i; i--)
+        disk_flip(d, &t.c.rng[STREAM_DISK]);
+    f = disk_find(d, last->segment);
+    f->size = last->offset;
+    start_node(&t.c, n);
+}
+
+/* Quarantines the running replicas of `n`, as a failed comparison does. */
+static void quarantine(struct sim_node *n)
+{
+    for (uint32_t g = 0; g <= t.c.o.groups; g++) {
+        struct sim_loop *l = loop_of(n, g);
+        n->damaged = cluster_replica(n, g)->aside = true;
+        replica_stop(l->shard, trial_replica(n, g), REPLICA_QUARANTINED,
+                     "its data differs", &l->fx);
+        loop_step(&t.c, l, &(struct event){.type = EVENT_DISK});
+    }
+}
+
+static void restart_survivors(void)
+{
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        if (!t.c.nodes[i].up)
+            continue;
+        start_crash(&t.c, &t.c.nodes[i]);
+        start_node(&t.c, &t.c.nodes[i]);
+    }
+}
+
+static uint64_t next_version(void)
+{
+    const struct operation o = {.op = OP_INCR, .key = slice_str("version"),
+                                .argument = 1};
+    const struct reply *r = ask_op(&t.c.nodes[0], "", o, NULL);
+
+    assert_int_equal(r->status, STATUS_OK);
+    return r->version;
+}
+
+/* Would break: damaged logs leave no way out, with or without lost nodes; a
+ * crash loses what the report promised; or a version is issued twice. */
+static void damaged_replicas_serve_after_a_recovery(void **state)
+{
+    static const struct {
+        unsigned nodes, damaged, lost;
+    } cases[] = {{1, 1, 0}, {3, 3, 0}, {3, 2, 0}, {3, 2, 1}, {3, 1, 2}};
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= 30; seed++) {
+        unsigned which = seed % ARRAY_LEN(cases), nodes = cases[which].nodes;
+        uint64_t since[CLUSTER_GROUPS_MAX], version;
+        struct left x;
+        start(seed, nodes);
+        for (unsigned i = 0; i < 40; i++)
+            add_one(&t.c.nodes[i % nodes],
+                    (unsigned)cluster_random(&t.c, KEYS - 1), NULL);
+        version = next_version();
+        for (unsigned i = 0; i < cases[which].lost; i++)
+            start_crash(&t.c, &t.c.nodes[nodes - 1 - i]);
+        for (unsigned i = 0; i < cases[which].damaged; i++)
+            (seed <= 20 ? damage_log : quarantine)(&t.c.nodes[i]);
+        trial_run(&t, 5000);
+        seal(&x);
+        if (seed % 3 == 1)
+            restart_survivors();
+        trial_run(&t, 1000);
+        resume(&x, since);
+        trial_run(&t, cluster_random(&t.c, 150));
+        if (seed % 2)
+            restart_survivors();
+        settle();
+        trial_wait(&t, 20000, serves, NULL, "groups that serve");
+        trial_run(&t, 3000);
+        for (uint32_t g = 1; g <= t.c.o.groups; g++) /* the jump is durable */
+            assert_true(trial_replica(trial_elect(&t, g), g)->flushed >
+                        had_last[g]);
+        assert_nothing_older_is_missing(since);
+        assert_true(next_version() > version);
+        end();
+    }
+}
+
 /* Returns true if no move is left and slot ownership matches the map. */
 static bool is_settled(struct trial *x, void *arg UNUSED)
 {
@@ -499,6 +591,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(survivors_serve_after_a_recovery),
+        cmocka_unit_test(damaged_replicas_serve_after_a_recovery),
         cmocka_unit_test(slots_that_moved_have_one_owner),
         cmocka_unit_test(a_retry_gets_its_cached_reply),
         cmocka_unit_test(a_lost_demotion_is_undone),
