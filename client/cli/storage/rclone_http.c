@@ -91,8 +91,8 @@ static bool receive_all(int fd, size_t size_max, struct buf *out)
 
 static bool answers_ping(const struct rclone_server *server, unsigned idle_ms)
 {
-    const struct rclone_request ping = {.path = "rc/noop", .json = "{}",
-                                        .idle_ms = idle_ms};
+    const struct rclone_request ping = {
+        .path = "rc/noop", .json = RCLONE_NO_INPUT, .idle_ms = idle_ms};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     struct buf reply = {0};
     bool good = fd >= 0 && send_request(fd, server, &ping) &&

@@ -7,6 +7,11 @@
 
 #include "client/cli/storage/rclone.h"
 
+/* Every call names this `_group`. Otherwise rclone creates statistics for each
+ * call, and version 1.73 never frees them. */
+#define RCLONE_GROUP "coatcheck"
+#define RCLONE_NO_INPUT "{\"_group\":\"" RCLONE_GROUP "\"}"
+
 struct rclone_request {
     const char *path; /* not encoded, without the leading slash */
     const char *json; /* the body of a POST; NULL for a GET */

@@ -107,7 +107,7 @@ static bool is_refusal(const struct storage_error *error)
 static void reload(const struct storage *s, const struct rclone_server *server)
 {
     const struct rclone_request request = {
-        .path = "fscache/clear", .json = "{}", .size = 1,
+        .path = "fscache/clear", .json = RCLONE_NO_INPUT, .size = 1,
         .idle_ms = s->timeout_ms / 2};
     struct rclone_reply reply = {0};
 
@@ -141,13 +141,20 @@ static enum storage_result exchange(const struct storage *s,
     return result;
 }
 
+/* Returns NULL if `input` is NULL. */
+static char *format_input(json_t *input)
+{
+    json_object_set_new(input, "_group", json_string(RCLONE_GROUP));
+    return json_dumps(input, JSON_COMPACT);
+}
+
 /* Calls a method, and allows it `extra_ms` more than a small request. Takes
  * `input`. On success, gives `*output` unless that is NULL. */
 static enum storage_result call(const struct storage *s, const char *method,
                                 json_t *input, size_t extra_ms, json_t **output,
                                 struct storage_error *error)
 {
-    char *text = json_dumps(input, JSON_COMPACT);
+    char *text = format_input(input);
     const struct rclone_request request = {
         .path = method, .json = text, .size = JSON_BYTES_MAX,
         .idle_ms = s->timeout_ms / 2, .extra_ms = extra_ms};

@@ -216,6 +216,24 @@ static void a_killed_rclone_is_replaced(void **state UNUSED)
     storage_close(s);
 }
 
+/* Each group of statistics would cost rclone 1.73 a goroutine forever. */
+static void all_calls_share_one_group_of_statistics(void **state UNUSED)
+{
+    const struct rclone_request request = {.path = "core/group-list",
+                                           .json = RCLONE_NO_INPUT};
+    struct rclone_server server = need_rclone();
+    struct storage *s = must_open("disk:groups", STORAGE_CREATE);
+    struct rclone_reply reply = {0};
+
+    MUST(storage_put(s, "file", slice_str("x"), &error));
+    assert_true(rclone_exchange(&server, &request, &reply, &error));
+    buf_u8(&reply.bytes, 0);
+    must_say((const char *)reply.bytes.data, RCLONE_GROUP);
+    assert_null(strstr((const char *)reply.bytes.data, "job/"));
+    buf_release(&reply.bytes);
+    storage_close(s);
+}
+
 /* Retries would keep an agent with a read-only key busy, and this test too. */
 static void a_failed_probe_is_not_retried(void **state UNUSED)
 {
@@ -329,6 +347,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(only_writers_delete_old_leftovers),
         cmocka_unit_test(a_colon_does_not_always_name_a_remote),
         cmocka_unit_test(rclone_needs_a_password_that_ps_does_not_show),
+        cmocka_unit_test(all_calls_share_one_group_of_statistics),
         cmocka_unit_test(a_killed_rclone_is_replaced),
         cmocka_unit_test(a_failed_probe_is_not_retried),
         cmocka_unit_test(a_dead_rclones_port_gets_no_request),
