@@ -24,6 +24,7 @@ add_library(coat_cli STATIC
   backup/cmd_backup.c backup/cmd_restore.c
   backup/restore_run.c archive/archive_index.c archive/archive_plan.c
   archive/archive_reader.c archive/growth.c archive/moment.c archive/zone.c
+  archive/time_gap.c
   archive/delete_burst.c archive/inspect_list.c archive/inspect_verify.c
   archive/inspect_salvage.c archive/agent/marker_watch.c
   archive/agent/presence.c archive/agent/successor.c

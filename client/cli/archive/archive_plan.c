@@ -8,6 +8,7 @@
 
 #include "client/cli/archive/agent/calls.h"
 #include "client/cli/archive/archive_reader.h"
+#include "client/cli/archive/time_gap.h"
 #include "client/cli/backup/backup_restore.h"
 #include "client/cli/progress.h"
 #include "proto/base/crc.h"
@@ -240,6 +241,21 @@ static int check_choice(const struct archive_plan *p)
     return code;
 }
 
+static int check_gap(const struct archive_plan *p)
+{
+    struct time_gap gap;
+
+    if (!time_gap_find(p->index, p->timeline, p->moment.ms, &gap))
+        return report(p);
+    if (gap.kind == TIME_GAP_AROUND)
+        return cli_error(p->cli, EXIT_REFUSED, "restore: %s. Give --at the "
+                         "exact time of a restore point; `coatcheck archive "
+                         "list --around TIME` shows them", gap.text);
+    if (gap.kind == TIME_GAP_BEFORE)
+        fprintf(p->cli->err, "coatcheck: restore: warning: %s\n", gap.text);
+    return 0;
+}
+
 int archive_plan_choose(struct archive_plan *p)
 {
     struct archive_index *x = p->index;
@@ -261,7 +277,7 @@ int archive_plan_choose(struct archive_plan *p)
     }
     if (found != 1)
         return refuse_moment(p, found);
-    if (check_choice(p))
+    if (check_choice(p) || check_gap(p))
         return EXIT_REFUSED;
     if (latest)
         warn_of_later_changes(p);

@@ -35,7 +35,7 @@ struct archive_plan {
 };
 void archive_plan_release(struct archive_plan *p);
 
-/* Chooses the last cut at or before the moment. */
+/* Chooses the last cut at or before the moment. Refuses one in a gap. */
 MUST_CHECK int archive_plan_choose(struct archive_plan *p);
 
 /* Finds the cut and base of an earlier run. Fails if the options ask for

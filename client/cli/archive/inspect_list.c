@@ -5,6 +5,7 @@
 #include "client/cli/archive/delete_burst.h"
 #include "client/cli/archive/growth.h"
 #include "client/cli/archive/inspect.h"
+#include "client/cli/archive/time_gap.h"
 #include "client/cli/progress.h"
 
 void inspect_set_time(json_t *object, const char *name, uint64_t ms)
@@ -362,11 +363,16 @@ int inspect_cuts(struct cli *cli, struct archive_index *x, uint64_t ms,
     for (unsigned i = 0; ok && i < x->n_timelines; i++) {
         const struct indexed_timeline *t = &x->timelines[i];
         struct listing l = {.timeline = t};
+        struct time_gap gap;
         if (!t->n_bases || ms + span_ms < t->oldest_ms ||
             ms > t->newest_ms + span_ms)
             continue;
         found = true;
-        ok = read_cuts(cli, x, &l, ms - MIN_OF(ms, span_ms), ms + span_ms);
+        ok = read_cuts(cli, x, &l, ms - MIN_OF(ms, span_ms), ms + span_ms) &&
+             time_gap_find(x, t, ms, &gap);
+        if (ok && gap.kind != TIME_GAP_NONE)
+            fprintf(cli->err, "coatcheck: archive list: warning: %s\n",
+                    gap.text);
         if (ok && cli->output == OUTPUT_JSON)
             json_array_append_new(all, listing_json(&l));
         else if (ok)

@@ -12,7 +12,7 @@
 #include "tests/unit/client/cli/backup_made.h"
 
 #define SAMPLE_MS UINT64_C(1700000000000) /* 2023-11-14 22:13:20 UTC */
-#define SAMPLE_TIME(cut) (SAMPLE_MS + (uint64_t)(cut) * 1000)
+#define SAMPLE_TIME(cut) (SAMPLE_MS + (uint64_t)(cut) * 1000 + sample.late_ms)
 #define SAMPLE_VERSION (UINT64_C(1) << 62)
 
 static struct {
@@ -22,6 +22,8 @@ static struct {
     struct archive_name timeline; /* the one being written */
     uint64_t ids;                 /* its cut N has the ID ids + N */
     unsigned parts, padding;      /* per cut; padding is in KiB */
+    uint64_t late_ms;             /* added to the times written from now on */
+    uint64_t interval_ms;         /* in the catalog of a base */
 } sample;
 
 static inline const char *sample_path(struct archive_name name)
@@ -170,6 +172,7 @@ static inline void sample_base(uint64_t first)
         (struct map_keyspace){.id = d.m.next_keyspace++, .name = "other"};
     made_groups(&d, &items, 1, false);
     assert_true(backup_dir_finish(&d));
+    d.m.groups->keys = sample.interval_ms;
     backup_manifest_encode(&d.m, &catalog);
     backup_dir_close(&d);
     archive_base_encode(&base, buf_slice(&catalog), &file);

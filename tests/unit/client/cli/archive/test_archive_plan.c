@@ -224,12 +224,62 @@ static void an_unreadable_timeline_is_not_passed_over(void **state UNUSED)
     assert_int_equal(make_plan("latest", "1", 0), 20);
 }
 
+/* The clock jumps by 100 s after cut 20. */
+static void jump(uint64_t interval_ms)
+{
+    sample.interval_ms = interval_ms;
+    two_bases();
+    sample.late_ms = 100000;
+    sample_cuts(21, 130);
+}
+
+static void must_choose_quietly(const char *at, uint64_t cut)
+{
+    assert_int_equal(make_plan(at, NULL, 0), cut);
+    assert_null(strstr(printed, "gap"));
+}
+
+/* Breaks if a clock jump makes a restore return an old state in silence. */
+static void a_time_in_a_gap_is_refused(void **state UNUSED)
+{
+    jump(1000);
+    must_refuse("1700000022", 0, "between '2023-11-14 22:13:40.000 UTC' and "
+                                 "'2023-11-14 22:15:21.000 UTC'");
+    must_refuse("1700000120999", 0, "clock");
+    must_choose_quietly("1700000020900", 20);
+    must_choose_quietly("1700000121", 21);
+    must_choose_quietly("latest", 130);
+}
+
+/* Breaks if the time for which the clock stays ahead is overlooked. */
+static void a_time_soon_after_a_gap_gets_a_warning(void **state UNUSED)
+{
+    char at[24];
+
+    jump(1000);
+    for (unsigned cut = 21; cut <= 121; cut += 10) {
+        snprintf(at, sizeof at, "1700000%u500", 100 + cut);
+        assert_int_equal(make_plan(at, NULL, 0), cut);
+        must_say(printed, "soon after a gap");
+    }
+    must_choose_quietly("1700000222500", 122);
+}
+
+static void a_long_interval_is_no_gap(void **state UNUSED)
+{
+    jump(100000);
+    must_choose_quietly("1700000120500", 20);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_time_must_be_in_one_window),
+        TEST(a_time_in_a_gap_is_refused),
+        TEST(a_time_soon_after_a_gap_gets_a_warning),
+        TEST(a_long_interval_is_no_gap),
         TEST(latest_is_not_guessed_if_two_timelines_grew),
         TEST(only_needed_files_must_be_readable),
         TEST(an_unreadable_timeline_is_not_passed_over),

@@ -46,6 +46,14 @@ static int two_bases(void **state)
     return failed;
 }
 
+static void a_listing_warns_of_a_gap(void **state UNUSED)
+{
+    sample.late_ms = 3600000;
+    sample_cuts(21, 22);
+    must_end(inspect_cuts(begin(), &sample.index, SAMPLE_MS + 60000, 1000), 0,
+             "is in a gap");
+}
+
 static void verify_names_every_bad_file_once(void **state UNUSED)
 {
     must_verify(0, "intact: 2 bases and 20 log files");
@@ -218,6 +226,7 @@ static void salvage_lists_lost_keys(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_listing_warns_of_a_gap),
         TEST(verify_names_every_bad_file_once),
         TEST(verify_crosses_switches),
         TEST(salvage_lists_lost_keys),
