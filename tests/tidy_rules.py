@@ -269,7 +269,7 @@ TESTED_BY = {
        for name in ("fetcher", "log_run", "overview", "page_sender", "probes",
                     "transfers")},
     "client/agent/step.c": "switchover",
-    "node/core/standby/startup_wait.c": "fence_keeper",
+    "client/cli/archive/time_gap.c": "archive_plan",
     "node/core/receivers.c": "shard_cluster",
     "node/core/history/archive_requests.c": "cut_driver",
     "node/core/history/cut_message.c": "cut_driver",

@@ -8,9 +8,7 @@
 #include "proto/standby/diagnosis.h"
 #include "proto/standby/role_table.h"
 
-/* The primary is quiet after the longest time between its cuts and this margin,
- * within which a stalled one's first heartbeat arrives. */
-enum { QUIET_MARGIN_MS = 4000, QUIET_MAX_MS = 10000 };
+enum { QUIET_MAX_MS = 10000 };
 enum { REPORT_LATE_MS = ARCHIVE_LEASE_MS / 3 };
 enum { SKEW_MS = 500 }; /* between the two clusters' clocks */
 
@@ -95,7 +93,8 @@ static bool next_cut_is_overdue(const struct standby_status *s)
                       : MIN_OF(state->advanced_ms,
                                state->position.cut.time_ms + QUIET_MAX_MS);
 
-    return looked_ms(s) >= last_ms + state->interval_ms + QUIET_MARGIN_MS;
+    return looked_ms(s) >=
+           last_ms + state->interval_ms + STANDBY_QUIET_MARGIN_MS;
 }
 
 static bool check_primary(const struct promotion *p,
@@ -105,7 +104,7 @@ static bool check_primary(const struct promotion *p,
     const struct standby_state *state = &s->state;
     const uint64_t gap_ms = archive_idle_interval(state->interval_ms);
     const uint64_t quiet_ms =
-        MIN_OF(gap_ms + QUIET_MARGIN_MS, (uint64_t)QUIET_MAX_MS);
+        MIN_OF(gap_ms + STANDBY_QUIET_MARGIN_MS, (uint64_t)QUIET_MAX_MS);
     const uint64_t heard_ms = MAX_OF(state->advanced_ms, state->heard_ms);
     const uint64_t changed_ms = MAX_OF(p->blocked_ms, state->changed_ms);
     const struct archive_point last =

@@ -87,6 +87,7 @@ static void on_moved(struct shard *s, struct replica *r, struct effects *fx)
 static void on_role(struct shard *s, struct replica *r)
 {
     jobs_role(s, r);
+    startup_wait_wake(s);
     participant_role(s, r);
     removals_forget(s, r);
     slot_hints_moved(s, r); /* before it began, perhaps */
@@ -150,7 +151,7 @@ struct shard *shard_new(const struct shard_options *o,
     s->coordinators = coordinators_new();
     s->watches = watches_new();
     s->jobs = jobs_new();
-    s->jobs->startup.applies = map_startup_wait(map);
+    s->jobs->startup.groups.down_blocks = true; /* until the first event */
     s->parked = parked_new();
     s->waiting = wait_slot_new();
     s->blocked = blocked_new();
@@ -374,6 +375,7 @@ static void turn(struct shard *s, struct effects *fx)
 {
     replica_bury(s);
     rejoin_review(s);
+    startup_wait_turn(s);
     if (detector_turn(s))
         on_suspicion(s);
     quiesce_turn(s);
@@ -504,7 +506,6 @@ static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
     fitness_on_disk(s, e);
     trimmer_on_disk(s, e, fx);
     fence_keeper_check(s, fx);
-    startup_wait_check(s);
     detector_on_disk(s, e->disk.write_age);
     large_write_on_disk(s, e->disk.sync_us);
     leader_transfer_on_disk(s, e->disk.write_age, fx);
@@ -527,6 +528,7 @@ static void adopt_map(struct shard *s, const struct cluster_map *map)
     timekeeper_review(s);
     s->gossip_now = true;
     jobs_map(s);
+    startup_wait_wake(s);
 }
 
 static void on_map(struct shard *s, const struct event *e, struct effects *fx)
@@ -622,11 +624,17 @@ static void on_whole_store(struct shard *s, const struct event *e,
         snapshots_on_checkpoint(s, e, fx);
 }
 
-void shard_step(struct shard *s, const struct event *e, struct effects *fx)
+static void advance_time(struct shard *s, const struct event *e)
 {
     if (e->now.ms > s->now.ms)
         s->now = e->now;
     rejoin_before(s, e);
+    startup_wait_before(s, e);
+}
+
+void shard_step(struct shard *s, const struct event *e, struct effects *fx)
+{
+    advance_time(s, e);
     switch (e->type) {
     case EVENT_TURN:
         timekeeper_turn(s, e->wall_ms);

@@ -14,6 +14,7 @@
 #include "node/core/request/slot_hints.h"
 #include "node/core/shard.h"
 #include "node/core/shard_lookup.h"
+#include "node/core/standby/startup_wait.h"
 #include "node/core/timekeeper.h"
 #include "node/core/txn/removals.h"
 #include "node/core/vitals.h"
@@ -27,6 +28,7 @@ struct leader_hint {
     uint64_t term;
     instant changed; /* when either of those last changed */
     uint64_t knows; /* it has all changes of keyspaces up to this epoch */
+    struct group_wait wait;
 };
 
 /* What several modules share. What only one of them knows is its own: here is a

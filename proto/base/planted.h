@@ -274,6 +274,8 @@
     X(DEMOTION_NEVER_ENDS, "an abandoned switch leaves writes paused")         \
     X(DRAIN_SKIPPED, "a forced promotion ignores archived files")              \
     X(FENCE_NOT_AWAITED, "a forced promotion does not wait for the fence")     \
+    X(WAIT_ONLY_AT_START, "a running node overlooks an outage")                \
+    X(ANY_PEER_ENDS_WAIT, "a peer that did not serve ends a startup wait")     \
     X(GATE_FORGOTTEN, "a restarted replica forgets that it is read-only")      \
     X(PAGE_REAPPLIED, "a standby applies a delayed page again")                \
     X(OPEN_SLOT_UNMARKED, "a page ends within a slot without opening it")      \

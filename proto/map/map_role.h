@@ -41,7 +41,7 @@ const uint8_t *map_lineage(const struct cluster_map *map);
 
 /* Values of cluster_map.startup_wait_ms, besides a time. */
 enum { STARTUP_WAIT_AUTO, STARTUP_WAIT_OFF, STARTUP_WAIT_DEFAULT_MS = 60000 };
-/* Returns for how long, after a full outage, writes wait until the agent has
+/* Returns for how long, after an outage, writes wait until the agent has
  * looked for a promotion. 0: they do not wait. */
 uint64_t map_startup_wait(const struct cluster_map *map);
 

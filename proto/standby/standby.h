@@ -15,6 +15,11 @@
 
 #include "proto/archive/archive_file.h"
 
+/* The primary is quiet after the longest time between its cuts and this margin,
+ * within which a stalled one's first heartbeat arrives. So this is the
+ * shortest outage that allows a promotion without --even-if-alive. */
+enum { STANDBY_QUIET_MARGIN_MS = 4000 };
+
 enum {
     STANDBY_TIMELINE_BYTES = 16, /* both include the NUL */
     STANDBY_TEXT_BYTES = 256,

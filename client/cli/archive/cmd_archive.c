@@ -71,7 +71,7 @@ static void print_setting(struct cli *cli, const struct standby_status *s)
                 "%s\n", text);
     duration_format(s->startup_wait_ms, text);
     if (s->startup_wait_ms)
-        fprintf(cli->out, "after a full outage, writes wait up to %s for an "
+        fprintf(cli->out, "after an outage, writes wait up to %s for an "
                 "agent to reach the archive\n", text);
 }
 
@@ -192,7 +192,7 @@ static const struct argp_option options[] = {
      "so that a promoted standby is the only writer; 5s to 1h, or off "
      "(default: as before, or off)", 0},
     {"startup-wait", KEY_STARTUP_WAIT, "TIME", 0,
-     "start: After a full outage, delay writes until an agent has looked for a "
+     "start: After an outage, delay writes until an agent has looked for a "
      "promotion, at most this long; 1s to 1h, on (1m), off, or auto for on "
      "while there is a standby (default: as before, or auto)", 0},
     {"keep", KEY_KEEP, "TIME", 0,

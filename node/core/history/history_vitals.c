@@ -135,7 +135,6 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
         sum->archive.blocker[0] = 0;
     add_standby(s, &sum->standby);
     sum->has_fence = s->map->archive_fence_ms;
-    sum->startup_wait |= startup_wait_blocks(s);
     for (unsigned i = 0; i < s->n_replicas; i++) {
         const struct replica *r = s->replicas[i];
 
@@ -150,7 +149,9 @@ void history_vitals_add(const struct shard *s, struct history_vitals *sum)
             continue;
         if (has_gap(s, r) && !sum->gaps++)
             sum->gap_group = r->group;
-        if ((fence_keeper_refuses(s, r) || (r->group && sum->startup_wait)) &&
+        if ((fence_keeper_refuses(s, r) ||
+             (sum->startup_wait &&
+              startup_wait_refuses(s, r->group, OP_SET, false))) &&
             !sum->fenced++)
             sum->fenced_group = r->group;
         add_streams(s, r, &sum->shortened);

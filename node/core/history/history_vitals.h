@@ -43,7 +43,8 @@ struct history_vitals {
     struct archive_vitals archive;
     struct standby_vitals standby;
     unsigned data_replicas, fenced_replicas; /* of groups that have slots */
-    bool has_fence, startup_wait;
+    bool has_fence;
+    bool startup_wait; /* set by the shell, which knows the time */
 
     /* The rest covers the groups that are led here. */
     unsigned gaps;      /* groups that lack unarchived images */

@@ -72,7 +72,6 @@ struct group_jobs {
     struct group_mover mover;
     struct cut_hold cut;
     struct group_role_job role;
-    uint64_t first_renewal_ms; /* the group clock; see startup_wait.c */
     struct {
         uint64_t term, after, last;
     } keyless; /* the latest run of entries from propose_own_now() */

@@ -36,6 +36,7 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
     p->heard = s->now;
     spread_node(s);
     timekeeper_on_clock(s, p, wall_ms);
+    startup_wait_on_gossip(s, p, in);
     p->nearly_full = p->short_of_space = false;
     p->history_limit = 0;
     for (uint32_t i = 0; i < n; i++) {
@@ -46,8 +47,6 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
             group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
         if (group == GOSSIP_HISTORY)
             p->history_limit = term;
-        if (group == GOSSIP_STARTED)
-            startup_wait_end(s, "peer");
         p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
         quiesce_on_leads(s, p, group);
@@ -174,6 +173,9 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return slowdown_on_report(s, p, body);
     case ITEM_CUT:
         return cut_driver_on_item(s, p, body, fx);
+    case ITEM_SERVED_ASK:
+    case ITEM_SERVED:
+        return startup_wait_on_item(s, p, type, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

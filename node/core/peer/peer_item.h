@@ -45,6 +45,8 @@ enum item_type {
     ITEM_PRESSURE, /* slowdown.h. Level 7 */
     ITEM_CUT,      /* history/cut_message.h. Level 7 */
     ITEM_FANOUT,   /* fanout.h. Level 8 */
+    ITEM_SERVED_ASK, /* standby/startup_wait.h. Level 9, both */
+    ITEM_SERVED,
 };
 
 enum { ITEM_HEADER_BYTES = 8 };
@@ -107,8 +109,10 @@ bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
  * which earlier releases pass over, says that it refuses sets for want of
  * space; one with GOSSIP_DISK_SHORT that it has too little for background
  * copies; one with GOSSIP_PULSES that it understands ITEM_PULSE. One with
- * GOSSIP_HISTORY has its limit (history/trimmer.h) in place of the term. One
- * with GOSSIP_STARTED says that its wait is over (standby/startup_wait.h).
+ * GOSSIP_HISTORY has its limit (history/trimmer.h) in place of the term. For
+ * standby/startup_wait.h, GOSSIP_STALLED says that its log makes no progress,
+ * GOSSIP_WAITS that it leads a waiting group, and GOSSIP_STARTED (below level
+ * 9) that no group waits.
  * Within a FANOUT, GOSSIP_PULSES is implied. */
 enum {
     GOSSIP_DISK_FULL = 0x7fffffff,
@@ -116,6 +120,8 @@ enum {
     GOSSIP_DISK_SHORT = 0x7ffffffd,
     GOSSIP_HISTORY = 0x7ffffffc,
     GOSSIP_STARTED = 0x7ffffffb,
+    GOSSIP_STALLED = 0x7ffffffa,
+    GOSSIP_WAITS = 0x7ffffff9,
 };
 
 /* SNAPSHOT_ASK: the receiver of a snapshot asks for one piece of it (event.h).

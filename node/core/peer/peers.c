@@ -11,7 +11,6 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
-#include "node/core/jobs/jobs.h"
 #include "proto/base/log.h"
 #include "proto/base/sorted.h"
 
@@ -313,11 +312,7 @@ void peers_gossip(struct shard *s)
         buf_u64(&body, s->history_limit);
         n++;
     }
-    if (s->jobs->startup.over && map_startup_wait(s->map)) {
-        buf_u32(&body, GOSSIP_STARTED);
-        buf_u64(&body, 0);
-        n++;
-    }
+    n += startup_wait_gossip(s, &body);
     if (!fanout_merges(s)) {
         buf_u32(&body, GOSSIP_PULSES);
         buf_u64(&body, 0);

@@ -95,6 +95,7 @@ struct peer {
     instant granted_until;
     uint64_t granted_series;   /* our heartbeat series when `granted` began */
     instant heard;             /* time of its last gossip; 0 if none yet */
+    instant worked;            /* of the last one without GOSSIP_STALLED */
     uint64_t map_epoch;        /* from its last gossip */
     bool leaves;               /* removed from the map and disconnected */
 };

@@ -88,6 +88,18 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         e->reply.reply.detail = op == OP_LOOK ? look_too_large : call_too_large;
 }
 
+void replies_send_result(struct shard *s, struct origin to, enum op op,
+                         uint32_t group, bool across, const struct reply *r,
+                         struct effects *fx)
+{
+    static const struct reply unknown = {.status = STATUS_UNKNOWN};
+    const bool withheld = startup_wait_refuses(s, group, op, across) &&
+                          !(to.conn & ORIGIN_SELF) &&
+                          status_retry(r->status) != RETRY_SAFE;
+
+    replies_send(s, to, op, withheld ? &unknown : r, fx);
+}
+
 /* Adds a leader hint to a reply whose request may have been misrouted. */
 static void add_hint(const struct shard *s, uint32_t group, struct reply *r)
 {
@@ -134,7 +146,8 @@ void replies_on_result(void *arg, const struct waiter *w,
         script_queue_write_refused(a->shard, a->replica->group, w->from.conn);
     proposed_writes_refused(a->shard, w->from, w->op, a->replica->group,
                             r.status);
-    replies_send(a->shard, w->from, w->op, &r, a->fx);
+    replies_send_result(a->shard, w->from, w->op, a->replica->group, false, &r,
+                        a->fx);
 }
 
 enum status replies_no_keyspace(struct shard *s, uint64_t conn,

@@ -19,6 +19,11 @@ struct waiter;
  * level 7 on, the `argument` of that BUSY is the size of the value. */
 void replies_send(struct shard *s, struct origin to, enum op op,
                   const struct reply *r, struct effects *fx);
+/* Like replies_send(), for a request that `group` has executed. Sends UNKNOWN
+ * instead if startup_wait_refuses() it by now. */
+void replies_send_result(struct shard *s, struct origin to, enum op op,
+                         uint32_t group, bool across, const struct reply *r,
+                         struct effects *fx);
 
 /* Replies with only a status, plus a leader hint if the request was misrouted.
  * `group` is the request's group, or 0 if it has none. */

@@ -214,9 +214,9 @@ static enum status check(struct shard *s, struct replica *r,
     if (!is_stale_read(q) && r &&
         (r->sealed || (leads(r) && recover_waits(s, r))))
         return STATUS_UNAVAILABLE;
-    if (startup_wait_blocks(s) && q->group && leads(r) &&
-        operation_is_write(routed_op(q)) &&
-        !operation_is(routed_op(q), KIND_UNORDERED))
+    if (leads(r) &&
+        startup_wait_refuses(s, q->group, routed_op(q),
+                             q->operation->flags & OPERATION_ANY_GROUP))
         return STATUS_UNAVAILABLE;
     return would_overtake(s, r, q) ? STATUS_NOT_LEADER : STATUS_OK;
 }

@@ -104,7 +104,8 @@ static void answer(struct shard *s, struct script_request *x,
                    const struct reply *r, struct effects *fx)
 {
     if (!x->answered)
-        replies_send(s, x->held->q.from, OP_EVAL, r, fx);
+        replies_send_result(s, x->held->q.from, OP_EVAL, x->held->q.group,
+                            false, r, fx);
     x->answered = true;
 }
 

@@ -83,7 +83,7 @@ bool role_driver_status(const struct shard *s, struct standby_status *out)
     }
     out->settled = !group;
     out->archive = archive;
-    out->unchecked = out->startup_wait_ms && !s->jobs->startup.over;
+    out->unchecked = out->startup_wait_ms && startup_wait_needs_agent(s);
     out->idle = s->jobs->cuts.idle;
     return true;
 }

@@ -137,7 +137,8 @@ void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
     s->coordinators->bytes -= x->request.bytes;
     deferred_push(&s->coordinators->answered, &x->request);
     if (reply->clock)
-        replies_send(s, q->from, routed_op(q), reply, fx);
+        replies_send_result(s, q->from, routed_op(q), q->group, true, reply,
+                            fx);
     else
         replies_refuse(s, q->from, routed_op(q), q->group, st, fx);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/standby/startup_wait.h"
 #include "node/shell/loop_tour.h"
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/lanes.h"
@@ -216,6 +217,8 @@ void vitals_of_loop(struct loop *l, struct vitals *v)
     free(v->links);
     v->links = NULL;
     add_frontends(l, v);
+    v->shards.history.startup_wait |=
+        l->shard && startup_wait_blocks(l->shard, node_now());
     if (l->shard)
         vitals_add(l->shard, &v->shards);
     else if (v->condition == CONDITION_SERVING)

@@ -402,6 +402,11 @@ void standby_run(struct trial *first, const struct course *x,
         storm(w, x);
     }
     calm_switch(w);
+    if (x->o.seed % 2 == 0) {
+        begin_load(w);
+        blackout_run(w->promoted);
+        calm(w);
+    }
     add_totals(first, w);
     world_release(w);
     free(w);

@@ -6,6 +6,7 @@
  *      those another that brings the deposed cluster back. A new standby is
  *      then added, and another storm follows.
  *   3. A switch without faults, which must succeed.
+ *   4. In trials without a forced promotion, a long outage of the primary.
  *
  * After each storm there must be one primary, and its standbys must catch
  * up. After each entry, a meta group checks its state and way out against

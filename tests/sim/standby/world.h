@@ -11,6 +11,7 @@
  *   loading.c   a new standby's base
  *   operator.c  the commands that change roles
  *   roles.c     checks: at most one cluster is writable
+ *   blackout.c  checks: after an outage, a primary waits for its agent
  *   cuts.c      checks: the archive and all clusters have the same records
  *   readers.c   checks: a standby's reads match a cut, and never go back */
 #ifndef TESTS_SIM_STANDBY_WORLD_H
@@ -214,6 +215,12 @@ bool roles_is_writable(const struct region *g);
 void roles_redirect(struct world *w, struct region *g);
 /* Tries to write, whatever the region's role. */
 void roles_probe(struct region *g);
+
+/* ---- blackout.c ---- */
+
+/* Takes a calm primary's majority for long enough for a promotion. It must then
+ * refuse the probes until its agents reach the archive, and no longer. */
+void blackout_run(struct region *g);
 
 /* ---- cuts.c ---- */
 

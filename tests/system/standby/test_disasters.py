@@ -1,8 +1,10 @@
 """test_disasters.py - partial losses, clusters that return, and promotions that
 fail or were a mistake."""
+import concurrent.futures
 import contextlib
 import os
 import signal
+import time
 
 from cluster import Cluster, expect, wait_until
 from harness import test
@@ -120,6 +122,30 @@ def a_returning_primary_waits_for_its_agent():
         said = Resp(east.nodes[1].redis_port).ask("SET", "lock", 1)
         expect(said.startswith("CLUSTERDOWN") and "agent" in said, said)
         expect(fetch(east.nodes[1], "/primaryz")[0] == 503, "/primaryz")
+        east.agent.start()
+        expect_read_only(east)
+
+
+@test(full=True)
+def a_suspended_primary_waits_for_its_agent():
+    """Breaks if requests that were queued during the pause are served."""
+    with regions(east=(3, 2)) as (east, west):
+        east.agent.wait_said("standby_announced")
+        wait_caught_up(east, west)
+        east.agent.kill()
+        nodes = east.nodes.values()
+        for node in nodes:
+            node.process.send_signal(signal.SIGSTOP)
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            promote(west)
+            time.sleep(4)  # the shortest outage that counts
+            probes = pool.map(lambda n: fetch(n, "/primaryz")[0], nodes)
+            writes = pool.map(lambda n: write(east, "lock").code, nodes)
+            time.sleep(0.5)
+            for node in nodes:
+                node.process.send_signal(signal.SIGCONT)
+            expect(set(probes) == {503}, "/primaryz")
+            expect(all(writes), "it takes writes")
         east.agent.start()
         expect_read_only(east)
 

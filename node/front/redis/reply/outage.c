@@ -35,7 +35,7 @@ static bool waits_for_agent(const struct shard *s)
 {
     const struct cluster_map *map = s ? shard_map(s) : NULL;
 
-    if (!map || !map_startup_wait(map) || !startup_wait_blocks(s))
+    if (!map || !map_startup_wait(map) || !startup_wait_blocks(s, node_now()))
         return false;
     for (unsigned i = 0; i < map->n_groups; i++)
         if (!shard_leader_node(s, map->groups[i].id))
@@ -52,8 +52,8 @@ void redis_outage_error(const struct redis_client *c,
 
     if (why == STATUS_UNAVAILABLE && what->flags & REDIS_WRITE &&
         waits_for_agent(c->door->l->shard)) {
-        reason = "the cluster has just started, and its agent has yet to look "
-                 "for a promotion in the archive";
+        reason = "the cluster is back from an outage, and its agent has yet "
+                 "to look for a promotion in the archive";
     } else if (redis_is_outage(why) && status_retry(why) == RETRY_SAFE &&
                gets_loading(c)) {
         reason = why == STATUS_CANCELLED ? "this node is stopping"

@@ -92,6 +92,9 @@ const struct sentinel_view *sentinel_lock(struct sentinel *s)
     uv_mutex_lock(&s->shared->lock);
     if (!redis_is_primary(s->l)) /* clients then ask the other cluster */
         return &empty;
+    /* The peers' reports may have been queued since before the outage. */
+    if (s->l->shard && startup_wait_blocks(s->l->shard, node_now()))
+        return &empty;
     return is_recent(s->shared->updated, SENTINEL_SILENT_MS) ? &s->shared->view
                                                              : &empty;
 }
@@ -118,7 +121,7 @@ static bool read_outage(struct sentinel *s, const bool *flag)
 bool redis_sentinel_out_of_service(struct sentinel *s)
 {
     return s && (read_outage(s, &s->shared->out_of_service) ||
-                 startup_wait_blocks(s->l->shard));
+                 startup_wait_blocks(s->l->shard, node_now()));
 }
 
 bool redis_sentinel_turns_away(struct sentinel *s)

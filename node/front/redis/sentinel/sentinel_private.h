@@ -51,7 +51,7 @@ struct sentinel {
 };
 
 /* Takes the lock, and returns the view to answer from until sentinel_unlock().
- * The view is empty if loop 0 has stalled. */
+ * The view is empty if loop 0 has stalled, or this may not be the primary. */
 const struct sentinel_view *sentinel_lock(struct sentinel *s);
 void sentinel_unlock(struct sentinel *s);
 

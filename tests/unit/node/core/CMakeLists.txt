@@ -26,7 +26,7 @@ coat_unit_tests(
   watch/anchors watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(
-  standby/open_reads
+  standby/open_reads standby/startup_wait
   txn/coordinator txn/participant txn/progress txn/pass_time txn/removals
   txn/short_round txn/round_cut txn/upload standby/demotion order/script_order
   standby/fence_keeper

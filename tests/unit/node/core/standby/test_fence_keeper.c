@@ -1,52 +1,15 @@
-/* test_fence_keeper.c - the write fence and the startup wait in a simulated
- * cluster. The test plays the agent. */
-#include "tests/unit/node/core/slot_moves.h"
+/* test_fence_keeper.c - the write fence in a simulated cluster. */
+#include "tests/unit/node/core/standby/agent_rig.h"
 
 #include "node/core/shard_state.h"
 #include "node/core/standby/fence_keeper.h"
-#include "proto/archive/archive.h"
-#include "proto/map/map_group.h"
-#include "proto/slot.h"
-#include "proto/standby/standby.h"
 
 enum { FENCE_MS = 5000 };
-
-static struct trial t;
-
-static uint64_t ask(struct archive_request a)
-{
-    struct operation o = {.op = OP_ARCHIVE, .key = slice_str("-")};
-    struct buf value = {0};
-
-    archive_request_encode(&a, &value);
-    o.value = buf_slice(&value);
-    ask_op(trial_other(&t, trial_elect(&t, a.group)), "", o, NULL);
-    buf_release(&value);
-    assert_int_equal(asking.reply.status, STATUS_OK);
-    return asking.reply.argument;
-}
 
 static void set_fence(uint64_t ms)
 {
     ask((struct archive_request){ARCHIVE_START, .fence_ms = ms});
     trial_run(&t, 1500);
-}
-
-/* Returns the group's clock. */
-static uint64_t renew(uint32_t group, uint64_t from)
-{
-    return ask((struct archive_request){ARCHIVE_RENEW, group, .from = from});
-}
-
-static enum status write_to(uint32_t group)
-{
-    uint32_t key = 0;
-    const struct operation o = {.op = OP_SET, .key = slice_of(&key, sizeof key),
-                                .value = slice_str("v")};
-
-    while (moves_map()->owner[slot_of(o.key)] != group)
-        key++;
-    return ask_op(trial_elect(&t, group), "", o, NULL)->status;
 }
 
 static void each_group_needs_its_own_renewals(void **state UNUSED)
@@ -98,19 +61,6 @@ static void a_new_group_waits_for_a_renewal(void **state UNUSED)
     assert_int_equal(write_to(3), STATUS_OK);
 }
 
-static void ask_standby(struct standby_request r)
-{
-    struct archive_request outer;
-    struct buf value = {0};
-
-    r.epoch = moves_map()->role.epoch;
-    standby_request_encode(&r, &value);
-    assert_false(archive_request_decode(buf_slice(&value), &outer));
-    ask(outer);
-    buf_release(&value);
-    trial_run(&t, 1500);
-}
-
 /* Would break: closed groups in a primary, with no way out. */
 static void a_closed_group_deposes_its_cluster(void **state UNUSED)
 {
@@ -121,53 +71,6 @@ static void a_closed_group_deposes_its_cluster(void **state UNUSED)
     assert_int_equal(moves_map()->role.kind, CLUSTER_DEPOSED);
     ask_standby((struct standby_request){STANDBY_RETURN});
     ask((struct archive_request){ARCHIVE_RENEW, 1, .to = 1}); /* a late copy */
-    assert_int_equal(write_to(1), STATUS_OK);
-}
-
-static void restart(unsigned first, unsigned count)
-{
-    for (unsigned i = first; i < first + count; i++)
-        start_crash(&t.c, &t.c.nodes[i]);
-    trial_run(&t, 1000);
-    for (unsigned i = first; i < first + count; i++)
-        start_node(&t.c, &t.c.nodes[i]);
-    trial_run(&t, 3000);
-}
-
-static void only_a_full_outage_with_a_standby_waits(void **state UNUSED)
-{
-    uint64_t reading;
-
-    set_fence(ARCHIVE_FENCE_OFF);
-    restart(0, 3);
-    assert_int_equal(write_to(1), STATUS_OK);
-    trial_run(&t, 5000);
-    ask_standby(
-        (struct standby_request){STANDBY_SET_PRESENCE, .has_standby = true});
-    for (unsigned i = 0; i < 3; i++)
-        restart(i, 1);
-    assert_int_equal(write_to(1), STATUS_OK);
-    reading = renew(1, 0);
-    restart(0, 3);
-    renew(1, reading); /* that look was before the outage */
-    reading = renew(1, reading);
-    assert_int_equal(write_to(1), STATUS_UNAVAILABLE);
-    renew(1, reading);
-    trial_run(&t, 100);
-    assert_int_equal(write_to(2), STATUS_OK);
-}
-
-static void the_startup_wait_is_bounded(void **state UNUSED)
-{
-    set_fence(ARCHIVE_FENCE_OFF);
-    ask_standby((struct standby_request){STANDBY_SET_WAIT, .timeout_ms = 9500});
-    restart(0, 3);
-    assert_int_equal(write_to(1), STATUS_UNAVAILABLE);
-    trial_run(&t, 6000);
-    assert_int_equal(write_to(1), STATUS_OK);
-    restart(0, 3);
-    ask_standby((struct standby_request){STANDBY_SET_WAIT,
-                                         .timeout_ms = STARTUP_WAIT_OFF});
     assert_int_equal(write_to(1), STATUS_OK);
 }
 
@@ -203,8 +106,6 @@ int main(void)
         TEST(the_setting_applies_without_an_agent),
         TEST(a_new_group_waits_for_a_renewal),
         TEST(a_closed_group_deposes_its_cluster),
-        TEST(only_a_full_outage_with_a_standby_waits),
-        TEST(the_startup_wait_is_bounded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
