@@ -16,6 +16,10 @@ enum {
     REGION_SEED_SHIFT = 40,
 };
 
+/* In 2027. A forced promotion derives its versions from the date, and in 1970
+ * all would start at the same floor (restore_version()). */
+#define DATE_MS INT64_C(1800000000000)
+
 const char *const standby_count_names[STANDBY_COUNTS] = {
     "switches", "cancelled", "forced",   "deposed",
     "returned", "cuts",      "compared", "standby reads"};
@@ -78,6 +82,7 @@ static void add_region(struct world *w, const struct course *x, struct trial *t)
         o.users_ms = USERS_MS;
     if (world_below(w, 2))
         o.wall_offset_ms = (int64_t)world_below(w, OFFSET_MS) * 2 - OFFSET_MS;
+    o.wall_offset_ms += DATE_MS;
     t->faults.skip = x->skip;
     t->faults.n_skip = x->n_skip;
     world_add(w, t, o);
