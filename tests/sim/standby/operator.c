@@ -110,7 +110,8 @@ static void decide(struct role_command *k)
     k->phase = step.action == ROLE_WAIT ? READ_TO : SEND;
     if (step.action == ROLE_WAIT)
         k->wake_at = k->to->c->now + POLL_MS;
-    else if (role_step_is_last(&step) && k->promotion.cancel)
+    else if (role_step_is_last(&step) && !k->from &&
+             (k->promotion.cancel || !s[READ_TO]))
         force_again(k);
     else if (role_step_is_last(&step))
         end(k);
