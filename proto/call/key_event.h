@@ -90,7 +90,7 @@
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* no notification */
-#define X(name, number, text, family) KEY_EVENT_##name = number,
+#define X(name, number, text, family) KEY_EVENT_##name = (number),
     KEY_EVENT_TABLE(X)
 #undef X
     KEY_EVENT_NEXT, /* the next unused number */

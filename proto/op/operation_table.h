@@ -216,7 +216,7 @@ enum operation_since {
     X(GATE, 53, SINCE_7, KIND_UNORDERED, 0, NULL)
 
 enum op {
-#define X(name, number, since, traits, flags, rules) OP_##name = number,
+#define X(name, number, since, traits, flags, rules) OP_##name = (number),
     OPERATION_TABLE(X)
 #undef X
     OP_NEXT, /* the next unused number */

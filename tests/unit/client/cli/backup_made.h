@@ -20,10 +20,10 @@ static inline void made_item(struct buf *out, const char *key, uint64_t version,
     size_t size = value ? strlen(value) : 0;
     struct copy_item i = {.kind = value ? COPY_RECORD : COPY_SAME};
 
-    memcpy(store_key + 5, key, strlen(key));
+    memcpy(store_key + 5, key, strlen(key) + 1);
     put_u64(record + COPY_VALUE_VERSION_AT, version);
     if (size)
-        memcpy(record + COPY_VALUE_HEADER_BYTES, value, size);
+        memcpy(record + COPY_VALUE_HEADER_BYTES, value, size + 1);
     i.key = slice_of(store_key, 5 + strlen(key));
     i.value = slice_of(record, COPY_VALUE_HEADER_BYTES + size);
     copy_item_append(&i, out);
