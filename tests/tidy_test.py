@@ -194,8 +194,9 @@ def finds_only_real_cycles():
 
 def main():
     wrong = [finds_an_impure_library(), finds_only_real_cycles()].count(False)
-    code, out = tidy(CLEAN)
-    if code != 0:
+    code, out = tidy(CLEAN | {"proto/x.c": CLEAN["proto/x.c"] +
+                              "int a;\n" * 990})
+    if code != 0 or "note:" in out:
         print(f"the clean tree has findings:\n{out}")
         wrong += 1
     for what, name, text, finding in PLANTED:
