@@ -38,7 +38,7 @@ TEST_PACKAGES=(
 TEST_SERVICES=(haproxy nginx prometheus prometheus-redis-exporter redis-server)
 # For the parts that CI and `tests/run --full` add.
 FULL_TEST_PACKAGES=(
-    clang clang-format clang-tidy libclang-rt-dev shellcheck pyflakes3
+    clang clang-format clang-tidy libclang-rt-dev shellcheck pyflakes3 mypy
     valgrind debootstrap libcyaml-dev
     chromium fonts-inter python3-celery python3-rq ruby-sidekiq
     php-cli php-redis php-illuminate-queue php-illuminate-redis

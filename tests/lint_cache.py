@@ -1,8 +1,9 @@
 """lint_cache.py - remembers the C files in which clang-tidy found nothing.
 
 An entry is an empty file. Its name is a hash of all that the result depends on:
-the tool, its configuration, the compile command, and the contents of the source
-and its headers. Paths in the checkout are relative, so clones share entries."""
+the tool, its configuration, the compile command, the contents of the source and
+its headers, and which of them are exempt. Paths in the checkout are relative,
+so clones share entries."""
 import contextlib
 import functools
 import hashlib
@@ -23,8 +24,17 @@ def _digest(path: str) -> str:
     return hashlib.sha256(pathlib.Path(path).read_bytes()).hexdigest()
 
 
-def keys(commands: dict[str, dict], root: str) -> dict[str, str]:
-    """Returns the key of each file whose headers can be listed."""
+@functools.cache
+def name_in(root: str, path: str) -> str:
+    """Follows links, such as those of a build folder to the public headers."""
+    return os.path.relpath(os.path.realpath(os.path.join(root, path)),
+                           os.path.realpath(root))
+
+
+def keys(commands: dict[str, dict], root: str,
+         reported: set[str]) -> dict[str, str]:
+    """Returns the key of each file whose headers can be listed. Only findings
+    in the `reported` files count."""
     tool = pathlib.Path(shutil.which("clang-tidy") or "clang-tidy").resolve()
     scanner = tool.with_name("clang-scan-deps")
     if not scanner.exists():
@@ -45,6 +55,7 @@ def keys(commands: dict[str, dict], root: str) -> dict[str, str]:
             folder = commands[name]["directory"]
             text = " ".join([
                 commands[name]["command"], *paths,
+                *(str(name_in(root, path) in reported) for path in paths),
                 *(digest(os.path.join(folder, path))
                   for path in (*paths, tool, linter))])
             found[name] = hashlib.sha256(

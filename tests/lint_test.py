@@ -2,7 +2,8 @@
 """lint_test.py - does tests/lint still find what it is there for?
 
 A small tree with one mistake in each language; then the same files exempt.
-Then the cache, which must notice each change that can cause a finding."""
+Then the cache, which must notice each change that can cause a finding, and
+findings in headers."""
 import json
 import os
 import re
@@ -11,6 +12,8 @@ import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+with open(os.path.join(HERE, "../.clang-tidy")) as config:
+    OUR_CHECKS = config.read()
 
 TREE = {
     ".clang-tidy": "Checks: '-*,bugprone-*'\n",
@@ -20,9 +23,13 @@ TREE = {
     "c.py": "import os\n",
     "d.mjs": "const unused = 1;\n",
     "node/console/e.js": "document.title = 1;\n",
+    "docs/examples/f.py": "count: int = 'one'\n",
+    "not_compiled.c": "",
+    "not_included.h": "",
 }
 FOUND = ["a.c:3: ", "b.sh:2: ", "c.py:1: ", "d.mjs:1: ",
-         "node/console/e.js:1: TS"]
+         "node/console/e.js:1: TS", "docs/examples/f.py:1: ",
+         "not_compiled.c:1: ", "not_included.h:1: "]
 
 
 def lint(cache, exempt=(), tree=TREE, flags=("",)):
@@ -49,9 +56,7 @@ def lint(cache, exempt=(), tree=TREE, flags=("",)):
 
 
 def check_cache(cache):
-    with open(os.path.join(HERE, "../.clang-tidy")) as f:
-        ours = f.read()
-    clean = {".clang-tidy": ours, "a.h": "",
+    clean = {".clang-tidy": OUR_CHECKS, "a.h": "",
              "a.c": '#include "a.h"\n#ifdef COAT_PLANT\nint _Bad;\n#endif\n'}
     bad = {"a.h": "#define COAT_PLANT\n"}
     for changed, flags, wanted in (
@@ -66,6 +71,23 @@ def check_cache(cache):
         _, out = lint(cache, tree=clean | changed, flags=flags)
         if out.count(wanted) != 1:
             print(f"with {changed} {flags}, expected '{wanted}':\n{out}")
+            return 1
+    return 0
+
+
+def check_headers(cache):
+    tree = {".clang-tidy": OUR_CHECKS, ".gitignore": "build\n",
+            "a.c": '#include "a.h"\n#include "build/generated.h"\n',
+            "a.h": '#include "b.h"\n', "b.h": "int _Bad;\n",
+            "build/generated.h": "int _Generated;\n"}
+    for changed, exempt, wanted in (
+            ({}, ["b.h"], []),
+            ({}, [], ["b.h"]),  # although the cache has a.c as clean
+            ({"a.c": tree["a.c"] + "int _Old;\n"}, ["a.c"], ["b.h"]),
+            ({"b.h": "#error\n"}, ["b.h"], ["b.h"])):
+        _, out = lint(cache, exempt, tree | changed)
+        if re.findall(r"(\S+):\d+: ", out) != wanted or " findings" not in out:
+            print(f"with {changed} {exempt}, expected {wanted}:\n{out}")
             return 1
     return 0
 
@@ -86,4 +108,5 @@ def main(cache):
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
-        sys.exit(main(scratch) or check_cache(scratch))
+        sys.exit(main(scratch) or check_cache(scratch) or
+                 check_headers(scratch))

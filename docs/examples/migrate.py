@@ -278,7 +278,7 @@ class Rebuild:
     def hash(self) -> Commands:
         r, key = self.source, self.key
         has, keeps = map(self.has_field_ttls, (r, self.target))
-        for page in filter(None, self.scan(r.hscan)):
+        for page in filter(len, self.scan(r.hscan)):
             deadlines = [-1] * len(page) if not has else r.execute_command(
                 "HPEXPIRETIME", key, "FIELDS", len(page), *page)
             for (field, value), deadline in zip(page.items(), deadlines):

@@ -43,6 +43,11 @@ add_library(read_depth MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/read_depth.c)
 target_compile_options(read_depth PRIVATE -fno-sanitize=all)
 target_link_options(read_depth PRIVATE -fno-sanitize=all)
+# Tests compile these against an installed library. This target only gives
+# tests/lint their compile commands.
+add_library(installed_library_users OBJECT EXCLUDE_FROM_ALL
+  programs/paused_watch.c programs/stream_consumer.c releases/3/application.c)
+target_link_libraries(installed_library_users PRIVATE Coatcheck::coatcheck)
 
 # All that tests/system/run needs.
 add_custom_target(system_test_programs)
